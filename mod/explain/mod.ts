@@ -7,6 +7,6 @@ export { groupStatus } from "./group_status.ts";
 export { focusedOn, type Incident, incidentsIn, isAbout, type TimedEvent } from "./incident.ts";
 export { FORMER, outlookOf, whenTaken, wordOf } from "./outlook.ts";
 export { sentenceOf, summaryOf, timelineOf } from "./summary.ts";
-export { isThere, profileOf, witnessVotes } from "./standing.ts";
+export { isThere, outOfTouch, profileOf, witnessVotes } from "./standing.ts";
 export type { Warning } from "./warning.ts";
 export { type Note, notesOf, THIRD_VOTE, warningsOf } from "./warnings.ts";

@@ -17,6 +17,18 @@ export function isThere(state: string): boolean {
   return state === "online" || state === "maintenance";
 }
 
+/**
+ * The nodes that are there, but do not exchange heartbeats with the node `name` in both directions.
+ * After a restart, the answering node may hear a member some heartbeats earlier than the others do.
+ */
+export function outOfTouch({ nodes }: Pick<StatusDocument, "nodes">, name: string): string[] {
+  const heard = nodes.find((node) => node.name === name)?.touches ?? [];
+  return nodes.filter((other) =>
+    other.name !== name && isThere(other.state) &&
+    !(heard.includes(other.name) && other.touches.includes(name))
+  ).map((other) => other.name);
+}
+
 /** The timing profile of the cluster. */
 export function profileOf({ cluster }: Pick<StatusDocument, "cluster">): ProfileName {
   return cluster?.profile === "fast" ? "fast" : "standard";

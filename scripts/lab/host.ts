@@ -125,8 +125,11 @@ export class LabHost {
   }
 
   /** Resolves when the host is off, whether it has shut down or its power was cut. */
-  async gone(seconds: number): Promise<void> {
-    await until(`${this.name} goes off`, seconds, () => this.pid() === null);
+  async gone(seconds: number, signal?: AbortSignal): Promise<void> {
+    await until(`${this.name} goes off`, seconds, () => {
+      signal?.throwIfAborted();
+      return this.pid() === null;
+    });
   }
 
   /** Freezes the whole host, as a hypervisor would. */

@@ -25,10 +25,10 @@ export class Attendance {
   }
 
   /** Waits until a node's host has shut down by itself, and powers it on, as its firmware would. */
-  async comesBack(at: number, seconds: number): Promise<void> {
+  async comesBack(at: number, seconds: number, signal?: AbortSignal): Promise<void> {
     const node = this.#nodes[at];
     assert.ok(node !== undefined);
-    await node.host.gone(seconds);
+    await node.host.gone(seconds, signal);
     this.#away.add(node);
     console.log(`${node.name} went off`);
     await node.boot();

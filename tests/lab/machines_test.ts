@@ -14,6 +14,8 @@ import { Attendance } from "./attendance.ts";
 const REBOOT_SECONDS = 600;
 const ADDRESS = "10.77.1.100";
 const PORT = 8080;
+/** The exit status of ssh when the host at the other end goes down. */
+const SSH_LOST = 255;
 
 const missing = labMissing();
 if (missing !== null) console.log(`lab tests are skipped: ${missing}`);
@@ -88,7 +90,13 @@ async function rolling(machines: Machines): Promise<void> {
     await polling.answered();
     // The node that runs the command reboots last, which ends the command.
     const drain = machines.shell(0, "pentad node drain --all --reboot");
-    for (const at of [1, 2, 0]) await attendance.comesBack(at, REBOOT_SECONDS);
+    // A command that has given up reboots nobody, and only it can say why.
+    const gaveUp = new AbortController();
+    drain.then(({ code, err }) => {
+      if (err.includes(`"${machines.node(0).name}" is emptied`) || code === SSH_LOST) return;
+      gaveUp.abort(new Error(`pentad node drain ended with ${code}: ${err}`));
+    });
+    for (const at of [1, 2, 0]) await attendance.comesBack(at, REBOOT_SECONDS, gaveUp.signal);
     const { err } = await drain;
     for (const { name } of machines.nodes.slice(1)) {
       assert.match(err, new RegExp(`"${name}" is back, and everything is running`));
@@ -100,7 +108,9 @@ async function rolling(machines: Machines): Promise<void> {
     await polling.end();
   }
   const after = await Promise.all(machines.nodes.map((_, at) => machines.bootId(at)));
-  for (const [at, id] of before.entries()) assert.notEqual(after[at], id, `h${at + 1} began anew`);
+  for (const [at, id] of before.entries()) {
+    assert.notEqual(after[at], id, `h${at + 1} has rebooted`);
+  }
   attendance.assertQuorate();
   for (const line of downtimes(polling.polls)) console.log(line);
   assertServedOnce(machines.lab);

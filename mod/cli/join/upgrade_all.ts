@@ -6,7 +6,7 @@
  * @module
  */
 import { ProblemError } from "../../base/problem/problem.ts";
-import { isThere, profileOf } from "../../explain/mod.ts";
+import { isThere, outOfTouch, profileOf } from "../../explain/mod.ts";
 import { type Description, readDescription } from "../../join/mod.ts";
 import type { NodeStatus, StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
@@ -131,6 +131,10 @@ async function mustBeWhole(cli: Cli): Promise<StatusDocument> {
 function missing({ nodes, quorate, config }: StatusDocument): string | null {
   const absent = nodes.find((node: NodeStatus) => !node.self && !isThere(node.state));
   if (absent !== undefined) return `${absent.name} is ${absent.state}`;
+  for (const { name } of nodes) {
+    const apart = outOfTouch({ nodes }, name);
+    if (apart.length > 0) return `${name} is not in touch with ${apart.join(", ")}`;
+  }
   return quorate && config.writable ? null : "the configuration cannot be changed";
 }
 

@@ -300,3 +300,22 @@ Deno.test("backAgain() wants another life, online, everything as well as before,
   assert.match(not({ config: { ...now.config, writable: false } }), /read-only/);
   assert.throws(() => backAgain(now, { ...ask, name: "nodeZ" }), /the nodes are: nodeA, nodeB/);
 });
+
+Deno.test("backAgain() waits until the node and all others hear each other", () => {
+  const all = ["nodeA", "nodeB", "nodeC"];
+  const trio = (b: readonly string[], c: readonly string[]) => {
+    const status = healthy();
+    const [self, nodeB] = status.nodes;
+    assert.ok(self && nodeB);
+    const nodeC = { ...nodeB, name: "nodeC", id: 3, touches: c };
+    return { ...status, nodes: [self, { ...nodeB, touches: b }, nodeC] };
+  };
+  const ask = { name: "nodeB", boot: "old", before: trio(all, all) };
+  const waits = { now: '"nodeB" is back, but not in touch with nodeC yet' };
+  assert.deepEqual(backAgain(trio(["nodeA", "nodeB"], all), ask), waits);
+  assert.deepEqual(backAgain(trio(all, ["nodeA", "nodeC"]), ask), waits);
+  assert.ok("done" in backAgain(trio(all, all), ask));
+  // A cable that was missing before the reboot is not waited for.
+  const apart = trio(["nodeA", "nodeB"], ["nodeA", "nodeC"]);
+  assert.ok("done" in backAgain(apart, { ...ask, before: apart }));
+});

@@ -6,6 +6,7 @@
  */
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
+import { outOfTouch } from "../../../explain/mod.ts";
 import type { NodeStatus, ResourceStatus, StatusDocument } from "../../../node/view.ts";
 import { votesWithout } from "../../check/readiness.ts";
 import { tellEmptied } from "../../ahead/maintenance.ts";
@@ -174,8 +175,8 @@ async function rebootOne(
 const BACK: readonly string[] = ["online", "maintenance"];
 
 /**
- * Checks whether a node has restarted, and whether everything that ran before is running again,
- * except what somebody has stopped in the meantime.
+ * Checks whether a node has restarted and is in touch with the same nodes as before, and whether
+ * everything that ran before is running again, except what somebody has stopped in the meantime.
  */
 export function backAgain(
   now: StatusDocument,
@@ -188,6 +189,12 @@ export function backAgain(
   const node = nodeOf(now, name);
   if (node.boot === boot) return { now: `"${name}" is ${node.state}, and has not restarted yet` };
   if (!BACK.includes(node.state)) return { now: `"${name}" is ${node.state}` };
+  // Until the others hear the node, they cannot count on its vote while the next one is away.
+  const apartBefore = outOfTouch(before, name);
+  const apart = outOfTouch(now, name).filter((other) => !apartBefore.includes(other));
+  if (apart.length > 0) {
+    return { now: `"${name}" is back, but not in touch with ${apart.join(", ")} yet` };
+  }
   const well = before.resources.filter(({ state }) => state === "started").map(({ id }) => id);
   const ill = now.resources.filter(({ id, state, wanted }) =>
     well.includes(id) && state !== "started" && wanted === "started"
