@@ -24,7 +24,7 @@ export {
   type WriterScene,
   type WriterStep,
 } from "./copies/databases.ts";
-export { needsComparison } from "./copies/comparison.ts";
+export { type ComparisonCounts, comparisonOutcome, needsComparison } from "./copies/comparison.ts";
 export { differing, type DrbdProgress, parseProgress, timeLeft } from "./copies/drbd_progress.ts";
 export { type DrbdState, DrbdStates } from "./copies/drbd_states.ts";
 export { ANSWERS } from "./copies/judge.ts";

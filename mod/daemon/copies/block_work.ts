@@ -7,6 +7,8 @@
 import type { DiskComparison } from "../../base/cluster/replicated_disk.ts";
 import { formatBytes } from "../../base/size.ts";
 import {
+  type ComparisonCounts,
+  comparisonOutcome,
   differing,
   type DrbdProgress,
   needsComparison,
@@ -28,13 +30,23 @@ interface Begun {
   readonly percent: number;
 }
 
+/** A comparison that this daemon has begun. */
+interface Comparing {
+  /** Identifies the request. */
+  readonly asked: number;
+  /** DRBD's events until it began. */
+  readonly counts: ComparisonCounts;
+  /** How many bytes differed; null until it is complete. */
+  differed: number | null;
+}
+
 export class BlockWorks {
   readonly #records: CopyRecords;
   readonly #say: (text: string, code: string) => void;
   readonly #begun = new Map<string, Begun>();
   readonly #now = new Map<string, BlockWork>();
-  /** The comparisons that this daemon has begun. */
-  readonly #comparing = new Set<string>();
+  /** The newest comparison that this daemon has begun of each disk. */
+  readonly #comparing = new Map<string, Comparing>();
   #isBusy = false;
 
   constructor(records: CopyRecords, say: (text: string, code: string) => void) {
@@ -98,29 +110,38 @@ export class BlockWorks {
     this.#now.set(name, { ...progress, leftMs: timeLeft(begun, now) });
   }
 
-  /** Begins a comparison, or ends one that DRBD has completed. */
+  /** Begins a comparison, again if it was interrupted, or ends one that DRBD has completed. */
   async #compare(name: string, { asked }: DiskComparison): Promise<void> {
-    if (!this.#comparing.has(name)) {
-      await must("drbdadm", "verify", name);
-      this.#comparing.add(name);
-      return;
+    const known = this.#comparing.get(name);
+    const begun = known?.asked === asked ? known : null;
+    if (begun === null) return await this.#beginComparison(name, asked);
+    if (begun.differed === null) {
+      const outcome = comparisonOutcome(begun.counts, this.#records.states.comparisonsOf(name));
+      if (outcome === "running") return;
+      if (outcome === "interrupted") return await this.#beginComparison(name, asked);
+      begun.differed = await this.#heal(name);
     }
-    const status = await statusOf(name);
-    if (parseProgress(status) !== null) return;
-    const bytes = differing(status);
-    // Connected again, DRBD copies the blocks that it has found, from the copy that is in use.
-    if (bytes > 0) {
-      for (const verb of ["disconnect", "connect"]) {
-        await must("drbdadm", verb, name);
-      }
-    }
-    this.#comparing.delete(name);
-    await this.#note(name, { asked, ended: Date.now(), differed: bytes });
-    if (bytes === 0) return;
-    const text = `disk ${name}: ${
-      formatBytes(bytes)
-    } differed between the copies, and are copied again`;
+    // Healing changes the disk's file, too. If that gets in the way, the next look records the result.
+    await this.#note(name, { asked, ended: Date.now(), differed: begun.differed });
+  }
+
+  async #beginComparison(name: string, asked: number): Promise<void> {
+    const counts = this.#records.states.comparisonsOf(name);
+    // Without a start, DRBD would continue where an earlier comparison has stopped.
+    await must("drbdadm", "--", "--start=0", "verify", name);
+    this.#comparing.set(name, { asked, counts, differed: null });
+  }
+
+  /** Has the blocks that differ copied again, and returns their size. */
+  async #heal(name: string): Promise<number> {
+    const bytes = differing(await statusOf(name));
+    if (bytes === 0) return 0;
+    const size = formatBytes(bytes);
+    const text = `disk ${name}: ${size} differed between the copies, and are copied again`;
     this.#say(text, "storage.copies-differed");
+    // Connected again, DRBD copies the blocks that it has found, from the copy that is in use.
+    for (const verb of ["disconnect", "connect"]) await must("drbdadm", verb, name);
+    return bytes;
   }
 }
 

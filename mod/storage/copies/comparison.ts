@@ -22,3 +22,24 @@ export function needsComparison(
     (comparison.ended !== null && now - comparison.ended >= EVERY_MS);
   return isQuiet && isOld && current.length === 2;
 }
+
+/** Counts DRBD's events that end a comparison. */
+export interface ComparisonCounts {
+  /** How often DRBD has compared the last block. */
+  readonly completed: number;
+  /** How often the connection was lost, or DRBD's events were not followed. */
+  readonly interrupted: number;
+}
+
+/**
+ * Returns what has become of a comparison that began at the counts `before`. DRBD's state alone cannot
+ * tell: it is the same before the comparison shows, after its end, and after an interruption.
+ */
+export function comparisonOutcome(
+  before: ComparisonCounts,
+  now: ComparisonCounts,
+): "running" | "completed" | "interrupted" {
+  // A new connection copies the blocks that differ, so their number is lost even after the last block.
+  if (now.interrupted > before.interrupted) return "interrupted";
+  return now.completed > before.completed ? "completed" : "running";
+}

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { ComparisonCounts } from "./comparison.ts";
 import type { CopyView } from "./judge.ts";
 
 /** The state of one resource. */
@@ -32,6 +33,7 @@ const SPLIT = "split-brain";
 
 export class DrbdStates {
   readonly #resources = new Map<string, Objects>();
+  readonly #comparisons = new Map<string, ComparisonCounts>();
 
   /** Takes one line; returns the name of the resource that it is about, or null. */
   take(line: string): string | null {
@@ -48,6 +50,11 @@ export class DrbdStates {
       if (event !== "call" || fields.helper !== "split-brain") return null;
       this.#resources.set(name, new Map([...before, [SPLIT, fields]]));
       return name;
+    }
+    if (object === "peer-device") {
+      const from = before.get(object)?.replication;
+      // Any other event follows a gap in the output, or ends the connection.
+      this.#count(name, from, event === "change" ? fields.replication ?? from : undefined);
     }
     if (event === "destroy") {
       const rest = new Map([...before].filter(([each]) => each !== object));
@@ -82,8 +89,23 @@ export class DrbdStates {
     };
   }
 
+  /** How this host's comparisons of a resource have ended so far. */
+  comparisonsOf(name: string): ComparisonCounts {
+    return this.#comparisons.get(name) ?? { completed: 0, interrupted: 0 };
+  }
+
   /** The name of the resource with this device number; null if there is none. */
   named(minor: number): string | null {
     return [...this.#resources.keys()].find((name) => this.of(name)?.minor === minor) ?? null;
+  }
+
+  /** Counts what a change of the replication state means for a comparison. */
+  #count(name: string, from: string | undefined, to: string | undefined): void {
+    const { completed, interrupted } = this.comparisonsOf(name);
+    if (from === "VerifyS" && to === "Established") {
+      this.#comparisons.set(name, { completed: completed + 1, interrupted });
+    } else if (to !== "VerifyS" && to !== "Established") {
+      this.#comparisons.set(name, { completed, interrupted: interrupted + 1 });
+    }
   }
 }

@@ -1,5 +1,6 @@
 /** What `drbdsetup events2` prints. */
 import assert from "node:assert/strict";
+import { comparisonOutcome } from "../../../mod/storage/copies/comparison.ts";
 import { DrbdStates } from "../../../mod/storage/copies/drbd_states.ts";
 
 /**
@@ -96,4 +97,28 @@ Deno.test("DrbdStates forgets what is taken down, and takes no notice of what it
   take(states, "destroy resource name:data");
   assert.equal(states.of("data"), null);
   assert.equal(states.named(200), null);
+});
+
+Deno.test("a comparison is complete only if DRBD has ended it without losing the connection", () => {
+  const to = (state: string) => `change peer-device name:data volume:0 replication:${state}`;
+  const exists = "exists peer-device name:data volume:0 replication:Established peer-disk:UpToDate";
+  const cases = [
+    // The events of a busy host come later than the answer of `drbdadm verify`.
+    [[], "running"],
+    [[to("VerifyS")], "running"],
+    [[to("VerifyS"), "change peer-device name:data volume:0 resync-suspended:no"], "running"],
+    [[to("VerifyS"), to("Established")], "completed"],
+    [[to("VerifyS"), to("Off"), to("WFBitMapS"), to("Established")], "interrupted"],
+    [[to("VerifyS"), to("Established"), to("Off"), to("Established")], "interrupted"],
+    [[to("VerifyS"), "destroy peer-device name:data volume:0"], "interrupted"],
+    [[to("VerifyS"), exists], "interrupted"],
+    [[exists], "interrupted"],
+  ] as const;
+  for (const [lines, wanted] of cases) {
+    const states = new DrbdStates();
+    take(states, [exists, to("VerifyS"), to("Established")].join("\n"));
+    const before = states.comparisonsOf("data");
+    take(states, lines.join("\n"));
+    assert.equal(comparisonOutcome(before, states.comparisonsOf("data")), wanted, lines.join("; "));
+  }
 });
