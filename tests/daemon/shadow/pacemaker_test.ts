@@ -1,10 +1,15 @@
-/** `pentad shadow` beside a real Pacemaker on two hosts: a drain, the way back, and a death. */
+/**
+ * `pentad shadow` beside a real Pacemaker on two hosts: a drain, the way back, and a death.
+ * PENTAD_TEST_SHADOW_MINUTES: for how long nothing happens, half before the drain and half after it.
+ */
 import assert from "node:assert/strict";
+import { pause } from "../../support/local_cluster.ts";
 import { hostsMissing, reportOf, withHosts } from "./foreign_hosts.ts";
 import { formPacemaker, PACEMAKER } from "./pacemaker_hosts.ts";
 
 const MISSING = await hostsMissing(PACEMAKER);
 if (MISSING !== null) console.log(`skipped: a shadow of Pacemaker: ${MISSING}`);
+const QUIET_MS = 60_000 * Number(Deno.env.get("PENTAD_TEST_SHADOW_MINUTES") ?? 0) / 2;
 
 Deno.test({
   name: "the report of a shadow agrees with what Pacemaker did",
@@ -21,16 +26,20 @@ Deno.test({
       assert.ok(busy !== undefined && idle !== undefined);
       const standby = (value: string) =>
         idle.retried("crm_attribute", "--node", busy.name, "--name", "standby", "--update", value);
+      await pause(QUIET_MS);
       await standby("on");
       await busy.sees(new RegExp(`"vip":\\["${idle.name}"\\]`));
       await standby("off");
       await busy.sees(new RegExp(`"idle".*\n(.*\n)*.*"old1":"online","old2":"online"`));
+      await pause(QUIET_MS);
       await idle.powerCut();
       await busy.sees(new RegExp(`"${idle.name}":"lost".*"vip":\\["${busy.name}"\\]`));
       const last = shadows[hosts.indexOf(busy)];
       last?.kill("SIGTERM");
       assert.equal((await last?.status)?.code, 0, busy.log());
-      const death = (await reportOf(hosts)).at(-1);
+      const incidents = await reportOf(hosts);
+      if (QUIET_MS > 0) console.log(JSON.stringify(incidents, null, 1));
+      const death = incidents.at(-1);
       assert.ok(death?.nodes.some(({ node, to }) => node === idle.name && to === "lost"));
       const [service] = death?.services ?? [];
       assert.deepEqual(
