@@ -26,7 +26,7 @@ export {
 } from "./copies/databases.ts";
 export { type ComparisonCounts, comparisonOutcome, needsComparison } from "./copies/comparison.ts";
 export { differing, type DrbdProgress, parseProgress, timeLeft } from "./copies/drbd_progress.ts";
-export { type DrbdState, DrbdStates } from "./copies/drbd_states.ts";
+export { type DrbdState, DrbdStates, showsPeerCurrent } from "./copies/drbd_states.ts";
 export { ANSWERS } from "./copies/judge.ts";
 export {
   type CopyScene,

@@ -16,6 +16,12 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     put: "return { first: null, answer: ANSWERS.goOn };",
   },
   {
+    name: "late events of DRBD make an old copy current",
+    ...{ file: decisions, shape: DECISIONS, seeds: 1 },
+    find: 'if (gains && !(yield { step: "confirm", name })) return;',
+    put: 'if (gains) yield { step: "confirm", name };',
+  },
+  {
     name: "an old copy goes on alone",
     ...{ file, shape: JUDGE, seeds: 1 },
     find: "if (copies?.current.includes(self)) {",

@@ -114,6 +114,10 @@ Deno.test("copies 10067 of 2 nodes: a writer that had lost its lease stayed froz
   assert.deepEqual(playCopies(drawCopies(10067, PAIR)).violations, []);
 });
 
+Deno.test("copies 30884 of 2 nodes: DRBD's events came after its question, and an old copy counted as current", () => {
+  assert.deepEqual(playCopies(drawCopies(30884, PAIR)).violations, []);
+});
+
 Deno.test("a writer that somebody has replaced by hand is reported, and the copies meet again", () => {
   const times = Array.from({ length: 9 }, (_, index) => 8200 + 200 * index);
   const plan = {

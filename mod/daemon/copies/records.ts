@@ -14,11 +14,13 @@ import {
   type DiskChange,
   type DrbdStates,
   type KnownDisk,
+  showsPeerCurrent,
 } from "../../storage/mod.ts";
 import { runBounded } from "../../host/linux/system/command.ts";
 import type { TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import type { AnswerPipes, AskedQuestion } from "./pipes.ts";
+import { must } from "./programs.ts";
 import { beginFirstSync, useOldCopy } from "./setup.ts";
 
 const COMMAND = { limitMs: 60_000, bytesMax: 10_000 };
@@ -95,6 +97,8 @@ export class CopyRecords {
       case "barrier":
         await this.#parts.member.barrier();
         return true;
+      case "confirm":
+        return showsPeerCurrent(await must("drbdsetup", "events2", "--now", step.name), step.name);
       case "first-sync":
         await beginFirstSync(step.name, this.read(step.name).disk);
         return true;

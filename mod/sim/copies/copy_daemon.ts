@@ -18,6 +18,7 @@ import {
   type CopyQuestion,
   type CopyStep,
   type KnownDisk,
+  showsPeerCurrent,
 } from "../../storage/mod.ts";
 import type { Fact, Tag } from "../../streams.ts";
 import { wholeFile } from "../admin.ts";
@@ -149,6 +150,10 @@ export class CopyDaemon implements CopyNode {
         say(`${step.question.event}: answer ${step.status}`);
         disk.places[this.#at]?.helpers.answer(step.question.id, step.status);
         return resume(true);
+      case "confirm": {
+        const isCurrent = showsPeerCurrent(disk.places[this.#at]?.lines ?? "", step.name);
+        return this.#after(draw(prng, STATE_MS), () => resume(isCurrent));
+      }
       case "first-sync":
       case "use-old":
         // The simulated disk is never new, and nobody gives up a newer copy.

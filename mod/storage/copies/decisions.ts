@@ -60,12 +60,14 @@ export interface DiskChange {
  * - `change`: continues with whether a majority has stored it.
  * - `barrier`: continues once this node knows everything that was committed before; ends if no
  *   majority confirms that.
+ * - `confirm`: continues with whether DRBD, asked now, says that the peer has every write.
  * - `answer`, `first-sync`, `use-old`, `command`, `report`: continues once the process has its answer,
  *   DRBD its command, or the log its line.
  */
 export type CopyStep<Question extends CopyQuestion> =
   | { readonly step: "change"; readonly name: string; readonly change: DiskChange }
   | { readonly step: "barrier" }
+  | { readonly step: "confirm"; readonly name: string }
   | {
     readonly step: "answer";
     readonly name: string;
@@ -189,6 +191,10 @@ export class CopyDecisions<Question extends CopyQuestion> {
     // The disk can be used as soon as one copy is complete.
     const isNew = disk.isNew && state.own !== "UpToDate";
     if (seen === null && isNew === disk.isNew) return;
+    // DRBD's events may come later than its question. They then still show a connection, although this
+    // node has just been allowed to go on alone.
+    const gains = seen?.current.some((node) => !disk.current.includes(node)) === true;
+    if (gains && !(yield { step: "confirm", name })) return;
     const reason = isNew === disk.isNew ? "as DRBD shows" : "the first copy is complete";
     const next = { ...(seen ?? disk), isNew };
     yield { step: "change", name, change: { version, disk: next, reason } };

@@ -109,3 +109,11 @@ export class DrbdStates {
     }
   }
 }
+
+/** True if the output of `drbdsetup events2 --now` shows that the peer has every write to a disk. */
+export function showsPeerCurrent(output: string, name: string): boolean {
+  const states = new DrbdStates();
+  for (const line of output.split("\n")) states.take(line);
+  const state = states.of(name);
+  return state?.isConnected === true && state.peer === "UpToDate";
+}

@@ -78,6 +78,17 @@ Deno.test("the record is stored anew even if it says already what it should", ()
   assert.deepEqual(steps.map(({ step }) => step), ["change", "answer"]);
 });
 
+Deno.test("events that are older than an answer do not make the peer's copy current again", () => {
+  const scene = new Scene();
+  scene.disk = { ...DISK, current: ["a"] };
+  scene.show("Primary", "no", "Connected", "UpToDate", "UpToDate");
+  const late = scene.decisions.record("data");
+  assert.deepEqual(late.next().value, { step: "confirm", name: "data" });
+  assert.equal(late.next(false).done, true);
+  const [, change] = scene.look();
+  assert.ok(change?.step === "change" && change.change.disk.current.join() === "a,b");
+});
+
 Deno.test("each question is judged by itself, and its answer is repeated while it waits", () => {
   const scene = new Scene();
   scene.show("Primary", "fencing", "Connecting", "UpToDate", "DUnknown");
@@ -112,7 +123,7 @@ Deno.test("a copy that has just been overwritten does not count as current on it
   scene.show("Secondary", "no", "Connected", "UpToDate", "UpToDate");
   assert.deepEqual(scene.look(), []);
   scene.disk = { ...DISK, current: ["a"] };
-  const [step] = scene.look();
+  const [, step] = scene.look();
   assert.ok(step?.step === "change" && step.change.disk.current.join() === "a,b");
 });
 
