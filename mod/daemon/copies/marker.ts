@@ -19,6 +19,8 @@ export interface CopyMarker {
   readonly made: string;
   /** The volume that goes if the disk cannot be made. */
   readonly goes: string;
+  /** The device that was empty before, and is to be empty again if the disk cannot be made. */
+  readonly blank: string;
 }
 
 /** The names of the disks that were set up on this host. */
@@ -30,12 +32,16 @@ export function disksHere({ known }: Known): readonly string[] {
 
 export function readMarker({ known }: Known, name: string): CopyMarker {
   const path = `${known}/${name}`;
-  const [made = "", goes = ""] = isThere(path) ? smallText(path).split("\n") : [];
-  return { made, goes };
+  const [made = "", goes = "", blank = ""] = isThere(path) ? smallText(path).split("\n") : [];
+  return { made, goes, blank };
 }
 
-export function writeMarker({ known }: Known, name: string, { made, goes }: CopyMarker): void {
-  const [path, text] = [`${known}/${name}`, `${made}\n${goes}\n`];
+export function writeMarker(
+  { known }: Known,
+  name: string,
+  { made, goes, blank }: CopyMarker,
+): void {
+  const [path, text] = [`${known}/${name}`, `${made}\n${goes}\n${blank}\n`];
   if (!isThere(path) || smallText(path) !== text) {
     bytesDurable(path, new TextEncoder().encode(text));
   }

@@ -114,10 +114,14 @@ async function volumeOf(
   const { size, isNew } = disk;
   const wish = disk.devices[self] ?? "";
   const isMade = !isToBeMade(wish);
-  const { made, goes } = readMarker(places, name);
+  const { made, goes, blank } = readMarker(places, name);
   const place = isMade ? wish : await planVolume(name, wish, { size: size ?? 0, begun: goes });
   // Nobody has used the volume of a new disk, so it need not stay if the disk cannot be made.
-  writeMarker(places, name, { made, goes: isNew && (!isMade || goes === place) ? place : "" });
+  writeMarker(places, name, {
+    made,
+    goes: isNew && (!isMade || goes === place) ? place : "",
+    blank: isNew ? blank : "",
+  });
   if (!isMade) await makeVolume(place, size ?? 0);
   const device = await openVolume(place);
   if (size === null || await bytesOf(device) >= volumeBytes(size)) return { place, device };
@@ -160,7 +164,7 @@ async function provideMetadata(
     }
   }
   await must("drbdadm", "create-md", "--force", name);
-  writeMarker(places, name, { made: place, goes });
+  writeMarker(places, name, { made: place, goes, blank: disk.isNew ? place : "" });
 }
 
 /**
@@ -209,8 +213,10 @@ export async function takeDownCopy(name: string, places: CopyPlaces): Promise<vo
       if (isThere(left)) Deno.removeSync(left);
     }
   }
-  const { goes } = readMarker(places, name);
+  const { goes, blank } = readMarker(places, name);
   if (goes !== "") await deleteVolume(goes);
+  // With DRBD's signature left on it, the device would be refused when the command is repeated.
+  else if (blank !== "") await run("wipefs", "--all", "--types", "drbd", blank);
   removeMarker(places, name);
 }
 
