@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { FormerManager } from "../ha/agents/action.ts";
 import { definitionFault } from "../ha/agents/exec_client.ts";
 import {
   checkRules,
@@ -14,6 +15,7 @@ import {
   resourceFault,
   type Section,
   switchOf,
+  withProperties,
 } from "../ha/mod.ts";
 
 export { parseSections, propertiesOf, type Section, switchOf };
@@ -136,5 +138,18 @@ export function finishedAdoption(text: string): string | null {
     const lines = section.lines.filter((line) => !("key" in line && done.includes(line.key)));
     return { ...section, lines };
   });
+  return printSections({ ...file, sections });
+}
+
+/**
+ * Returns `ha/resources.cfg` in which one resource is wanted started, and is to be taken over from
+ * `former`; with null, it has been.
+ */
+export function withAdoption(text: string, id: string, former: FormerManager | null): string {
+  const file = parseSections(text);
+  const changes = { state: "started", [MARK]: former };
+  const sections = file.sections.map((section) =>
+    `${section.type}:${section.id}` === id ? withProperties(section, changes) : section
+  );
   return printSections({ ...file, sections });
 }

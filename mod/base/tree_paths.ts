@@ -7,3 +7,6 @@
 
 /** The file of users' commands that the manager has not carried out yet. */
 export const COMMANDS_FILE = "ha/crm_commands";
+
+/** The definitions of all resources. */
+export const RESOURCES_FILE = "ha/resources.cfg";

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { COMMANDS_FILE } from "../base/tree_paths.ts";
+import { COMMANDS_FILE, RESOURCES_FILE } from "../base/tree_paths.ts";
 import { NOTHING_DEFINED } from "../base/text/nothing_defined.ts";
 import { decodeText, encodeText } from "../base/codec/bytes.ts";
 import { requestId, type ResourceId, resourceId } from "../base/id.ts";
@@ -26,7 +26,6 @@ const OUTDATED: readonly string[] = [
   "config.version-mismatch",
   "config.expired-request",
 ];
-const RESOURCES_FILE = "ha/resources.cfg";
 export const RULES_FILE = "ha/rules.cfg";
 export const DATACENTER_FILE = "datacenter.cfg";
 

@@ -8,6 +8,8 @@ import type { DiskRequest } from "../disk/add.ts";
 import type { ScheduledRequest } from "../disk/scheduled_add.ts";
 import { duration } from "../options.ts";
 
+const NO_RESOURCE = "for the disk of a virtual machine, which needs no resource for it";
+
 export function diskCommand(cli: Cli): CommandUnknownOpts {
   const add = new Command("add")
     .description("make a disk of which two nodes have a copy each, written at the same time")
@@ -23,7 +25,7 @@ export function diskCommand(cli: Cli): CommandUnknownOpts {
       "--network <cidr>",
       "copy over this network: 10.1.0.0/24 (default: migration in datacenter.cfg, else that of heartbeats)",
     )
-    .option("--no-resource", "for the disk of a virtual machine, which needs no resource for it")
+    .option("--no-resource", NO_RESOURCE)
     .option(
       "--every <time>",
       "send snapshots of --from to the other nodes, in place of each write: 15m; it is a btrfs " +
@@ -88,7 +90,10 @@ function changes(cli: Cli): readonly CommandUnknownOpts[] {
   const adopt = new Command("adopt")
     .description("take over a disk that DRBD has already, while it is in use")
     .argument("<name>", "the name of its DRBD resource on this host")
-    .action(async (name) => await (await import("../disk/adopt.ts")).adoptDisk(cli, name));
+    .option("--no-resource", NO_RESOURCE)
+    .action(async (name, options) => {
+      await (await import("../disk/adopt.ts")).adoptDisk(cli, name, options);
+    });
   return [grow, move, adopt];
 }
 

@@ -15,6 +15,7 @@ import { makeFoldersAbove, writeTreeFile } from "../client/tree_file.ts";
 import { untilDisk } from "./change.ts";
 import { allDisks } from "./disks.ts";
 import { type FoundResource, parseResource } from "./drbd_resource.ts";
+import { adoptResource } from "./resource.ts";
 
 const LIMITS = { limitMs: 10_000, bytesMax: 64 * 1024 };
 
@@ -24,7 +25,11 @@ interface KnownNode {
   readonly peer: string;
 }
 
-export async function adoptDisk(cli: Cli, name: string): Promise<void> {
+export async function adoptDisk(
+  cli: Cli,
+  name: string,
+  { resource }: { readonly resource: boolean },
+): Promise<void> {
   const refuse = (why: string) => new ProblemError("storage.no-adoption", why);
   if (!isDiskName(name)) throw new ProblemError("cli.usage", `"${name}" is no name for a disk`);
   if ((await allDisks(cli)).has(name)) {
@@ -52,7 +57,9 @@ export async function adoptDisk(cli: Cli, name: string): Promise<void> {
   cli.print.note(
     `pentad now decides which copy is used; the former file is ${name}.res.before-pentad`,
   );
-  cli.print.note(`to have the disk follow its users: pentad ha add disk:${name}`);
+  if (!resource) return;
+  await adoptResource(cli, name, disk.nodes);
+  cli.print.note("next, add what uses the disk, such as its file system, in a group behind it");
 }
 
 /** Describes a found resource as pentad's disk; or says why that is impossible. Pure. */

@@ -1,19 +1,62 @@
 /** The resource of a disk, the rule that keeps it on the nodes with a copy, and its record. @module */
+import { withAdoption } from "../../api/imported_sections.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { RESOURCES_FILE } from "../../base/tree_paths.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 import { isProblem } from "../client/config_change.ts";
-import { removeTreeFile } from "../client/tree_file.ts";
+import { untilSettled } from "../client/outcome.ts";
+import { editTreeFile, removeTreeFile } from "../client/tree_file.ts";
+
+/** Both nodes look whether they write; a look that fails is repeated after a minute. */
+const ADOPT_MS = 300_000;
 
 /** Makes a resource that runs only on these nodes, because no other has a copy. */
 export async function addResource(cli: Cli, name: string, nodes: readonly string[]): Promise<void> {
+  const path = await addStopped(cli, name, nodes);
+  await cli.client.change("PATCH", path, { json: { state: "started" }, limitMs: cli.waitMs });
+}
+
+/** Like {@link addResource}; if one of the nodes writes to the disk already, it goes on doing so. */
+export async function adoptResource(
+  cli: Cli,
+  name: string,
+  nodes: readonly string[],
+): Promise<void> {
+  const path = await addStopped(cli, name, nodes);
+  const mark = (former: "drbdadm" | null) => {
+    const edit = (text: string) => withAdoption(text, `disk:${name}`, former);
+    return editTreeFile(cli, RESOURCES_FILE, edit, `disk ${name}: taken over where it is in use`);
+  };
+  await mark("drbdadm");
+  await untilSettled(cli, path, true, ADOPT_MS);
+  await mark(null);
+}
+
+/** Adds the resource, and its rule before it may start. Returns the resource's URL. */
+async function addStopped(cli: Cli, name: string, nodes: readonly string[]): Promise<string> {
   const id = `disk:${name}`;
-  const change = (method: string, path: string, json: unknown) =>
-    cli.client.change(method, path, { json, limitMs: cli.waitMs });
-  await change("POST", "/v1/ha/resources", { id, state: "stopped" });
+  const post = (path: string, json: unknown) =>
+    cli.client.change("POST", path, { json, limitMs: cli.waitMs });
+  await post("/v1/ha/resources", { id, state: "stopped" });
   const rule = { id: ruleOf(name), kind: "node-affinity", resources: [id], nodes, strict: true };
-  await change("POST", "/v1/ha/rules", rule);
-  await change("PATCH", `/v1/ha/resources/${encodeURIComponent(id)}`, { state: "started" });
+  await post("/v1/ha/rules", rule);
+  return `/v1/ha/resources/${encodeURIComponent(id)}`;
+}
+
+/**
+ * Tries at once to start what has failed everywhere, as the manager does every few minutes. Which of
+ * these resources waited for a disk is known only to their nodes.
+ */
+export async function retryFailed(cli: Cli): Promise<void> {
+  const { resources } = await cli.client.get<StatusDocument>("/v1/status");
+  for (const { id, state, wanted } of resources) {
+    if (state !== "error" || wanted !== "started") continue;
+    const path = `/v1/ha/resources/${encodeURIComponent(id)}`;
+    // deno-lint-ignore no-await-in-loop -- all orders go into the same file
+    await cli.client.change("PATCH", path, { json: { state: "started" } });
+    cli.print.note(`"${id}" is tried again; for the result: pentad ha log ${id}`);
+  }
 }
 
 /** Throws if a disk is still a resource, whose data would be lost with it. */

@@ -8,6 +8,7 @@
 import { type Adoption, adoptionIn, finishedAdoption } from "../../api/imported_sections.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Millis } from "../../base/time.ts";
+import { RESOURCES_FILE } from "../../base/tree_paths.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 import { type Look, untilDone } from "../client/outcome.ts";
@@ -16,7 +17,6 @@ import { askPacemaker, DISCONNECTED } from "../shadow/observe/programs.ts";
 import { applyImport, tryImport } from "./apply.ts";
 import type { Plan } from "./plan.ts";
 
-const RESOURCES_FILE = "ha/resources.cfg";
 /** The program that must have ended on each node. */
 const PROGRAMS = { keepalived: "keepalived", Pacemaker: "pacemakerd" } as const;
 const GUEST = /^(vm|ct):/;

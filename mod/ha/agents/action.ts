@@ -117,9 +117,10 @@ export interface CtAction {
 
 /**
  * Programs from which pentad takes over resources, by their names in /proc/PID/comm: they leave what
- * they started as it is if they end in the right way.
+ * they started as it is if they end in the right way. `drbdadm` stands for whoever made a node
+ * the writer of a replicated disk.
  */
-export const FORMER_MANAGERS = ["keepalived", "pacemakerd"] as const;
+export const FORMER_MANAGERS = ["keepalived", "pacemakerd", "drbdadm"] as const;
 /** The cluster manager that ran a resource before pentad. */
 export type FormerManager = (typeof FORMER_MANAGERS)[number];
 

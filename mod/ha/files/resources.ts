@@ -23,9 +23,11 @@ import {
   holdingInSlices,
   sectionFault,
 } from "./last_good.ts";
+import { RESOURCES_FILE } from "../../base/tree_paths.ts";
 import { propertiesOf, type Section, switchOf } from "./section_config.ts";
 
-export const RESOURCES_FILE = "ha/resources.cfg";
+export { RESOURCES_FILE };
+
 /** Maximum number of resources in a cluster. */
 export const RESOURCES_MAX = 10_000;
 /**

@@ -1,7 +1,7 @@
 /** The driver of replicated disks, with a DRBD that refuses. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
-import type { Done } from "../../../mod/ha/agents/agent_driver.ts";
+import { type Done, NOT_FOUND } from "../../../mod/ha/agents/agent_driver.ts";
 import { DiskDriver } from "../../../mod/ha/agents/disk/disk_driver.ts";
 import type { ProcessPort } from "../../../mod/host/ports.ts";
 
@@ -23,6 +23,7 @@ function host(role: string, statuses: Readonly<Record<string, number>> = {}) {
       done({ status: statuses[words] ?? 0, failure: null, output: `${role}\n` });
     },
     stop: (_id, _graceMs, done) => done(null, false),
+    made: () => void ran.push("made"),
     free: () => void ran.push("free"),
   };
   return { ran, driver: new DiskDriver(port as ProcessPort) };
@@ -65,6 +66,17 @@ Deno.test("a disk that an interrupted start has left behind is taken", () => {
   assert.deepEqual(node.ran.slice(0, 3), [
     ...["drbdadm role data", "secondary data", "pentad-copy before-promotion data"],
   ]);
+});
+
+Deno.test("an adopted disk stays on the node that writes, without a change of its role", () => {
+  const find = ({ driver }: ReturnType<typeof host>) =>
+    ends((done) => driver.find({ ...SPEC, calledOff: () => false }, done));
+  const writer = host("Primary/Secondary");
+  assert.equal(find(writer), null);
+  assert.deepEqual(writer.ran, ["drbdadm role data", "hold 1", "made"]);
+  assert.equal(find(host("Secondary/Primary")), NOT_FOUND);
+  assert.equal(find(host("", { "drbdadm role data": 1 })), NOT_FOUND);
+  assert.match(find(host("", { "drbdadm role data": 20 })) ?? "", /exited with 20/);
 });
 
 Deno.test("a disk that stays in use is still held", () => {

@@ -13,9 +13,11 @@ import {
   holdFor,
   type KindDriver,
   type MonitorSpec,
+  NOT_FOUND,
   once,
   type Starting,
   type StartSpec,
+  takeOver,
   unchecked,
 } from "../agent_driver.ts";
 import { changeOf, Drbd, failureOf, isAbsent, LOOK_MS, wordsOf } from "./drbd.ts";
@@ -42,6 +44,15 @@ export class DiskDriver implements KindDriver<DiskAction> {
         const why = `disk ${disk} is already in use on this node, without this resource`;
         done(once(`${why}: a virtual machine brings its disks with it`));
       });
+    });
+  }
+
+  /** Only for `pentad disk adopt`: any other writer may belong to a virtual machine. */
+  find(spec: Starting<DiskAction>, done: Done): void {
+    this.#look(spec, (result) => {
+      if (result.status !== 0 && !isAbsent(result)) return done(once(wordsOf("role", result)));
+      if (!isWriter(result)) return done(once(NOT_FOUND));
+      takeOver(this.#processes, { spec, undo: [this.#drbd.demotion(spec.action.disk)] }, done);
     });
   }
 
