@@ -29,6 +29,21 @@ const GROUP = "mkdir -p /etc/lvm && " +
 const ACTIVATE = "modprobe -a loop dm_mod; losetup /dev/loop5 /disk/vg.img; " +
   "vgchange --activate y vg0";
 
+/** Drops what this host's DRBD sends for pentad's first disk, until the host boots. */
+const LOSE_DRBD = "ip rule add ipproto tcp dport 5420 blackhole && " +
+  "ip rule add ipproto tcp sport 5420 blackhole";
+
+/** A DRBD resource that somebody has set up without pentad. */
+const FOREIGN = `resource old {
+  device /dev/drbd0; disk /dev/loop3; meta-disk internal;
+  on h1 { address 10.77.1.1:7788; }
+  on h2 { address 10.77.1.2:7788; }
+}
+`;
+const FOREIGN_UP = "modprobe -a loop drbd && truncate -s 16M /disk/old.img && " +
+  "losetup /dev/loop3 /disk/old.img && cp /lab/old.res /etc/drbd.d/ && " +
+  "drbdadm create-md --force old && drbdadm up old";
+
 /** A command that ends when DRBD on the node that writes says this of the other copy. */
 function untilCopy(state: string): string {
   return `until grep -Eq 'ds:UpToDate/(${state})' /proc/drbd; do sleep 0.01; done`;
@@ -91,6 +106,14 @@ lab("whatever fails, every acknowledged write is there, and only one node writes
     await host.must(`${PREPARE}; sed -i '1a ${PREPARE}' /disk/boot.sh; sync`);
   }
   const command = await commandOn(trio.nodes[0], trio);
+  // The first attempt is refused, and must leave the other node's device as it was.
+  const [a, b] = trio.nodes;
+  await b.host.must("mkswap /dev/loop0");
+  await assert.rejects(command("disk add data --from /dev/loop0"), /is not empty .*TYPE="swap"/);
+  await b.host.must("wipefs --all /dev/loop0");
+  await until("the device is empty again", LATE_SECONDS, async () => {
+    return (await a.host.run("[ ! -e /etc/drbd.d/data.res ] && ! blkid -p /dev/loop0")).code === 0;
+  });
   assert.equal(await command("disk add data --from /dev/loop0"), DEVICE);
   await current(trio, "both");
   const ledger = new Ledger(trio.lab, DEVICE);
@@ -171,6 +194,56 @@ lab(
     await removeDisk(command, "shop");
   },
 );
+
+lab(
+  "an old copy is used only after its loss is accepted, and the newer one is replaced",
+  async (trio) => {
+    await Deno.copyFile(WRITER, `${trio.lab.share}/blocks.sh`);
+    const device = await (await commandOn(trio.nodes[0], trio))("disk add last --size 4M");
+    await current(trio, "both", "last");
+    const owner = await writer(trio, trio.nodes, "last");
+    const other = trio.other(owner);
+    const command = await commandOn(other, trio);
+    await owner.host.must(`/lab/blocks.sh ${device} 1 5 && ${LOSE_DRBD}`);
+    await current(trio, `only ${owner.name}`, "last");
+    await owner.host.must(`/lab/blocks.sh ${device} 6 9`);
+    await owner.host.cut();
+    await other.until(
+      "the old copy is refused",
+      ({ resources }) => resources.some(({ id, state }) => id === "disk:last" && state === "error"),
+      BACK_SECONDS,
+    );
+    const use = `disk use last --on ${other.name}`;
+    await assert.rejects(command(use), /storage.would-lose/);
+    await command(`${use} --accept-loss`);
+    await writer(trio, [other], "last");
+    await other.host.must(`/lab/blocks.sh ${device} check 5`);
+
+    await trio.whole();
+    await command(`disk replace last --on ${owner.name}`);
+    await current(trio, "both", "last");
+    await removeDisk(command, "last");
+  },
+);
+
+lab("a disk that DRBD has already is taken over while it is mounted", async (trio) => {
+  await Deno.writeTextFile(`${trio.lab.share}/old.res`, FOREIGN);
+  await Promise.all(trio.nodes.map(({ host }) => host.must(FOREIGN_UP)));
+  // Whichever node the scores favour, the one that writes must keep the disk.
+  const busy = await trio.serving();
+  await busy.host.must(
+    "timeout 60 drbdadm wait-connect old && drbdadm new-current-uuid --clear-bitmap old && " +
+      "drbdadm primary old && mkfs.ext4 -q /dev/drbd0 && mkdir -p /mnt/old && " +
+      "mount /dev/drbd0 /mnt/old",
+  );
+  const command = await commandOn(trio.other(busy), trio);
+  await command("disk adopt old");
+  assert.equal(await writer(trio, trio.nodes, "old"), busy);
+  await busy.host.must("echo kept > /mnt/old/file && umount /mnt/old");
+  const definitions = await busy.api("GET", "/v1/config/ha/resources.cfg");
+  assert.doesNotMatch(await definitions.text(), /adopt/);
+  await removeDisk(command, "old");
+});
 
 /** Runs pentad's command on a host. */
 type Command = (words: string) => Promise<string>;

@@ -5,6 +5,7 @@ import { formatMillis } from "../../base/time.ts";
 import type { Cli } from "../cli.ts";
 import { localDate } from "../output/status.ts";
 import { changeDisk, storedDisk } from "./change.ts";
+import { retryFailed } from "./resource.ts";
 
 export async function useCopy(
   cli: Cli,
@@ -26,6 +27,7 @@ export async function useCopy(
     (before) => withLoss(before, on),
     `${on} is used, and a loss accepted`,
   );
+  await retryFailed(cli);
   cli.print.note(`${on} is used from now on: ${lost}`);
   cli.print.note(`${newer} keeps its copy apart, until: pentad disk replace ${name} --on ${newer}`);
 }

@@ -214,7 +214,9 @@ export class CopyDecisions<Question extends CopyQuestion> {
     const { self } = this.#node;
     const isReplaced = isFrozen && !disk.current.includes(self);
     const isForgotten = isFrozen && !this.#asked.has(name);
-    const isIdle = isStandAlone ? !isSplit && (!isFrozen || isForgotten) : isForgotten;
+    // Copies that have gone apart meet again once the old one is replaced, if this one waits for it.
+    const mayConnect = !isSplit || disk.current.join() === self;
+    const isIdle = isStandAlone ? mayConnect && (!isFrozen || isForgotten) : isForgotten;
     if (!isIdle && !isReplaced) return void this.#idle.delete(name);
     const now = this.#node.now();
     const { since, commands } = this.#idle.get(name) ?? { since: now, commands: 0 };

@@ -71,17 +71,21 @@ export function judgePromotion(
  *
  * DRBD may overwrite a copy that is current: if both are equal except for writes that nobody
  * acknowledged, after the crash of a writer. The node that has it then gives its place away.
+ *
+ * A copy that a person has given up is never the source. Its node connects it after a restart, before
+ * it learns of that; any answer but `true` makes DRBD end the connection.
  */
-export function judgeResync<Copies extends DiskCopies>(
+export function judgeResync<Copies extends DiskCopies & { readonly rejected?: readonly string[] }>(
   copies: Copies | null,
   { self, target, now }: {
     readonly self: string;
     readonly target: string;
     readonly now: number;
   },
-): Judgement<Copies, true> {
+): Judgement<Copies, true | CopyAnswer> {
   const source = copies?.nodes.find((name) => name !== target);
   if (copies === null || source === undefined) return { first: null, answer: null };
+  if (copies.rejected?.includes(source)) return { first: null, answer: ANSWERS.beOld };
   if (copies.current.includes(self)) return { first: only(copies, source, now), answer: true };
   return { first: null, answer: self === target ? true : null };
 }

@@ -107,6 +107,29 @@ Deno.test("a copy is overwritten only after it has lost its place in the record"
   }
 });
 
+Deno.test("a copy that was given up overwrites nothing", () => {
+  const cases = [["before-resync-target", "b"], ["before-resync-source", "a"]] as const;
+  for (const [event, givenUp] of cases) {
+    const scene = new Scene();
+    scene.disk = { ...DISK, current: [givenUp === "a" ? "b" : "a"], rejected: [givenUp] };
+    const [barrier, answer] = stepsOf(scene.ask(event));
+    assert.equal(barrier?.step, "barrier");
+    assert.ok(answer?.step === "answer" && answer.status !== 0);
+  }
+});
+
+Deno.test("of copies that have gone apart, only the current one waits for a connection", () => {
+  for (const [current, verbs] of [["a", ["connect"]], ["b", []]] as const) {
+    const scene = new Scene();
+    scene.disk = { ...DISK, current: [current] };
+    scene.show("Secondary", "no", "StandAlone", "UpToDate", "DUnknown");
+    scene.decisions.states.take("call helper name:data helper:split-brain");
+    scene.look();
+    scene.clock += 10_000;
+    assert.deepEqual(scene.look().flatMap((each) => "verb" in each ? each.verb : []), verbs);
+  }
+});
+
 Deno.test("a promotion waits while both copies are equal, and the other node is about to say so", () => {
   const scene = new Scene();
   scene.disk = { ...DISK, current: ["b"] };
