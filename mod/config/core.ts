@@ -405,6 +405,7 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
   #settle(): void {
     const raft = this.#raft;
     advanceCommit(raft);
+    this.#standing.retractSpec();
     this.#apply();
     answerBarriers(raft, this.#replica.applied);
     // A leader that is being removed leads until its removal is committed, without counting its own

@@ -25,6 +25,7 @@ import { toHex } from "../base/codec/bytes.ts";
 import { KEY_BYTES } from "../base/codec/seal.ts";
 import type { Settings } from "../base/settings.ts";
 import { timingOf, type TimingRow, timingTable } from "../base/timing.ts";
+import { EPOCH, type Instant } from "../base/time.ts";
 import {
   type EventLine,
   type MountStatus,
@@ -133,6 +134,7 @@ export class Daemon implements RunningNode {
    * Settles once a node that failed has been restarted, or once it is certain that it will not be.
    */
   #outlasting: Promise<void> = Promise.resolve();
+  #sampledAt: Instant = EPOCH;
   #failed: { readonly code: ProblemCode; readonly why: string } | null = null;
 
   /**
@@ -337,6 +339,26 @@ export class Daemon implements RunningNode {
     await this.record.flushed();
     return await this.#pool.ask("events", { state: this.#settings.state, ask });
   };
+
+  readonly provenTiming: RunningNode["provenTiming"] = async (from) => {
+    await this.record.flushed();
+    return await this.#pool.ask("timing", { state: this.#settings.state, from });
+  };
+
+  /** Writes a sample of the node's state to the event record. */
+  sample(): void {
+    const runtime = this.#running?.runtime;
+    if (runtime === undefined) return this.record.sample(this.overview());
+    const late = runtime.node.heartbeat.mostLateAfter(this.#sampledAt);
+    this.#sampledAt = runtime.now();
+    const { spec } = runtime;
+    this.record.sample(
+      this.overview(),
+      late
+        ? [nameOf(spec, late.node), Math.round(late.ms), timingOf(spec.profile).beatMs]
+        : undefined,
+    );
+  }
 
   readonly capture: RunningNode["capture"] = () => Promise.resolve(this.#reader().captures.open());
 

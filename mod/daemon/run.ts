@@ -143,7 +143,7 @@ class Service {
     this.#timers = [
       notify,
       setInterval(() => daemon.watch.look(), LOOK_MS),
-      setInterval(() => daemon.record.sample(daemon.overview()), SAMPLE_MS),
+      setInterval(() => daemon.sample(), SAMPLE_MS),
     ];
   }
 

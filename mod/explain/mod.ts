@@ -10,3 +10,10 @@ export { sentenceOf, summaryOf, timelineOf } from "./summary.ts";
 export { isThere, outOfTouch, profileOf, witnessVotes } from "./standing.ts";
 export type { Warning } from "./warning.ts";
 export { type Note, notesOf, THIRD_VOTE, warningsOf } from "./warnings.ts";
+export {
+  CONFIDENCE,
+  type LatenessSample,
+  type ProfileVerdict,
+  type ProvenTiming,
+  provenTiming,
+} from "./proven_timing.ts";

@@ -362,9 +362,12 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       case "heartbeat.lease":
         return this.#onLease(fact);
       case "config.spec":
-      case "heartbeat.agreed":
+      case "heartbeat.agreed": {
+        const { profile } = this.#context.timing;
         this.#context.note(fact);
+        if (profile !== this.#context.timing.profile) this.#onProfile();
         return this.#noteNodes();
+      }
       case "config.position":
         this.#position = fact.position;
         return;
@@ -484,6 +487,17 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     const because = reason(why, { ms: Math.round(this.#context.now - provenAt) });
     this.#context.tell({ fact: "ha.guard", state: "held", until, because });
     return because;
+  }
+
+  /**
+   * Called when the timing profile has changed, which happens only while HA is disarmed. A node that
+   * lags behind may never have suspended its lease; once it reports again, the manager relies on the new
+   * timeouts.
+   */
+  #onProfile(): void {
+    this.#lease.limit(this.#context.timing.leaseMs);
+    if (this.#lease.held) this.#tellHeld();
+    this.#arming.reopen();
   }
 
   /** Called when a new lease tenure begins. */

@@ -8,7 +8,7 @@ import { type ClusterSpec, memberOf } from "../base/cluster/cluster.ts";
 import type { Core } from "../base/core.ts";
 import type { NodeId } from "../base/id.ts";
 import { reason } from "../base/reason.ts";
-import { after, earliest, EPOCH, type Instant, latest } from "../base/time.ts";
+import { after, earliest, EPOCH, type Instant, latest, type Millis } from "../base/time.ts";
 import type { Fact, Position, Vitals } from "../streams.ts";
 import { beatOf } from "./beat.ts";
 import { HeartbeatContext } from "./context.ts";
@@ -54,6 +54,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   #description = { index: 0, settled: false };
   #agreed = false;
   #rewound = false;
+  /** Until this instant, heartbeats may still come at the interval of an earlier profile. */
+  #steadyFrom: Instant = EPOCH;
 
   constructor(options: HeartbeatOptions, now: Instant) {
     this.#options = options;
@@ -114,6 +116,15 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     const { received } = this.#gate;
     const peers = this.#roster.show();
     return { received, sent: this.#sent, refused: this.#gate.refused(), peers };
+  }
+
+  /** The heartbeat that was most late after this instant; null if none has arrived since then. */
+  mostLateAfter(since: Instant): { readonly node: NodeId; readonly ms: Millis } | null {
+    const all = [...this.#roster.peers].flatMap(([node, { lateness }]) => {
+      const ms = lateness.worstAfter(since);
+      return ms === null ? [] : [{ node, ms }];
+    });
+    return all.sort((a, b) => b.ms - a.ms)[0] ?? null;
   }
 
   /** Why the newest packet was dropped; null if it was not. */
@@ -187,6 +198,7 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     const { self, boot } = this.#options;
     const { now, timing: { deadMs } } = this.#context;
     peer.incarnations.pauseMs = deadMs / 2;
+    const gapMs = header.boot === peer.boot ? now - (peer.incarnations.current?.at ?? now) : 0;
     const newest = peer.incarnations.recordPacket(header.boot, header.link, header.seq, now);
     const echo = beat.echoes.find((each) => each.node === self && each.boot === bootTag(boot));
     const sentAt = echo === undefined ? null : this.#proof.sentAt(echo.seq);
@@ -214,6 +226,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     // Ignore the payload of an out-of-order heartbeat: a newer one has already been processed.
     if (newest) {
       peer.storeBeat(beat);
+      // How long the peer has held our heartbeat shows a gap in the other direction.
+      this.#recordLateness(peer, Math.max(gapMs, echo?.heldMs ?? 0));
       const there = wallSecondsIn(beat, peer.member.id);
       const here = this.#options.wall?.at(now);
       peer.clockAhead = there === null || here === undefined ? null : there - here;
@@ -229,6 +243,11 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     }
     this.#roster.refresh(peer);
     this.#roster.refreshView();
+  }
+
+  #recordLateness(peer: Peer, gapMs: Millis): void {
+    const { now, timing: { beatMs } } = this.#context;
+    if (now >= this.#steadyFrom) peer.lateness.record(Math.max(0, gapMs - beatMs), now);
   }
 
   /**
@@ -285,13 +304,7 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
       case "join.keys":
         return this.#gate.setKeys(fact.keys);
       case "config.spec":
-        this.#context.setSpec(fact.spec, fact.index, {
-          forced: fact.forced === true,
-          witnessHeld: this.#roster.witnessHeld,
-        });
-        this.#roster.track();
-        this.#tellAgreed();
-        return this.#roster.refreshView();
+        return this.#onSpec(fact);
       case "config.open":
         this.#context.setOpen(fact.specs);
         return this.#roster.refreshView();
@@ -325,6 +338,20 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
       default:
         return;
     }
+  }
+
+  #onSpec({ spec, index, forced }: Extract<Fact, { fact: "config.spec" }>): void {
+    const { now, timing: before } = this.#context;
+    const { witnessHeld } = this.#roster;
+    this.#context.setSpec(spec, index, { forced: forced === true, witnessHeld });
+    if (spec.profile !== before.profile) {
+      // Members that already use a faster profile do not wait for the rest of the old interval.
+      this.#nextBeat = earliest(this.#nextBeat, now);
+      this.#steadyFrom = after(now, before.deadMs);
+    }
+    this.#roster.track();
+    this.#tellAgreed();
+    this.#roster.refreshView();
   }
 
   #tellAgreed(): void {

@@ -69,6 +69,8 @@ export interface HeartbeatView {
      * heartbeat.
      */
     readonly online: readonly NodeId[];
+    /** True if the node's heartbeats show that it runs a later version than 0.1.0. */
+    readonly isUpgraded: boolean;
     /** How often contact to the node was lost in the last ten minutes. */
     readonly losses: number;
     readonly links: readonly {

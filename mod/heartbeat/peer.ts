@@ -8,6 +8,7 @@ import type { BootId, NodeId } from "../base/id.ts";
 import { after, earliest, EPOCH, type Instant, latest, type Millis } from "../base/time.ts";
 import type { MemberState, Vitals } from "../streams.ts";
 import { vitalsOf } from "./beat.ts";
+import { Lateness } from "./lateness.ts";
 import { Link } from "./link.ts";
 import { Incarnations } from "./incarnations.ts";
 import {
@@ -45,6 +46,7 @@ export interface Told {
 /** One member as this node knows it. */
 export class Peer {
   readonly incarnations = new Incarnations();
+  readonly lateness = new Lateness();
   /** When this node began to watch for the peer. */
   readonly since: Instant;
   state: MemberState = "unknown";

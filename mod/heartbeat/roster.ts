@@ -212,6 +212,7 @@ export class Roster {
       twin: peer.twin,
       clockAhead: peer.clockAhead,
       online: (peer.beat?.online ?? []) as readonly NodeId[],
+      isUpgraded: peer.namesDescription,
       losses: peer.lostAt.filter((at) => now - at < LOSSES_MS).length,
       links: peer.links.map((link, at) => ({
         link: at,

@@ -471,4 +471,9 @@ export interface SampleLine {
   readonly free_bytes: number | null;
   /** For each other node: its name, its silence and the round trip time, in milliseconds. */
   readonly peers: readonly (readonly [string, number | null, number | null])[];
+  /**
+   * The heartbeat that was most late since the sample before: its node, its lateness and the interval
+   * of the profile, in milliseconds. Absent if none has arrived.
+   */
+  readonly late?: readonly [string, number, number];
 }

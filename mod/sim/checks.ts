@@ -135,7 +135,7 @@ export class Checks {
   }
 
   #onHeldUntil(node: SimNode, until: Instant): void {
-    const { leaseMs } = timingOf(this.#cluster.spec.profile);
+    const { leaseMs } = timingOf((node.runtime ?? this.#cluster).spec.profile);
     const provenAt = this.#leaseAt.get(node.id) ?? -Infinity;
     if (until <= provenAt + leaseMs + ROUNDING_MS) return;
     this.fail(

@@ -1,13 +1,41 @@
 /**
- * Mutants: deliberate mistakes in disarming the HA of a whole cluster and arming it again.
+ * Mutants: deliberate mistakes in disarming the HA of a whole cluster and arming it again,
+ * and in what is only done in between.
  *
  * @module
  */
 import { type Mutant } from "./mutant.ts";
 
 const DISARM = "tests/ha/files/disarm_test.ts";
+const PROFILE = "tests/sim/profile_test.ts";
 
 export const MODE_MUTANTS: readonly Mutant[] = [
+  {
+    name: "the timing profile changes while HA is armed",
+    file: "config/client/requests.ts",
+    find: "if (isDisarmed(rows())) return null;",
+    put: "if (isDisarmed(rows()) || raft.isVoter) return null;",
+    shape: PROFILE,
+    seeds: 1,
+  },
+  {
+    name: "a lease outlasts the change to a faster profile",
+    file: "ha/core.ts",
+    find: "this.#lease.limit(this.#context.timing.leaseMs);",
+    put: "",
+    shape: PROFILE,
+    only: "its lease",
+    seeds: 1,
+  },
+  {
+    name: "a watchdog keeps the timeout of the former profile",
+    file: "ha/core.ts",
+    find: "this.#arming.reopen();",
+    put: "",
+    shape: "tests/ha/core_test.ts",
+    only: "when the profile changes",
+    seeds: 1,
+  },
   {
     name: "a restore drill starts the resources",
     file: "daemon/backup/restore.ts",

@@ -233,3 +233,15 @@ Deno.test("who learns the history of a cluster tells none of its old faults", ()
   desk.run(1000);
   assert.equal(told(late).filter(isFault).length, 1);
 });
+
+Deno.test("a node that holds its lease opens its watchdog again when the profile changes", () => {
+  const desk = new Desk(1);
+  const node = desk.node(0);
+  desk.fact(node, { fact: "heartbeat.lease", majority: true, provenAt: instant(desk.now) });
+  node.take();
+  desk.fact(node, { fact: "config.spec", spec: { ...desk.spec, profile: "standard" }, index: 9 });
+  assert.deepEqual(
+    node.take().filter(({ kind }) => kind === "watchdog-disarm" || kind === "watchdog-open"),
+    [{ kind: "watchdog-disarm" }, { kind: "watchdog-open", timeoutMs: 10_000 }],
+  );
+});

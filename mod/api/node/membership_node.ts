@@ -1,5 +1,6 @@
 /** The part of a running node that manages members and leadership. @module */
 import type { ForceReport } from "../../base/cluster/force.ts";
+import type { ProfileName } from "../../base/timing.ts";
 
 /** A member as the config core sees it. */
 export interface MemberRow {
@@ -81,6 +82,8 @@ export interface MembershipNode {
    * the addresses are from its settings.
    */
   readdress(ask: ReaddressRequest | null): Promise<AddressChange>;
+  /** Changes the timing profile of the cluster, which must be disarmed and complete. */
+  changeProfile(profile: ProfileName): Promise<void>;
   /**
    * Transfers the leadership to the node `name`; if null, to the voter that is most up to date.
    * Returns the name of the new leader.

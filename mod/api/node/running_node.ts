@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { ProvenTiming } from "../../explain/mod.ts";
 import type { Account } from "../../base/account.ts";
 import type { ResourceId } from "../../base/id.ts";
 import type { TimingRow } from "../../base/timing.ts";
@@ -340,6 +341,8 @@ export interface RunningNode {
   resourceLog(ask: ResourceLogRequest): Promise<ResourceLog>;
   /** Events of this node, also from before its daemon started. */
   pastEvents(ask: PastEventsRequest): Promise<PastEvents>;
+  /** Judges the timing profiles by the heartbeats recorded since `from`, in milliseconds since 1970. */
+  provenTiming(from: number): Promise<ProvenTiming>;
   /**
    * Streams what this node exchanges with other nodes and with disks, in chunks as
    * `capture/exchange.ts` describes them, until the stream is cancelled.

@@ -35,7 +35,8 @@ type Query = z.infer<typeof QUERY>;
 
 /** Maximum number of past events in one answer. */
 const PAST_MAX = 5000;
-const TIME = z.string().transform((text, { addIssue }) => {
+/** A time in a query, as milliseconds since 1970. */
+export const TIME = z.string().transform((text, { addIssue }) => {
   const ms = Date.parse(text);
   if (Number.isNaN(ms)) addIssue("must be a time, such as 2026-11-22T09:00:00Z");
   return ms;

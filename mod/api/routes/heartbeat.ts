@@ -1,7 +1,27 @@
-/** `/v1/heartbeat`: the state of the heartbeat core, and the table of timeouts. @module */
+/** `/v1/heartbeat`: the state of the heartbeat core, its timeouts, and what proves them. @module */
 import * as z from "zod";
+import { PROFILE_NAMES } from "../../base/timing.ts";
 import { takeoverTimes } from "../../node/mod.ts";
-import { json, type Route, route } from "../route.ts";
+import { DONE, done, json, type Route, route } from "../route.ts";
+import { TIME } from "./events.ts";
+
+const PROFILE = z.enum(PROFILE_NAMES);
+const PROVEN = z.strictObject({
+  schema: z.literal("pentad.proven-timing/1"),
+  recorded_ms: z.number().meta({ description: "For how long heartbeats are on record" }),
+  worst: z.strictObject({ node: z.string(), late_ms: z.number(), at: z.string() }).nullable()
+    .meta({ description: "The heartbeat that was most late" }),
+  profiles: z.array(z.strictObject({
+    profile: PROFILE,
+    takeover_ms: z.number().meta({ description: "After this time, waiting proves a death" }),
+    tolerance_ms: z.number().meta({ description: "The longest pause that is never taken for one" }),
+    close_calls: z.int().meta({ description: "How often a heartbeat was late by half of that" }),
+    alarm_interval_ms: z.number().nullable().meta({
+      description: "False alarms are rarer than one in this time, with a confidence of 95 %",
+    }),
+  })),
+  fastest: PROFILE.nullable().meta({ description: "The fastest profile without a close call" }),
+});
 
 export const heartbeatRoutes: readonly Route[] = [
   route({
@@ -40,5 +60,32 @@ export const heartbeatRoutes: readonly Route[] = [
         ...{ schema: "pentad.timing/1", rows: node.timing() },
         takeovers: takeoverTimes(node.overview()),
       }),
+  }),
+  route({
+    method: "GET",
+    path: "/v1/heartbeat/proven",
+    summary: "Judges each timing profile by the heartbeats that this node has on record",
+    query: z.strictObject({
+      from: TIME.default(0).meta({ description: "Only heartbeats since this time" }),
+    }),
+    answer: { status: 200, content: PROVEN },
+    problems: ["api.busy"],
+    handle: async ({ node, query: { from } }) =>
+      json({ schema: "pentad.proven-timing/1", ...await node.provenTiming(from) }),
+  }),
+  route({
+    method: "PUT",
+    path: "/v1/heartbeat/profile",
+    summary: "Changes the timing profile; HA must be disarmed, and all members must be online",
+    body: z.strictObject({ profile: PROFILE }),
+    answer: { status: 200, content: DONE },
+    problems: [
+      ...["heartbeat.profile-refused", "config.membership-busy", "config.no-quorum"] as const,
+      ...["config.unknown-outcome", "join.not-a-member"] as const,
+    ],
+    async handle({ node, body }) {
+      await node.membership.changeProfile(body.profile);
+      return done();
+    },
   }),
 ];

@@ -49,6 +49,7 @@ export class FarNode implements RunningNode {
     removeMember: this.#later("membership", "removeMember"),
     rename: this.#later("membership", "rename"),
     readdress: this.#later("membership", "readdress"),
+    changeProfile: this.#later("membership", "changeProfile"),
     transferLead: this.#later("membership", "transferLead"),
     forceSingle: this.#later("membership", "forceSingle"),
   };
@@ -85,6 +86,7 @@ export class FarNode implements RunningNode {
   readonly diff = this.#later("node", "diff");
   readonly resourceLog = this.#later("node", "resourceLog");
   readonly pastEvents = this.#later("node", "pastEvents");
+  readonly provenTiming = this.#later("node", "provenTiming");
   readonly undo = this.#later("node", "undo");
   readonly changesAfter = this.#later("node", "changesAfter");
   readonly verify = this.#later("node", "verify");

@@ -310,6 +310,19 @@ export const PROBLEMS = {
     status: 400,
     exit: EXIT.usage,
   },
+  "heartbeat.profile-refused": {
+    title: "Cannot change the timing profile now",
+    remedy: "bring all nodes online with this version of pentad, then run pentad heartbeat profile",
+    status: 409,
+    exit: EXIT.unsafe,
+  },
+  "heartbeat.profile-unproven": {
+    title: "Cannot rely on that timing profile in this cluster",
+    remedy: "see pentad heartbeat timing --proven; if the cause is gone, add " +
+      "--accept-risk false-alarms",
+    status: 409,
+    exit: EXIT.unsafe,
+  },
   "join.bad-ticket": {
     title: "Cannot join with that ticket",
     remedy: "make a new ticket on a member: pentad join ticket new",

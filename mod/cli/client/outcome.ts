@@ -76,6 +76,19 @@ export async function untilSettled(
   }, limitMs);
 }
 
+/** Waits until HA is in this mode on all nodes that are online. */
+export async function untilMode(cli: Cli, wanted: "armed" | "disarmed"): Promise<void> {
+  await untilDone(cli, async () => {
+    const { ha, nodes } = await cli.client.get<StatusDocument>("/v1/status");
+    // Check only nodes that are online: whether a silent node has released its watchdog is unknown.
+    const held = nodes.filter(({ state, armed }) => state === "online" && armed === true);
+    const names = wanted === "disarmed" ? held.map(({ name }) => name) : ha.unguarded;
+    if (ha.mode === wanted && names.length === 0) return { done: `HA is ${wanted}` };
+    const waits = names.length === 0 ? "" : `, and is waiting for ${names.join(", ")}`;
+    return { now: `HA is ${ha.mode}${waits}` };
+  });
+}
+
 /** Explains why a command has no effect while HA is disarmed. */
 export function disarmed(now: string): string {
   return `HA is disarmed, so nothing happens until you run pentad ha arm: ${now}`;

@@ -35,7 +35,7 @@ const PARTS: readonly Part[] = [
   part("ups", async (cli) => (await import("./ups.ts")).upsCommand(cli)),
   {
     names: ["heartbeat", "quorum"],
-    load: async (cli) => [(await import("./heartbeat.ts")).heartbeatCommand(cli)],
+    load: async (cli) => [(await import("./heartbeat/mod.ts")).heartbeatCommand(cli)],
   },
   part("config", async (cli) => (await import("./config/mod.ts")).configCommand(cli)),
   part("ha", async (cli) => (await import("./ha/mod.ts")).haCommand(cli)),

@@ -33,6 +33,7 @@ import {
   whyExpired,
 } from "./pending.ts";
 import type { Raft } from "../raft/state.ts";
+import { isDisarmed } from "../state/protected_files.ts";
 import type { RowsView } from "../state/rows.ts";
 import { addBarrier, replicateAll, sendCommit } from "../raft/replication.ts";
 import {
@@ -262,6 +263,8 @@ export class ClientRequests {
       }
       const next = changeSpec(raft, want.change);
       if ("code" in next) return next;
+      const refused = next.spec.profile === raft.spec.profile ? null : this.#profileFault();
+      if (refused !== null) return refused;
       this.append({ kind: "spec", spec: next.spec, highest: next.highest }, requester);
       return null;
     }
@@ -273,6 +276,19 @@ export class ClientRequests {
     const waiter = { requester, body, diff, write };
     if (this.#backlog.push(waiter)) return null;
     return problem("api.busy", "too much data is waiting to be committed");
+  }
+
+  /**
+   * Refuses another timing profile unless HA is disarmed at the end of the log. Nodes learn of the
+   * change one after the other, and only then does no node rely on the timeouts of another one.
+   */
+  #profileFault(): Problem | null {
+    const { raft, applied, rows } = this.#parts;
+    if (applied() < raft.log.last) {
+      return problem("config.membership-busy", "other writes are being committed");
+    }
+    if (isDisarmed(rows())) return null;
+    return problem("heartbeat.profile-refused", "HA is not disarmed");
   }
 
   /** Appends an entry to the leader's log at once; usually no client waits for it. */

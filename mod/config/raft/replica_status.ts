@@ -59,6 +59,14 @@ export class Standing {
     return memberOf(committedSpec.spec, self) === undefined || this.#removedBy !== null;
   }
 
+  /**
+   * Takes back the spec that was reported at start, if another leader has removed it from this node's
+   * log. The other cores must know that before they act on that leader's entries.
+   */
+  retractSpec(): void {
+    if (this.#raft.committedSpec.index < this.#specIndex) this.tellSpec();
+  }
+
   /** Reports the committed cluster spec if it has changed. */
   tellSpec(): void {
     const raft = this.#raft;
@@ -134,9 +142,6 @@ export class Standing {
    */
   tellPosition(applied: number, crc32: number): void {
     const raft = this.#raft;
-    // If the newest spec at start was in this node's log only, another leader may have removed it
-    // from there.
-    if (raft.committedSpec.index < this.#specIndex) this.tellSpec();
     this.#tellOpen();
     this.#tellDescription();
     if (raft.leader !== null) this.#removedBy = null;

@@ -9,7 +9,9 @@
  *
  * @module
  */
+import { decodeText } from "../../base/codec/bytes.ts";
 import type { Operation } from "../../streams.ts";
+import type { RowsView } from "./rows.ts";
 
 /**
  * Path of the file with all decisions of the manager. It also marks the nodes that may run
@@ -21,6 +23,12 @@ export const STATUS_FILE = "ha/manager_status";
  * contains `arming`, only those that are marked in the manager's decisions.
  */
 export const DISARM_FILE = "ha/disarmed";
+
+/** True if, according to this tree, all nodes may run resources without a lease. */
+export function isDisarmed(tree: Pick<RowsView, "find">): boolean {
+  const file = tree.find(DISARM_FILE);
+  return file !== null && decodeText(file.data)?.trim() !== "arming";
+}
 
 /**
  * The lock of the HA manager: an empty directory. The manager takes and releases it by transactions

@@ -35,7 +35,8 @@ import { resourceLog } from "./resource_log.ts";
 import { openFiles } from "./offline_files.ts";
 import { infoAt } from "../../host/linux/fs/files.ts";
 import { unreportedEnd } from "../incarnation/record.ts";
-import { pastEvents } from "../recorder/past_events.ts";
+import { type ProvenTiming, provenTiming } from "../../explain/mod.ts";
+import { pastEvents, pastTiming } from "../recorder/past_events.ts";
 
 /** Answers requests from files instead of a daemon. */
 export interface Offline {
@@ -123,6 +124,11 @@ export class OfflineNode implements RunningNode {
       const seq = (past.events.at(-1)?.seq ?? 0) + 1;
       return { ...past, events: [...past.events, { ...end, seq }] };
     });
+  }
+
+  provenTiming(from: number): Promise<ProvenTiming> {
+    const state = this.#state;
+    return answered(() => state === null ? provenTiming([]) : pastTiming(state, from));
   }
 
   exportTree(at: Point): Promise<ReadableStream<Uint8Array>> {

@@ -1,4 +1,5 @@
 /** Messages between the daemon and the Worker that answers history queries. @module */
+import type { ProvenTiming } from "../../explain/mod.ts";
 import type {
   PastEvents,
   PastEventsRequest,
@@ -47,6 +48,7 @@ export interface Questions {
     { readonly state: string; readonly ask: PastEventsRequest },
     PastEvents,
   ];
+  readonly timing: readonly [{ readonly state: string; readonly from: number }, ProvenTiming];
   /** The input is the newest known record of the management board's log, or null. */
   readonly power: readonly [number | null, PowerReading];
   readonly undo: readonly [

@@ -13,6 +13,7 @@ import { toHex } from "../../base/codec/bytes.ts";
 import { type Member as ClusterMember, nameOf } from "../../base/cluster/cluster.ts";
 import { type NodeId, requestId } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import type { ProfileName } from "../../base/timing.ts";
 import { randomBytes } from "../../host/linux/system/random.ts";
 import type { NodeRuntime } from "../../runtime/mod.ts";
 import { forgetKeys } from "./remove_ssh_keys.ts";
@@ -90,6 +91,25 @@ export class Membership implements MembershipNode {
     if (busy.length === 0 || dead) return;
     const ids = busy.map(({ id }) => id).join(", ");
     throw new ProblemError("config.member-in-use", `"${name}" has ${ids}`);
+  }
+
+  async changeProfile(profile: ProfileName): Promise<void> {
+    if (this.#runtime.spec.profile === profile) return;
+    await this.#member.changeSpec({ change: "profile", profile }, () => {
+      this.#mustAllFollow();
+      return Promise.resolve();
+    });
+  }
+
+  /** Throws unless all members are online, and can shorten their leases while they run. */
+  #mustAllFollow(): void {
+    const { spec, board, node } = this.#runtime;
+    for (const { node: id, isUpgraded } of node.heartbeat.view().peers) {
+      const state = board.members.get(id)?.state ?? "unknown";
+      if (state === "online" && isUpgraded) continue;
+      const fault = state === "online" ? "runs pentad 0.1.0" : `is ${state}`;
+      throw new ProblemError("heartbeat.profile-refused", `"${nameOf(spec, id)}" ${fault}`);
+    }
   }
 
   async transferLead(name: string | null): Promise<string> {

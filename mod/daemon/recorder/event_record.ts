@@ -7,7 +7,7 @@
  */
 import type { Millis } from "../../base/time.ts";
 import { diskBytesAt } from "../../host/linux/fs/free_space.ts";
-import type { Overview } from "../../node/view.ts";
+import type { Overview, SampleLine } from "../../node/view.ts";
 import { encodeEvent, encodeSample, type Told } from "./recorded_event.ts";
 import { type Entry, type RingFile, RingWriter } from "./ring_writer.ts";
 
@@ -43,8 +43,8 @@ export class EventRecord {
   }
 
   /** Records a sample of the node's state; must be called every {@link SAMPLE_MS}. */
-  sample(now: Overview): void {
-    if (now.cluster !== null) this.#add(encodeSample(now), false);
+  sample(now: Overview, late?: SampleLine["late"]): void {
+    if (now.cluster !== null) this.#add(encodeSample(now, late), false);
   }
 
   /**

@@ -1,23 +1,44 @@
-/** Finds events in the record of a node, whether it runs or not. @module */
+/** Reads the record of a node, whether it runs or not. @module */
 import type { PastEvents, PastEventsRequest } from "../../api/node/running_node.ts";
+import { type LatenessSample, type ProvenTiming, provenTiming } from "../../explain/mod.ts";
 import type { PastEvent } from "../../node/view.ts";
-import { RECORD_FILE } from "./event_record.ts";
-import { readEvent } from "./recorded_event.ts";
-import { framesOf } from "./ring_reader.ts";
+import { RECORD_FILE, SAMPLE_MS } from "./event_record.ts";
+import type { Frame } from "./frames.ts";
+import { readEvent, readLateness } from "./recorded_event.ts";
+import { type FrameRange, framesOf } from "./ring_reader.ts";
 
 /** Returns the newest events in the requested range; none if there is no record yet. */
 export function pastEvents(state: string, { limit, ...range }: PastEventsRequest): PastEvents {
   const events: PastEvent[] = [];
+  for (const frame of recordedIn(state, range)) {
+    const event = readEvent(frame);
+    if (event === null) continue;
+    if (events.length === limit) return { events: events.reverse(), more: true };
+    events.push(event);
+  }
+  return { events: events.reverse(), more: false };
+}
+
+/** Judges the timing profiles by the heartbeats that were recorded since a time. */
+export function pastTiming(state: string, from: number): ProvenTiming {
+  return provenTiming(latenessIn(state, from));
+}
+
+function* latenessIn(state: string, from: number): Generator<LatenessSample> {
+  for (const frame of recordedIn(state, { from, to: Infinity, below: Infinity })) {
+    const late = readLateness(frame);
+    if (!late) continue;
+    const [node, lateMs, beatMs] = late;
+    yield { at: new Date(frame.ms).toISOString(), spanMs: SAMPLE_MS, node, lateMs, beatMs };
+  }
+}
+
+/** The frames in a range, the newest first. */
+function* recordedIn(state: string, range: FrameRange): Generator<Frame> {
   try {
     using file = Deno.openSync(`${state}/${RECORD_FILE}`);
-    for (const frame of framesOf(file, range)) {
-      const event = readEvent(frame);
-      if (event === null) continue;
-      if (events.length === limit) return { events: events.reverse(), more: true };
-      events.push(event);
-    }
+    yield* framesOf(file, range);
   } catch (error) {
     if (!(error instanceof Deno.errors.NotFound)) throw error;
   }
-  return { events: events.reverse(), more: false };
 }

@@ -46,7 +46,10 @@ export function wholeText({ text, because }: Told): string {
 }
 
 /** Encodes a sample: what would show that trouble was coming. */
-export function encodeSample({ guard, nodes, config, quorate }: Overview): Uint8Array {
+export function encodeSample(
+  { guard, nodes, config, quorate }: Overview,
+  late?: SampleLine["late"],
+): Uint8Array {
   const self = nodes.find((each) => each.self);
   const peers = nodes.filter((each) => !each.self).map(({ name, silent_ms, rtt_ms }) => {
     return [name, silent_ms, rtt_ms] as const;
@@ -54,9 +57,19 @@ export function encodeSample({ guard, nodes, config, quorate }: Overview): Uint8
   const { load = null, memory = null, io_delay = null } = self ?? {};
   const sample: SampleLine = {
     ...{ quorate, margin_ms: guard.margin_ms, load, memory, io_delay },
-    ...{ free_bytes: config.free_bytes, peers },
+    ...{ free_bytes: config.free_bytes, peers, ...(late && { late }) },
   };
   return encodeText(JSON.stringify({ sample }));
+}
+
+/** Decodes what a sample says about late heartbeats; null if the frame says nothing about them. */
+export function readLateness({ content }: Frame): SampleLine["late"] | null {
+  const { late } = (objectIn(content).sample ?? {}) as { readonly late?: unknown };
+  if (!Array.isArray(late)) return null;
+  const [node, lateMs, beatMs] = late as unknown[];
+  const isRight = typeof node === "string" && typeof lateMs === "number" && lateMs >= 0 &&
+    typeof beatMs === "number" && beatMs > 0;
+  return isRight ? [node, lateMs, beatMs] : null;
 }
 
 /** Decodes an event; null if the frame contains a sample, or nothing that can be read. */

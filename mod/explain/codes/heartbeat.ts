@@ -140,4 +140,12 @@ export const HEARTBEAT: Explanations = {
     "the address is mistyped, or this host cannot listen there",
     "a missing port, or another program that already uses it",
   ],
+  "heartbeat.profile-refused": [
+    "the cluster keeps its timeouts, because a node might not follow the change",
+    "a node is away or has not been upgraded, or somebody armed HA in the middle of the change",
+  ],
+  "heartbeat.profile-unproven": [
+    "the cluster keeps its timeouts, because the faster ones might take a living node for dead",
+    "a busy or suspended host, lost packets, or work on the network in the last week",
+  ],
 };

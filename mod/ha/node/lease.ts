@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { after, EPOCH, type Instant, latest, NEVER } from "../../base/time.ts";
+import { after, earliest, EPOCH, type Instant, latest, NEVER } from "../../base/time.ts";
 import type { Millis } from "../../base/time.ts";
 
 /** How a call changed the lease. */
@@ -89,6 +89,11 @@ export class Guard {
     this.#until = until;
     this.#tenure++;
     return "began";
+  }
+
+  /** Called when the profile has changed: the lease must not last longer than the new one allows. */
+  limit(leaseMs: Millis): void {
+    this.#until = earliest(this.#until, after(this.#provenAt, leaseMs));
   }
 
   /** Ends the tenure without a lapse: resources keep running. */

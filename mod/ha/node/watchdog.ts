@@ -51,6 +51,13 @@ export class Arming {
     this.#ask();
   }
 
+  /** Called when the profile has changed: a watchdog gets its timeout only when it is opened. */
+  reopen(): void {
+    if (this.#state === "closed") return;
+    this.close();
+    this.open();
+  }
+
   #ask(): void {
     this.#lookAt = NEVER;
     this.#context.do({ kind: "watchdog-open", timeoutMs: this.#context.timing.watchdogMs });

@@ -1,4 +1,5 @@
 /** Connects the HA core to the watchdog: open, keepalive and disarm, nothing else. @module */
+import type { Millis } from "../../base/time.ts";
 import type { Watchdog, WatchdogPort } from "../../host/ports.ts";
 import type { HaEffect, HaEvent } from "../events.ts";
 
@@ -13,10 +14,12 @@ export class WatchdogDriver {
   readonly #feed: (event: HaEvent) => void;
   #open: Watchdog | null = null;
   /**
-   * Whether the watchdog is opening. If it was disarmed in the meantime (`unwanted`), it is disarmed
-   * as soon as it has opened: the HA core may have ended by then, and the host would be reset.
+   * The timeout that the HA core wants; null after it has disarmed the watchdog. If that happens while
+   * the watchdog is opening, it is disarmed as soon as it has opened: the core may have ended by then,
+   * and the host would be reset.
    */
-  #opening: "no" | "wanted" | "unwanted" = "no";
+  #wantedMs: Millis | null = null;
+  #isOpening = false;
 
   constructor(port: WatchdogPort, feed: (event: HaEvent) => void) {
     this.#port = port;
@@ -25,26 +28,30 @@ export class WatchdogDriver {
 
   perform(effect: WatchdogEffect): void {
     switch (effect.kind) {
-      case "watchdog-open": {
-        const isOpening = this.#opening !== "no";
-        this.#opening = "wanted";
-        if (isOpening) return;
-        return this.#port.open(effect.timeoutMs, (watchdog, why) => this.#onOpened(watchdog, why));
-      }
+      case "watchdog-open":
+        this.#wantedMs = effect.timeoutMs;
+        return this.#isOpening ? undefined : this.#begin(effect.timeoutMs);
       case "watchdog-pet":
         return this.#open?.pet();
       case "watchdog-disarm":
         this.#open?.disarm();
         this.#open = null;
-        if (this.#opening === "wanted") this.#opening = "unwanted";
+        this.#wantedMs = null;
         return;
     }
   }
 
+  #begin(timeoutMs: Millis): void {
+    this.#isOpening = true;
+    this.#port.open(timeoutMs, (watchdog, why) => {
+      this.#isOpening = false;
+      if (this.#wantedMs === timeoutMs) return this.#onOpened(watchdog, why);
+      watchdog?.disarm();
+      if (this.#wantedMs !== null) this.#begin(this.#wantedMs);
+    });
+  }
+
   #onOpened(watchdog: Watchdog | null, why: string | undefined): void {
-    const isWanted = this.#opening === "wanted";
-    this.#opening = "no";
-    if (!isWanted) return watchdog?.disarm();
     this.#open = watchdog;
     const identity = watchdog?.identity ?? null;
     this.#feed({ kind: "watchdog", identity, ...(why !== undefined && { why }) });

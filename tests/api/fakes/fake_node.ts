@@ -2,6 +2,8 @@
  * A node without its streams, for tests of the API and the command line: a tree in memory, and an
  * event log in an array.
  */
+import type { ProfileName } from "../../../mod/base/timing.ts";
+import { type LatenessSample, type ProvenTiming, provenTiming } from "../../../mod/explain/mod.ts";
 import type { Account } from "../../../mod/base/account.ts";
 import type { VerifyReport } from "../../../mod/base/cluster/verify_report.ts";
 import { assert } from "../../../mod/base/assert.ts";
@@ -150,6 +152,10 @@ export class FakeNode implements RunningNode, MembershipNode {
     const events = this.recorded.slice(-limit);
     return Promise.resolve({ events, more: events.length < this.recorded.length });
   }
+  lateness: readonly LatenessSample[] = [];
+  provenTiming(from: number): Promise<ProvenTiming> {
+    return Promise.resolve(provenTiming(this.lateness.filter(({ at }) => Date.parse(at) >= from)));
+  }
   resourceLog({ id, limit }: ResourceLogRequest): Promise<ResourceLog> {
     this.calls.push({ resourceLog: { id, limit } });
     return Promise.resolve({ id, lines: this.story, more: false, since: 0 });
@@ -231,6 +237,10 @@ export class FakeNode implements RunningNode, MembershipNode {
     const before = { links: ["192.0.2.1:5405"], peer: "192.0.2.1:5406" };
     const after = ask === null ? this.ownAddresses : { links: ask.links, peer: ask.peer };
     return Promise.resolve({ node: ask?.name ?? "nodeA", before, after });
+  }
+  changeProfile(profile: ProfileName): Promise<void> {
+    this.calls.push({ changeProfile: profile });
+    return Promise.resolve();
   }
   transferLead(name: string | null): Promise<string> {
     if (name === "off") {

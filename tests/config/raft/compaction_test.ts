@@ -135,10 +135,10 @@ Deno.test("a replica lets its log go as it applies, and comes back with base, tr
   desk.limits = SMALL;
   desk.start(node);
   desk.until(() => desk.leader() === node);
-  const change = { change: "profile", profile: "standard" } as const;
+  const change = { change: "rename", node: node.id, name: "renamed" } as const;
   desk.feed(node, {
     kind: "request",
-    request: { request: "config.change-spec", tag: "profile", change },
+    request: { request: "config.change-spec", tag: "rename", change },
   });
   for (let at = 0; at < 40; at++) desk.propose(node, at);
   desk.until(() => node.core?.stat("f39") !== null);
@@ -153,7 +153,7 @@ Deno.test("a replica lets its log go as it applies, and comes back with base, tr
   assert.deepEqual([view?.lastIndex, view?.applied], [before.lastIndex, before.applied]);
   assert.equal(view?.committedChain, before.committedChain);
   const spec = desk.facts.flatMap(({ fact }) => fact.fact === "config.spec" ? [fact.spec] : []);
-  assert.equal(spec.at(-1)?.profile, "standard", "though its entry is gone");
+  assert.equal(spec.at(-1)?.members[0]?.name, "renamed", "though its entry is gone");
   desk.until(() => desk.leader() === node);
   const tag = desk.propose(node, 7);
   desk.until(() => desk.outcomes.has(tag));

@@ -3,7 +3,7 @@
  * nodes know of it.
  */
 import assert from "node:assert/strict";
-import type { ClusterSpec } from "../../../mod/base/cluster/cluster.ts";
+import { type ClusterSpec, nameOf } from "../../../mod/base/cluster/cluster.ts";
 import { nodeId } from "../../../mod/base/id.ts";
 import { instant } from "../../../mod/base/time.ts";
 import { changeSpec, onSwapped, tendWitness } from "../../../mod/config/raft/membership.ts";
@@ -161,20 +161,22 @@ Deno.test("a description that a life began with and that another leader drops is
   const first = desk.leader();
   assert.ok(first !== undefined);
   for (const { id } of desk.nodes) desk.cut.add(`${first.id}-${id}`).add(`${id}-${first.id}`);
-  const change = { change: "profile", profile: "standard" } as const;
+  const change = { change: "rename", node: first.id, name: "renamed" } as const;
   const request = { request: "config.change-spec", tag: "lost", change } as const;
   desk.feed(first, { kind: "request", request });
   desk.run(50);
   const told = () =>
     desk.facts.flatMap(({ node, fact }) =>
-      node === first.id && fact.fact === "config.spec" ? [fact.spec.profile] : []
+      node === first.id && fact.fact === "config.spec" ? [nameOf(fact.spec, first.id)] : []
     );
-  assert.deepEqual(told(), ["fast"]);
+  const [name] = told();
+  assert.deepEqual(told(), [name]);
+  assert.notEqual(name, "renamed");
   desk.crash(first);
   desk.until(() => desk.leader() !== undefined);
   desk.start(first);
-  assert.deepEqual(told(), ["fast", "standard"], "it may have been committed");
+  assert.deepEqual(told(), [name, "renamed"], "it may have been committed");
   desk.cut.clear();
   desk.until(() => told().length === 3);
-  assert.equal(told().at(-1), "fast");
+  assert.equal(told().at(-1), name);
 });

@@ -201,3 +201,19 @@ Deno.test("Arming: no device is known as such, and asked for again in the next t
   it.open();
   assert.deepEqual(context.take().map(({ kind }) => kind), ["watchdog-open", "watchdog-open"]);
 });
+
+Deno.test("WatchdogDriver: what opens with a timeout that is no longer wanted is opened again", () => {
+  const log: string[] = [];
+  const openings: (() => void)[] = [];
+  const driver = new WatchdogDriver({
+    open: (timeoutMs, done) =>
+      openings.push(() =>
+        done({ identity: `${timeoutMs}`, pet() {}, disarm: () => log.push(`disarm ${timeoutMs}`) })
+      ),
+  }, (event) => log.push(event.kind === "watchdog" ? `armed ${event.identity}` : event.kind));
+  driver.perform({ kind: "watchdog-open", timeoutMs: 10_000 });
+  driver.perform({ kind: "watchdog-disarm" });
+  driver.perform({ kind: "watchdog-open", timeoutMs: 2000 });
+  for (const open of openings) open();
+  assert.deepEqual(log, ["disarm 10000", "armed 2000"]);
+});

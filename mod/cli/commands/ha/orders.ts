@@ -15,7 +15,7 @@ import type { ResourceStatus, StatusDocument } from "../../../node/view.ts";
 import type { Cli } from "../../cli.ts";
 import { tellDependents } from "../../ahead/ordering.ts";
 import { configAddress } from "../../client/client.ts";
-import { type Look, lookAt, untilDone, untilSettled } from "../../client/outcome.ts";
+import { type Look, lookAt, untilDone, untilMode, untilSettled } from "../../client/outcome.ts";
 import { safeText } from "../../output/print.ts";
 import { dryRun } from "../simulate.ts";
 
@@ -200,17 +200,7 @@ export function modeCommand(cli: Cli, verb: "arm" | "disarm"): CommandUnknownOpt
       }
       await send(cli, "POST", { path: `/v1/ha/${verb}`, json: {} });
       cli.print.note(`requested: ${means}`);
-      if (!cli.waits) return;
-      await untilDone(cli, async () => {
-        const { ha, nodes } = await cli.client.get<StatusDocument>("/v1/status");
-        // Check only nodes that are online: whether a silent node has released its watchdog is
-        // unknown.
-        const held = nodes.filter(({ state, armed }) => state === "online" && armed === true);
-        const names = disarms ? held.map(({ name }) => name) : ha.unguarded;
-        if (ha.mode === wanted && names.length === 0) return { done: `HA is ${wanted}` };
-        const waits = names.length === 0 ? "" : `, and is waiting for ${names.join(", ")}`;
-        return { now: `HA is ${ha.mode}${waits}` };
-      });
+      if (cli.waits) await untilMode(cli, wanted);
     });
 }
 

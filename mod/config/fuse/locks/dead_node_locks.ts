@@ -17,7 +17,7 @@ import type { NodeId } from "../../../base/id.ts";
 import type { Timing } from "../../../base/timing.ts";
 import type { StoredRow } from "../../../host/ports.ts";
 import type { MemberHealth } from "../../../streams.ts";
-import { DISARM_FILE, STATUS_FILE } from "../../state/protected_files.ts";
+import { DISARM_FILE, isDisarmed, STATUS_FILE } from "../../state/protected_files.ts";
 import type { LockTable } from "../../state/lock_table.ts";
 import type { TreeReader } from "../../state/tree.ts";
 
@@ -83,12 +83,11 @@ export class LockDeaths {
    * these decisions cannot be read.
    */
   #hasLease(tree: TreeReader, node: NodeId): boolean {
-    const file = tree.find(DISARM_FILE);
-    if (file !== null && decodeText(file.data)?.trim() !== "arming") return false;
+    if (isDisarmed(tree)) return false;
     const decided = this.#decided(tree);
     if (decided === null) return false;
     const entry = decided[String(node)];
-    return entry === undefined ? file === null : entry.unguarded !== true;
+    return entry === undefined ? tree.find(DISARM_FILE) === null : entry.unguarded !== true;
   }
 
   /**

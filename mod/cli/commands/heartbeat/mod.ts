@@ -1,10 +1,15 @@
-/** `pentad heartbeat …`: shows links, members and timeouts. @module */
+/** `pentad heartbeat …`: shows links, members and timeouts, and changes the timeouts. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
-import type { TimingRow } from "../../base/timing.ts";
-import { outlookText } from "../../base/cluster/death_outlook.ts";
-import type { TakeoverTime } from "../../node/mod.ts";
-import type { Cli } from "../cli.ts";
-import { printView } from "../output/tree_view.ts";
+import type { TimingRow } from "../../../base/timing.ts";
+import { outlookText } from "../../../base/cluster/death_outlook.ts";
+import type { TakeoverTime } from "../../../node/mod.ts";
+import type { Cli } from "../../cli.ts";
+import { duration } from "../../options.ts";
+import { printView } from "../../output/tree_view.ts";
+import { profileCommand } from "./profile.ts";
+import { printProven, provenOf } from "./proven.ts";
+
+const LAST = duration(60_000, 1000 * 24 * 3_600_000);
 
 interface TimingAnswer {
   readonly rows: readonly TimingRow[];
@@ -32,7 +37,10 @@ export function heartbeatCommand(cli: Cli): CommandUnknownOpts {
     });
   const timing = new Command("timing")
     .description("show every timeout with its formula, and how long a takeover takes")
-    .action(async () => {
+    .option("--proven", "show which profiles would have had no false alarm in the recorded time")
+    .option("--last <time>", "like --proven, but only for this time, such as 7d", LAST)
+    .action(async ({ proven, last }) => {
+      if (proven === true || last !== undefined) return printProven(cli, await provenOf(cli, last));
       const answer = await cli.client.get<TimingAnswer>("/v1/heartbeat/timing");
       if (cli.print.format === "json") return cli.print.json(answer);
       cli.print.table(
@@ -55,5 +63,5 @@ export function heartbeatCommand(cli: Cli): CommandUnknownOpts {
   return new Command("heartbeat").alias("quorum").description(
     "show which nodes are alive, and the timeouts",
   )
-    .addCommand(show).addCommand(timing);
+    .addCommand(show).addCommand(timing).addCommand(profileCommand(cli));
 }

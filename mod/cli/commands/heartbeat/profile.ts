@@ -1,0 +1,77 @@
+/** `pentad heartbeat profile`: changes the timing profile while all services keep running. @module */
+import { Argument, Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
+import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
+import { formatMillis } from "../../../base/time.ts";
+import { PROFILE_NAMES, type ProfileName, timingOf } from "../../../base/timing.ts";
+import { profileOf } from "../../../explain/mod.ts";
+import type { StatusDocument } from "../../../node/view.ts";
+import type { Cli } from "../../cli.ts";
+import { untilMode } from "../../client/outcome.ts";
+import { settledStatus } from "../../client/settled_status.ts";
+import { provenOf, WEEK_MS, worstText } from "./proven.ts";
+
+const RISK = "false-alarms";
+
+export function profileCommand(cli: Cli): CommandUnknownOpts {
+  return new Command("profile")
+    .description("change how soon a silent node counts as dead; HA is disarmed for that moment")
+    .addArgument(new Argument("<name>", "the new timing profile").choices(PROFILE_NAMES))
+    .addOption(
+      new Option("--accept-risk <risk>", "proceed although heartbeats have been too late for it")
+        .choices([RISK]),
+    )
+    .option("--dry-run", "only show what would change; exit code 10 if anything would")
+    .action(async (profile, { acceptRisk, dryRun }) => {
+      const before = await settledStatus(cli);
+      const means = meaningOf(profile);
+      if (profileOf(before) === profile) return tell(cli, profile, `nothing changes: ${means}`);
+      if (acceptRisk !== RISK) await mustBeProven(cli, profile, profileOf(before));
+      if (dryRun === true) cli.exit = EXIT.changes;
+      else await change(cli, profile, before);
+      tell(cli, profile, means);
+    });
+}
+
+function meaningOf(profile: ProfileName): string {
+  const { deadMs, fenceWaitMs } = timingOf(profile);
+  return `with the profile ${profile}, a silent node counts as DOWN after ${
+    formatMillis(deadMs)
+  }, ` +
+    `and waiting proves its death after ${formatMillis(deadMs + fenceWaitMs)}`;
+}
+
+function tell({ print }: Cli, wanted: ProfileName, means: string): void {
+  if (print.format === "json") print.json({ schema: "pentad.plan/1", wanted, means });
+  else print.line(means);
+}
+
+/** Refuses a faster profile that has had a close call in the last week. */
+async function mustBeProven(cli: Cli, profile: ProfileName, now: ProfileName): Promise<void> {
+  if (timingOf(profile).deadMs > timingOf(now).deadMs) return;
+  const { profiles, worst } = await provenOf(cli, WEEK_MS);
+  if (worst === null || profiles.find((each) => each.profile === profile)?.close_calls === 0) {
+    return;
+  }
+  const why = `heartbeats of the last week were too late for ${profile}: ${worstText(worst)}`;
+  throw new ProblemError("heartbeat.profile-unproven", why);
+}
+
+async function change(cli: Cli, profile: ProfileName, { ha }: StatusDocument): Promise<void> {
+  const ask = (method: string, path: string, json = {}) =>
+    cli.client.change(method, path, { json, limitMs: cli.waitMs });
+  // HA that a person has disarmed stays so.
+  const isOurs = ha.mode !== "disarmed";
+  if (isOurs) await ask("POST", "/v1/ha/disarm");
+  try {
+    await untilMode(cli, "disarmed");
+    await ask("PUT", "/v1/heartbeat/profile", { profile });
+  } finally {
+    if (isOurs) {
+      await ask("POST", "/v1/ha/arm").catch((error) => {
+        cli.print.note("HA is still disarmed; to arm it: pentad ha arm");
+        throw error;
+      });
+    }
+  }
+  if (isOurs) await untilMode(cli, "armed");
+}

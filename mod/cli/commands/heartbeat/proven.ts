@@ -1,0 +1,48 @@
+/** `pentad heartbeat timing --proven`: which profiles the recorded heartbeats allow. @module */
+import { formatMillis, type Millis } from "../../../base/time.ts";
+import { CONFIDENCE, type ProfileVerdict, type ProvenTiming } from "../../../explain/mod.ts";
+import type { Cli } from "../../cli.ts";
+
+/** A week has every hour in which backups and other regular work disturb a host. */
+export const WEEK_MS: Millis = 7 * 24 * 3_600_000;
+
+/** What the heartbeats of the last `lastMs` prove; without it, all that are on record. */
+export async function provenOf(cli: Cli, lastMs?: Millis): Promise<ProvenTiming> {
+  const from = new Date(lastMs === undefined ? 0 : Date.now() - lastMs).toISOString();
+  return await cli.client.get<ProvenTiming>(`/v1/heartbeat/proven?from=${from}`);
+}
+
+export function printProven({ print }: Cli, proven: ProvenTiming): void {
+  if (print.format === "json") return print.json(proven);
+  const { recorded_ms: recordedMs, worst, profiles, fastest } = proven;
+  if (worst === null) return print.line("no heartbeats of other nodes are on record yet");
+  print.line(`${formatMillis(recordedMs)} of heartbeats are on record; ${worstText(worst)}`);
+  print.line("");
+  print.table(
+    ["PROFILE", "TAKEOVER", "TOLERATED PAUSE", `FALSE ALARMS (${100 * CONFIDENCE} % CONFIDENCE)`],
+    profiles.map((each) => [
+      each.profile,
+      formatMillis(each.takeover_ms),
+      formatMillis(each.tolerance_ms),
+      alarmsText(each),
+    ]),
+  );
+  print.line("");
+  print.line(
+    fastest === null
+      ? "every profile had a close call; pentad explain --list shows what happened"
+      : `the fastest profile without a close call is ${fastest}: pentad heartbeat profile ${fastest}`,
+  );
+  if (recordedMs < WEEK_MS) print.note("less than a week may not include the busiest hours");
+}
+
+/** Describes the heartbeat that was most late. */
+export function worstText({ node, late_ms, at }: NonNullable<ProvenTiming["worst"]>): string {
+  return `the worst one was ${formatMillis(late_ms)} late, between this node and ${node}, at ${at}`;
+}
+
+function alarmsText({ close_calls: calls, alarm_interval_ms: ms, tolerance_ms }: ProfileVerdict) {
+  if (ms !== null) return `fewer than one in ${formatMillis(ms)}`;
+  const what = calls === 1 ? "1 close call" : `${calls} close calls`;
+  return `possible: ${what}, late by ${formatMillis(tolerance_ms / 2)} or more`;
+}

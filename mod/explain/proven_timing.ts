@@ -1,0 +1,93 @@
+/**
+ * Judges the timing profiles by the heartbeats that a node has recorded: would a profile have taken a
+ * living node for dead? Pure.
+ *
+ * A profile tolerates a pause of `deadMs − beatMs`. Heartbeats only sample the pauses: one that begins
+ * just after a heartbeat delays the next one less, or not at all. So a heartbeat that is late by half of
+ * the tolerance already counts as a close call. A pause of the whole tolerance causes a close call if a
+ * heartbeat falls due in its first half, which has the probability `tolerance / 2 / beatMs`.
+ *
+ * If pauses are independent of each other, and none was seen in some time, their rate is below three
+ * per that time with a confidence of 95 % (the "rule of three": e^−3 ≈ 0.05).
+ *
+ * @module
+ */
+import type { Millis } from "../base/time.ts";
+import { PROFILE_NAMES, type ProfileName, timingOf } from "../base/timing.ts";
+
+export const CONFIDENCE = 0.95;
+
+/** The heartbeat that was most late within some time. */
+export interface LatenessSample {
+  /** End of that time, as in ISO 8601. */
+  readonly at: string;
+  readonly spanMs: Millis;
+  /** The interval between heartbeats in that time. */
+  readonly beatMs: Millis;
+  readonly node: string;
+  readonly lateMs: Millis;
+}
+
+/** How one profile would have done. */
+export interface ProfileVerdict {
+  readonly profile: ProfileName;
+  /** Time from a node's last heartbeat until waiting alone proves its death. */
+  readonly takeover_ms: Millis;
+  /** The longest pause after which a living node never counts as DOWN. */
+  readonly tolerance_ms: Millis;
+  /** Number of samples with a heartbeat that was late by half of the tolerance or more. */
+  readonly close_calls: number;
+  /**
+   * False alarms are rarer than one in this time, with {@link CONFIDENCE}; null after a close call, or
+   * if nothing was recorded.
+   */
+  readonly alarm_interval_ms: Millis | null;
+}
+
+/** What the recorded heartbeats prove. */
+export interface ProvenTiming {
+  readonly recorded_ms: Millis;
+  /** The heartbeat that was most late; null if nothing was recorded. */
+  readonly worst: { readonly node: string; readonly late_ms: Millis; readonly at: string } | null;
+  /** The slowest first. */
+  readonly profiles: readonly ProfileVerdict[];
+  /** The fastest profile without a close call; null if there is none. */
+  readonly fastest: ProfileName | null;
+}
+
+/** Judges all profiles by these samples, which it reads once. */
+export function provenTiming(samples: Iterable<LatenessSample>): ProvenTiming {
+  const tallies = PROFILE_NAMES.map((profile) => {
+    const { deadMs, beatMs } = timingOf(profile);
+    return { profile, toleranceMs: deadMs - beatMs, closeCalls: 0, watchedMs: 0 };
+  });
+  let recordedMs = 0;
+  let worst: LatenessSample | null = null;
+  for (const sample of samples) {
+    recordedMs += sample.spanMs;
+    if (worst === null || sample.lateMs > worst.lateMs) worst = sample;
+    for (const tally of tallies) {
+      const halfMs = tally.toleranceMs / 2;
+      if (sample.lateMs >= halfMs) tally.closeCalls++;
+      tally.watchedMs += sample.spanMs * Math.min(1, halfMs / sample.beatMs);
+    }
+  }
+  const profiles = tallies.map(({ profile, toleranceMs, closeCalls, watchedMs }) => {
+    const { deadMs, fenceWaitMs } = timingOf(profile);
+    const isProven = closeCalls === 0 && watchedMs > 0;
+    return {
+      profile,
+      takeover_ms: deadMs + fenceWaitMs,
+      tolerance_ms: toleranceMs,
+      close_calls: closeCalls,
+      alarm_interval_ms: isProven ? Math.floor(watchedMs / -Math.log(1 - CONFIDENCE)) : null,
+    };
+  }).sort((a, b) => b.tolerance_ms - a.tolerance_ms);
+  return {
+    recorded_ms: recordedMs,
+    worst: worst &&
+      { node: worst.node, late_ms: worst.lateMs, at: worst.at },
+    profiles,
+    fastest: profiles.findLast((each) => each.alarm_interval_ms !== null)?.profile ?? null,
+  };
+}

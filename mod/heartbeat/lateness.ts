@@ -1,0 +1,27 @@
+/**
+ * Measures how much later than planned the heartbeats between this node and one peer arrive, whatever
+ * the cause: the network, a lost packet, or a pause of either host. No decision depends on it.
+ *
+ * @module
+ */
+import type { Instant, Millis } from "../base/time.ts";
+
+/** How long a measurement is kept; the event record asks much more often. */
+export const LATENESS_KEPT_MS: Millis = 60_000;
+
+export class Lateness {
+  /** The measurements that no later one has reached, so the oldest is the largest. */
+  readonly #peaks: { readonly at: Instant; readonly ms: Millis }[] = [];
+
+  record(ms: Millis, now: Instant): void {
+    const peaks = this.#peaks;
+    while ((peaks.at(-1)?.ms ?? Infinity) <= ms) peaks.pop();
+    while (now - (peaks[0]?.at ?? now) > LATENESS_KEPT_MS) peaks.shift();
+    peaks.push({ at: now, ms });
+  }
+
+  /** The largest measurement after this instant; null if no heartbeat has arrived since then. */
+  worstAfter(since: Instant): Millis | null {
+    return this.#peaks.find(({ at }) => at > since)?.ms ?? null;
+  }
+}

@@ -1,0 +1,46 @@
+/** `pentad heartbeat timing --proven`, and what keeps `pentad heartbeat profile` from changing anything. */
+import assert from "node:assert/strict";
+import type { FakeNode } from "../../api/fakes/fake_node.ts";
+import { done, json, withDaemon } from "../world.ts";
+
+const DAY_MS = 86_400_000;
+
+/** Makes the cluster a `standard` one, with a sample for each of the last days, the oldest first. */
+function record(node: FakeNode, lates: readonly number[]): void {
+  const { cluster } = node.document;
+  assert.ok(cluster);
+  node.document = { ...node.document, cluster: { ...cluster, profile: "standard" } };
+  node.lateness = lates.map((lateMs, at) => ({
+    at: new Date(Date.now() - (lates.length - at - 0.5) * DAY_MS).toISOString(),
+    ...{ spanMs: DAY_MS, beatMs: 1000, node: "nodeB", lateMs },
+  }));
+}
+
+Deno.test("heartbeat timing --proven judges each profile", async () => {
+  await withDaemon(async ({ node, cli }) => {
+    const proven = (...more: string[]) => cli(["heartbeat", "timing", "--proven", ...more]);
+    assert.match(done(await proven()).out, /no heartbeats of other nodes are on record yet/);
+    record(node, [700, 3, 12]);
+    const all = done(await proven());
+    assert.match(all.out, /^72 h 00 m .* 700 ms late, between this node and nodeB/);
+    assert.match(all.out, /standard\t1 m 0 s\t5.0 s\tfewer than one in 24 h 02 m/);
+    assert.match(all.out, /fast\t4.2 s\t1.0 s\tpossible: 1 close call, late by 500 ms or more/);
+    assert.match(all.err, /less than a week/);
+    assert.equal(json(await proven("--last", "2d", "--json")).fastest, "fast");
+  });
+});
+
+Deno.test("heartbeat profile refuses a profile that has had a close call in the last week", async () => {
+  await withDaemon(async ({ node, cli }) => {
+    const dry = (...more: string[]) => cli(["heartbeat", "profile", "fast", "--dry-run", ...more]);
+    record(node, [700, 3]);
+    const refused = await cli(["heartbeat", "profile", "fast"]);
+    assert.equal(refused.code, 7);
+    assert.match(refused.err, /700 ms late[^]*heartbeat.profile-unproven/);
+    assert.equal((await dry("--accept-risk", "false-alarms")).code, 10);
+    record(node, [700, 3, 3, 3, 3, 3, 3, 3]);
+    assert.equal((await dry()).code, 10);
+    assert.match(done(await cli(["heartbeat", "profile", "standard"])).out, /^nothing changes/);
+    assert.deepEqual([node.asks, node.calls], [[], []]);
+  });
+});
