@@ -64,7 +64,8 @@ export function withCopyAt(
   const known = disk.size ?? size;
   const wanted = place ??
     (from === node ? old : isFilePath(old) || known !== null ? ANYWHERE : old);
-  const to = placeOf(wanted, known !== null);
+  // What a person names outside /dev is a directory, but the old place may be a file.
+  const to = from === node && wanted === old ? old : placeOf(wanted, known !== null);
   return {
     ...disk,
     ...{ nodes: [...Object.keys(others), node].toSorted(), devices: { ...others, [node]: to } },

@@ -22,6 +22,9 @@ Deno.test("a copy that goes elsewhere is empty there, and counts as old at once"
     ...{ from: "b", node: "b", size: null },
   });
   assert.deepEqual([anew.rejected, anew.overwritten], [[], ["b"]]);
+  const inFile = { ...DISK, size: 2 ** 30, devices: { ...DISK.devices, b: "/srv/data.img" } };
+  const again = withCopyAt(inFile, { from: "b", node: "b", size: null });
+  assert.deepEqual([again.devices.b, again.overwritten], ["/srv/data.img", ["b"]]);
 });
 
 Deno.test("the only current copy goes nowhere", () => {
