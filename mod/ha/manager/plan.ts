@@ -328,6 +328,9 @@ class Planner {
     const except = [...old.tried, node];
     const choice = choose(this.#situation, this.#draft, { id, except, idle: !isUnsteady });
     if (choice.node === null) return null;
+    // Another unsteady node would send the resource back before it has started.
+    const isBetter = this.#situation.unsteady?.(choice.node) !== true;
+    if (!isBetter && !isLeaseless(this.#situation, node)) return null;
     const why = isUnsteady
       ? "that node keeps losing its lease, and would soon end the resource again"
       : "that node does not hold its lease, so it starts nothing";

@@ -196,6 +196,17 @@ class Shop {
     await this.on(at, scripts.join("\n"));
   }
 
+  /** What the nodes and their hosts know, to explain a failure. */
+  async describe(): Promise<string> {
+    const parts = [(await this.third.cli("status")).stdout];
+    for (const [at, node] of this.cluster.nodes.entries()) {
+      const events = (await node.cli("events")).stdout.split("\n");
+      parts.push(...events.filter((line) => !/txn_id|ack=|seq=/.test(line)).slice(-60));
+      parts.push(await this.on(at, "ip -brief address; ip neighbour; ss -tan | head -40"));
+    }
+    return parts.join("\n");
+  }
+
   async close(): Promise<void> {
     for (const power of this.power) power.leaveOff();
     for (const client of this.clients) {
@@ -271,6 +282,9 @@ Deno.test("addresses follow the writers, whose confirmed transactions survive ev
     for (const each of databases) {
       promised(await shop.writes(apart, each) === "", `the old ${each.name} has ended`);
     }
+  } catch (error) {
+    console.log(await shop.describe());
+    throw error;
   } finally {
     await shop.close();
   }
