@@ -22,6 +22,12 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     put: 'if (gains) yield { step: "confirm", name };',
   },
   {
+    name: "a copy that was given up overwrites the one in use",
+    ...{ file, shape: DECISIONS, seeds: 1 },
+    find: "if (copies.rejected?.includes(source)) return",
+    put: "if (copies.rejected?.includes(target)) return",
+  },
+  {
     name: "an old copy goes on alone",
     ...{ file, shape: JUDGE, seeds: 1 },
     find: "if (copies?.current.includes(self)) {",
@@ -115,7 +121,7 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
   {
     name: "a copy that was disconnected stays old",
     ...{ file: decisions, ...SEEDS, seeds: 60 },
-    find: "isStandAlone ? !isSplit && (!isFrozen || isForgotten) : isForgotten",
+    find: "isStandAlone ? mayConnect && (!isFrozen || isForgotten) : isForgotten",
     put: "!isStandAlone && isForgotten",
   },
   {

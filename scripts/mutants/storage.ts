@@ -157,8 +157,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "dropped cluster spec used forever",
     file: "config/raft/replica_status.ts",
-    find: "if (raft.committedSpec.index < this.#specIndex) this.tellSpec();",
-    put: "if (raft.committedSpec.index < -1) this.tellSpec();",
+    find: "if (this.#raft.committedSpec.index < this.#specIndex) this.tellSpec();",
+    put: "if (this.#raft.committedSpec.index < -1) this.tellSpec();",
     shape: WITNESS_CHANGE,
     seeds: 1,
   },
