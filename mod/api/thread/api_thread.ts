@@ -7,7 +7,7 @@
  */
 import { ProblemError } from "../../base/problem/problem.ts";
 import { problemOf } from "../http/problem_json.ts";
-import type { RunningNode, Stamp } from "../node/running_node.ts";
+import type { ChangeRequest, RunningNode, Stamp } from "../node/running_node.ts";
 import type { ApiServer, ServeOptions } from "../serve.ts";
 import type { NodeAnswer, NodeCall, ToApi, ToNode } from "./messages.ts";
 
@@ -66,6 +66,8 @@ class ApiThread {
   readonly #listening = Promise.withResolvers<string | null>();
   readonly #closed = Promise.withResolvers<void>();
   readonly #streams = new Map<number, ReadableStreamDefaultReader<Uint8Array>>();
+  /** Outcomes of changes that have not been sent yet. */
+  readonly #outcomes: [number, NodeAnswer][] = [];
   readonly #watched = new Map<number, () => void>();
   /**
    * Watchers that were notified and have not confirmed it yet. Until they do, another notification
@@ -158,6 +160,9 @@ class ApiThread {
         return this.#closed.resolve();
       case "call":
         return void this.#answerLater(message.id, () => this.#call(message.call));
+      case "changes":
+        for (const [id, ask] of message.changes) this.#change(id, ask);
+        return;
       case "pull":
         return void this.#answerLater(message.id, () => this.#pull(message.stream));
       case "cancel":
@@ -211,15 +216,27 @@ class ApiThread {
   }
 
   async #answerLater(id: number, work: () => unknown): Promise<void> {
-    let answer: NodeAnswer;
+    this.#post({ kind: "answer", id, answer: await this.#answerOf(work) });
+  }
+
+  /** Makes a change. All changes that one commit ends are answered in one message. */
+  async #change(id: number, ask: ChangeRequest): Promise<void> {
+    const call = { part: "node", name: "change", args: [ask] } as const;
+    const answer = await this.#answerOf(() => this.#call(call));
+    if (this.#outcomes.push([id, answer]) > 1) return;
+    queueMicrotask(() => {
+      this.#post({ kind: "outcomes", json: JSON.stringify(this.#outcomes.splice(0)) });
+    });
+  }
+
+  async #answerOf(work: () => unknown): Promise<NodeAnswer> {
     try {
       const given = await work();
       const value = given instanceof ReadableStream ? this.#keep(given) : given;
-      answer = { ok: true, value, stamp: this.stamp };
+      return { ok: true, value, stamp: this.stamp };
     } catch (error) {
-      answer = { ok: false, problem: problemOf(error), stamp: this.stamp };
+      return { ok: false, problem: problemOf(error), stamp: this.stamp };
     }
-    this.#post({ kind: "answer", id, answer });
   }
 
   #keep(stream: ReadableStream<Uint8Array>): { readonly stream: number } {

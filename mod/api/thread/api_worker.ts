@@ -23,7 +23,9 @@ let notifier: Notifier | null = null;
 
 scope.onmessage = ({ data }) => {
   if (data.kind === "answer") node?.answered(data.id, data.answer);
-  else if (data.kind === "stamp") node?.stamped(data.stamp);
+  else if (data.kind === "outcomes") {
+    for (const [id, answer] of JSON.parse(data.json)) node?.answered(id, answer);
+  } else if (data.kind === "stamp") node?.stamped(data.stamp);
   else if (data.kind === "wake") node?.wake(data.id);
   else if (data.kind === "close") close();
   else serve(data);

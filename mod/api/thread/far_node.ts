@@ -6,15 +6,20 @@
  *
  * @module
  */
+import { setImmediate } from "node:timers";
 import { receiveMessageOnPort } from "node:worker_threads";
 import { ProblemError } from "../../base/problem/problem.ts";
+import type { Outcome } from "../../streams.ts";
 import type { MembershipNode } from "../node/membership_node.ts";
-import type { RunningNode, Stamp } from "../node/running_node.ts";
+import type { ChangeRequest, RunningNode, Stamp } from "../node/running_node.ts";
 import type { StorageNode } from "../node/storage_node.ts";
 import type { TicketNode } from "../node/ticket_node.ts";
 import type { FarStream, NodeAnswer, NodeCall, NodeParts, ToNode } from "./messages.ts";
 
 const NO_STAMP: Stamp = { node: null, quorate: false, version: 0 };
+/** Only changes within these bounds are gathered, so that no message takes the node's thread long. */
+const SHORT_BYTES = 4096;
+const SHORT_STEPS = 4;
 
 /** The connection between a {@link FarNode} and the node's thread. */
 export interface Line {
@@ -28,6 +33,7 @@ export class FarNode implements RunningNode {
   readonly #line: Line;
   readonly #lock: Int32Array;
   readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
+  readonly #gathered: [number, ChangeRequest][] = [];
   readonly #watching = new Map<number, () => void>();
   /** Listeners for new events. */
   readonly #readers = new Set<() => void>();
@@ -93,7 +99,6 @@ export class FarNode implements RunningNode {
   readonly backup = this.#later("node", "backup");
   readonly restore = this.#later("node", "restore");
   readonly mayArm = this.#later("node", "mayArm");
-  readonly change = this.#later("node", "change");
   readonly barrier = this.#later("node", "barrier");
   readonly init = this.#later("node", "init");
   readonly join = this.#later("node", "join");
@@ -101,6 +106,21 @@ export class FarNode implements RunningNode {
   readonly confirmDead = this.#later("node", "confirmDead");
   readonly formatDisk = this.#later("node", "formatDisk");
   readonly shutdown = this.#later("node", "shutdown");
+
+  /**
+   * A message between the threads costs as much as a short change itself. So while other calls wait, the
+   * short changes of one turn of the event loop travel together.
+   */
+  readonly change: RunningNode["change"] = (ask) => {
+    const [id, outcome] = this.#expect();
+    const bytes = ask.operations.reduce((sum, op) => sum + ("data" in op ? op.data.length : 0), 0);
+    if (this.#waiting.size === 1 || bytes > SHORT_BYTES || ask.operations.length > SHORT_STEPS) {
+      this.#line.post({ kind: "changes", changes: [[id, ask]] });
+    } else if (this.#gathered.push([id, ask]) === 1) {
+      setImmediate(() => this.#line.post({ kind: "changes", changes: this.#gathered.splice(0) }));
+    }
+    return outcome as Promise<Outcome>;
+  };
 
   readonly exportTree: RunningNode["exportTree"] = async (at) =>
     this.#pulled(await this.#askStream("exportTree", at) as FarStream);
@@ -202,11 +222,17 @@ export class FarNode implements RunningNode {
   }
 
   #ask(make: (id: number) => ToNode): Promise<unknown> {
+    const [id, answer] = this.#expect();
+    this.#line.post(make(id));
+    return answer;
+  }
+
+  /** Returns the ID of a new call, and its answer. */
+  #expect(): readonly [number, Promise<unknown>] {
     const id = this.#next++;
     const waiting = Promise.withResolvers<unknown>();
     this.#waiting.set(id, waiting);
-    this.#line.post(make(id));
-    return waiting.promise;
+    return [id, waiting.promise];
   }
 
   /**

@@ -1,7 +1,7 @@
 /** The messages between the API thread and the node's thread. @module */
 import type { Problem } from "../../base/problem/problem.ts";
 import type { MembershipNode } from "../node/membership_node.ts";
-import type { RunningNode, Stamp } from "../node/running_node.ts";
+import type { ChangeRequest, RunningNode, Stamp } from "../node/running_node.ts";
 import type { ServeOptions } from "../serve.ts";
 import type { StorageNode } from "../node/storage_node.ts";
 import type { TicketNode } from "../node/ticket_node.ts";
@@ -52,6 +52,8 @@ export type ToApi =
     readonly lock: SharedArrayBuffer;
   }
   | { readonly kind: "answer"; readonly id: number; readonly answer: NodeAnswer }
+  /** The outcomes of changes that ended at the same time, as JSON of `[id, NodeAnswer][]`. */
+  | { readonly kind: "outcomes"; readonly json: string }
   /** The node's state, which the node's thread sends regularly unless it hangs. */
   | { readonly kind: "stamp"; readonly stamp: Stamp }
   /** A change has occurred that the API thread watches for. */
@@ -64,6 +66,8 @@ export type ToNode =
   | { readonly kind: "refused"; readonly problem: Problem }
   | { readonly kind: "closed" }
   | { readonly kind: "call"; readonly id: number; readonly call: NodeCall }
+  /** Calls of `change`, each with its ID. */
+  | { readonly kind: "changes"; readonly changes: readonly (readonly [number, ChangeRequest])[] }
   /** Requests the next chunk of a stream that a call returned, or cancels the stream. */
   | { readonly kind: "pull" | "cancel"; readonly id: number; readonly stream: number }
   /** Confirms a `wake` message, so that the next one may be sent. */
