@@ -248,12 +248,14 @@ test(
     // Python opens files close-on-exec.
     const script =
       'import os, sys; f = open(sys.argv[1], "r+"); os.execvp("sleep", ["sleep", "1000"])';
-    const program = new Deno.Command("python3", { args: ["-c", script, `${world.target}/a`] })
-      .spawn();
+    const args = ["-c", script, `${world.target}/a`];
+    const program = new Deno.Command("python3", { args, env: { MARK: "closing" } }).spawn();
     await closing;
-    // Waiting for the program's environment here would be a deadlock, because this process must
-    // answer its request.
-    assert.equal(await environmentOf(program.pid), UNREAD);
+    // Where the kernel locks the process during the close, waiting for its environment would be a
+    // deadlock, because this process must answer its request. Linux 7.3 closes without that lock.
+    const environment = await environmentOf(program.pid);
+    assert.ok(environment === UNREAD || environment.includes("MARK=closing"));
+    assert.equal(files.held.length, 1, "the close still waits");
     assert.ok((await lookAtAll()).stats.some(({ pid }) => pid === Deno.pid));
     files.release();
     while (typeof await environmentOf(program.pid) !== "string") await pause(1);
