@@ -29,9 +29,9 @@ const GROUP = "mkdir -p /etc/lvm && " +
 const ACTIVATE = "modprobe -a loop dm_mod; losetup /dev/loop5 /disk/vg.img; " +
   "vgchange --activate y vg0";
 
-/** Drops what this host's DRBD sends for pentad's first disk, until the host boots. */
-const LOSE_DRBD = "ip rule add ipproto tcp dport 5420 blackhole && " +
-  "ip rule add ipproto tcp sport 5420 blackhole";
+/** Drops what this host's DRBD sends for pentad's disks, until the host boots. */
+const LOSE_DRBD = "ip rule add ipproto tcp dport 5420-5429 blackhole && " +
+  "ip rule add ipproto tcp sport 5420-5429 blackhole";
 
 /** A DRBD resource that somebody has set up without pentad. */
 const FOREIGN = `resource old {

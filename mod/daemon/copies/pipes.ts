@@ -40,8 +40,11 @@ export class AnswerPipes<Event extends string = CopyEvent> {
    * is opened for reading, too: then it never blocks, and keeps what nobody has read yet.
    */
   async open(disk: string): Promise<void> {
-    if (this.#pipes.has(disk)) return;
     const path = answersPath(this.#folder, disk);
+    if (this.#pipes.has(disk) && isThere(path)) return;
+    // The pipe of a removed disk is gone, and another disk may have its name now.
+    this.#pipes.get(disk)?.close();
+    this.#pipes.delete(disk);
     if (!isThere(path)) await runBounded(["mkfifo", "-m", "600", path], MKFIFO);
     this.#pipes.set(disk, await Deno.open(path, { read: true, write: true }));
   }

@@ -48,6 +48,22 @@ Deno.test("who asks gets its own answer, and not one that somebody left", async 
   });
 });
 
+Deno.test("a disk with the name of a removed one gets a pipe of its own", async () => {
+  await withHelper(async ({ folder, ask }) => {
+    const pipes = new AnswerPipes(folder, DISK_EVENTS);
+    await pipes.open("data");
+    Deno.removeSync(answersPath(folder, "data"));
+    await pipes.open("data");
+    assert.ok(Deno.statSync(answersPath(folder, "data")).isFifo);
+    const child = ask("fence-peer", "data");
+    const [question] = await asked(pipes, 1);
+    assert.ok(question !== undefined);
+    pipes.answer("data", question, 4);
+    assert.equal((await child.status).code, 4);
+    pipes.close();
+  });
+});
+
 Deno.test("repeated answers do not fill the pipe of a process that does not read them", async () => {
   await withHelper(async ({ folder, ask }) => {
     const pipes = new AnswerPipes(folder, DISK_EVENTS);
