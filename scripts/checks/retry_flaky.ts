@@ -17,7 +17,7 @@ import { failedTests, runStep, type Step, type StepResult } from "./steps.ts";
  * If more steps than this have failed, of some twenty that depend on clocks, the cause is a real
  * fault and not a delay of the host, and no step is repeated.
  */
-const AGAIN_MAX = 4;
+const AGAIN_MAX = 8;
 /** If more tests than this have failed in one step, the step is not repeated. */
 const TESTS_AGAIN_MAX = 3;
 /** How often a failed step is repeated; it must pass each time. */

@@ -36,7 +36,8 @@ Deno.test("heartbeat profile refuses a profile that has had a close call in the 
     record(node, [700, 3]);
     const refused = await cli(["heartbeat", "profile", "fast"]);
     assert.equal(refused.code, 7);
-    assert.match(refused.err, /700 ms late[^]*heartbeat.profile-unproven/);
+    assert.match(refused.err, /700 ms late/);
+    assert.ok(refused.err.includes("heartbeat.profile-unproven"));
     assert.equal((await dry("--accept-risk", "false-alarms")).code, 10);
     record(node, [700, 3, 3, 3, 3, 3, 3, 3]);
     assert.equal((await dry()).code, 10);

@@ -93,7 +93,7 @@ const FAILURES: readonly Failure[] = [
     names: THREE,
     async inject({ nodes: [a, b] }) {
       // The watchdog is armed only while something runs.
-      await a.run("ha", "add", "exec:web", "--command", "sleep 100000");
+      await a.run("--wait", "30", "ha", "add", "exec:web", "--command", "sleep 100000");
       await a.run("--wait", "30", "ha", "relocate", "exec:web", "nodeB");
       Deno.kill(b.pid, "SIGSTOP");
       // This watchdog is a process that kills all others of the node.
