@@ -11,9 +11,13 @@ if (missing !== null) console.log(`skipped  containers of a cluster: ${missing}`
 const ID = "container:shop";
 /** After the lease, the watchdog, and what a slow machine needs for both. */
 const TAKEOVER_MS = 180_000;
-/** While a container runs, it occupies a port of the host, whose network all of them share. */
+/**
+ * While a container runs, it occupies a port of the host, whose network all of them share. If the
+ * listener is killed before its shell, its status is above 128, which says nothing about the port.
+ */
 function commandFor(port: number): string {
-  return `sh -c "echo runs >> /data/runs; nc -l -p ${port} || echo twice >> /data/twice"`;
+  return `sh -c 'echo runs >> /data/runs; nc -l -p ${port} 2>> /data/errors; status=$?; ` +
+    `[ $status -gt 128 ] || echo "exit $status" >> /data/twice'`;
 }
 
 /**
@@ -97,12 +101,12 @@ Deno.test("a node that is cut off has killed its container before another node s
       "a container outlived its node's lease",
     );
     assert.deepEqual(await engineOf(next).running(), ["shop"]);
-    const [runs, twice] = ["runs", "twice"].map((name) => {
+    const [runs, twice, errors] = ["runs", "twice", "errors"].map((name) => {
       return [...Deno.readDirSync(data)].some((each) => each.name === name)
         ? Deno.readTextFileSync(`${data}/${name}`)
         : "";
     });
-    promised(twice === "", "a container ran on two nodes at the same time");
+    promised(twice === "", `a container ran on two nodes at the same time: ${twice}${errors}`);
     assert.equal(runs, "runs\nruns\n");
   });
 });
