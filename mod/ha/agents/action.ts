@@ -117,8 +117,8 @@ export interface CtAction {
 
 /**
  * Programs from which pentad takes over resources, by their names in /proc/PID/comm: they leave what
- * they started as it is if they end in the right way. `drbdadm` stands for whoever made a node
- * the writer of a replicated disk.
+ * they started as it is if they end in the right way. For a replicated disk, the program is
+ * `drbdadm`, with which a person or a script has promoted one of the copies.
  */
 export const FORMER_MANAGERS = ["keepalived", "pacemakerd", "drbdadm"] as const;
 /** The cluster manager that ran a resource before pentad. */
