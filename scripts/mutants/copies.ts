@@ -97,7 +97,7 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
   {
     name: "a copy is overwritten before the record says so",
     ...{ file: decisions, shape: DECISIONS, seeds: 1 },
-    find: ": judgeResync(disk, { self, target, now });",
+    find: ": judgeResync(disk, { self, target, now, isOverdue });",
     put: ": { first: null, answer: true as const };",
   },
   {

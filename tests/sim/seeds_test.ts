@@ -118,6 +118,13 @@ Deno.test("copies 30884 of 2 nodes: DRBD's events came after its question, and a
   assert.deepEqual(playCopies(drawCopies(30884, PAIR)).violations, []);
 });
 
+Deno.test("copies 34125 of 3 nodes: the target's handler was killed, and the source waited for ever", () => {
+  assert.deepEqual(
+    playCopies(drawCopies(34125, { ...PAIR, nodes: 3, witness: false })).violations,
+    [],
+  );
+});
+
 Deno.test("a writer that somebody has replaced by hand is reported, and the copies meet again", () => {
   const times = Array.from({ length: 9 }, (_, index) => 8200 + 200 * index);
   const plan = {

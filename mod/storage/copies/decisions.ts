@@ -106,6 +106,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
   readonly states = new DrbdStates();
   /** The answers to the questions of processes that still wait, by the question's id. */
   #answered = new Map<string, number>();
+  /** When each question of a process that still waits was first seen, by the question's id. */
+  #since = new Map<string, number>();
   /** The disks about which a writer's question waits. */
   #asked: ReadonlySet<string> = new Set();
   /** The disks that need a command, because DRBD does nothing more by itself. */
@@ -121,6 +123,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
   *answerAll(questions: readonly Question[]): CopyDecision<Question> {
     const ids = new Set(questions.map(({ id }) => id));
     this.#answered = new Map([...this.#answered].filter(([id]) => ids.has(id)));
+    const now = this.#node.now();
+    this.#since = new Map([...ids].map((id) => [id, this.#since.get(id) ?? now]));
     this.#asked = new Set(
       questions.filter(({ event }) => event === "fence-peer").map(({ about }) => about),
     );
@@ -143,7 +147,7 @@ export class CopyDecisions<Question extends CopyQuestion> {
   }
 
   /** Returns the exit status that answers a question, once a majority has stored what it rests on. */
-  *#judge(name: string, { event }: Question): CopyDecision<Question, number | null> {
+  *#judge(name: string, { event, id }: Question): CopyDecision<Question, number | null> {
     const { self } = this.#node;
     const { disk, version } = this.#node.read(name);
     const state = this.states.of(name);
@@ -151,11 +155,12 @@ export class CopyDecisions<Question extends CopyQuestion> {
     const peer = disk?.nodes.find((node) => node !== self) ?? "";
     const target = event === "before-resync-target" ? self : peer;
     const now = this.#node.now();
+    const isOverdue = Math.abs(now - (this.#since.get(id) ?? now)) >= PATIENCE_MS;
     const { first, answer } = event === "fence-peer"
       ? judgeAlone(disk, { self, isWriter, now })
       : event === "before-promotion"
       ? { first: null, answer: judgePromotion(disk, self, state) }
-      : judgeResync(disk, { self, target, now });
+      : judgeResync(disk, { self, target, now, isOverdue });
     if (answer === null) return null;
     const status = answer === true ? 0 : answer;
     if (first !== null) {

@@ -74,20 +74,26 @@ export function judgePromotion(
  *
  * A copy that a person has given up is never the source. Its node connects it after a restart, before
  * it learns of that; any answer but `true` makes DRBD end the connection.
+ *
+ * A source that is not current waits until the target has given its place away. The target never does
+ * if its handler was killed, which DRBD takes for a yes. So a question that `isOverdue` is refused, and
+ * both nodes ask again with the next connection.
  */
 export function judgeResync<Copies extends DiskCopies & { readonly rejected?: readonly string[] }>(
   copies: Copies | null,
-  { self, target, now }: {
+  { self, target, now, isOverdue = false }: {
     readonly self: string;
     readonly target: string;
     readonly now: number;
+    readonly isOverdue?: boolean;
   },
 ): Judgement<Copies, true | CopyAnswer> {
   const source = copies?.nodes.find((name) => name !== target);
   if (copies === null || source === undefined) return { first: null, answer: null };
   if (copies.rejected?.includes(source)) return { first: null, answer: ANSWERS.beOld };
   if (copies.current.includes(self)) return { first: only(copies, source, now), answer: true };
-  return { first: null, answer: self === target ? true : null };
+  if (self === target) return { first: null, answer: true };
+  return { first: null, answer: isOverdue ? ANSWERS.beOld : null };
 }
 
 function only<Copies extends DiskCopies>(copies: Copies, name: string, now: number): Copies {

@@ -107,6 +107,17 @@ Deno.test("a copy is overwritten only after it has lost its place in the record"
   }
 });
 
+Deno.test("a source that is not current is refused if the target never gives its place away", () => {
+  const scene = new Scene();
+  scene.disk = { ...DISK, current: ["b"] };
+  assert.deepEqual(stepsOf(scene.ask("before-resync-source")), []);
+  scene.clock += 10_000;
+  const [barrier, answer] = stepsOf(scene.ask("before-resync-source"));
+  assert.equal(barrier?.step, "barrier");
+  assert.ok(answer?.step === "answer" && answer.status !== 0);
+  assert.deepEqual(stepsOf(scene.ask("before-resync-source", "2")), [], "a new question waits");
+});
+
 Deno.test("a copy that was given up overwrites nothing", () => {
   const cases = [["before-resync-target", "b"], ["before-resync-source", "a"]] as const;
   for (const [event, givenUp] of cases) {
