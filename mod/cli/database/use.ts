@@ -7,6 +7,7 @@
 import { type ReplicatedDatabase, withLoss } from "../../base/cluster/replicated_database.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
+import { retryFailed } from "../client/retry_failed.ts";
 import { localDate } from "../output/status.ts";
 import { changeDatabase, storedDatabase } from "./stored.ts";
 
@@ -28,7 +29,7 @@ export async function useInstance(
   if (newer !== "") {
     cli.print.note(`${newer} is kept apart, until: pentad database overwrite ${name} --on NODE`);
   }
-  cli.print.note(`to start it at once: pentad ha start ocf:${name}`);
+  await retryFailed(cli);
 }
 
 export async function overwriteInstance(cli: Cli, name: string, on: string): Promise<void> {

@@ -46,7 +46,7 @@ export async function changeDisk(
 
 /**
  * Waits until a disk is in some state, and says how the copying goes. Ends with a problem if a node
- * reports that it cannot do its part.
+ * reports that it cannot do its part, and with `node.timeout` if the time to wait is over.
  */
 export async function untilDisk(
   cli: Cli,
@@ -63,8 +63,8 @@ export async function untilDisk(
       throw new ProblemError("storage.copy-unready", `${fault[0]}: ${fault[1]}`);
     }
     if (performance.now() >= end || cli.io.signal.aborted) {
-      cli.print.note("this goes on without the command: pentad disk list shows how far it is");
-      return;
+      const why = `the nodes continue without this command; see pentad disk show ${name}`;
+      throw new ProblemError("node.timeout", why);
     }
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }

@@ -4,6 +4,7 @@ import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
+import { isProblem } from "../client/config_change.ts";
 import { placeOf } from "./add.ts";
 import { changeDisk, untilDisk } from "./change.ts";
 import { changeRule } from "./resource.ts";
@@ -37,7 +38,11 @@ export async function moveCopy(cli: Cli, name: string, { from, to }: CopyMove): 
   const other = next.nodes.find((each) => each !== node);
   cli.print.note(`${other} copies the disk to ${node}; it can be used meanwhile`);
   if (from !== node) cli.print.note(`${from} keeps its old copy until you delete it`);
-  await untilDisk(cli, name, ({ current }) => current.length === 2);
+  await untilDisk(cli, name, ({ current }) => current.length === 2).catch((error) => {
+    // Copying may take hours, and is a failure only for a user who has asked to wait for it.
+    if (cli.waits || !isProblem(error, "node.timeout")) throw error;
+    cli.print.note(`the copying continues; see pentad disk show ${name}`);
+  });
 }
 
 /** Describes a disk with one copy at another place, where it is empty first. Throws if data would be lost. Pure. */

@@ -4,6 +4,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { formatMillis } from "../../base/time.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
+import { retryFailed } from "../client/retry_failed.ts";
 import { writeTreeFile } from "../client/tree_file.ts";
 import { localDate } from "../output/status.ts";
 import { readCopy } from "./scheduled.ts";
@@ -36,10 +37,7 @@ export async function useScheduled(
     bytes: printScheduled({ ...copy, accepted: { node, id: held.id } }),
     ...{ version, reason: `disk ${name}: the loss of ${node}'s copy is accepted` },
   });
-  // A resource that was refused on all nodes is tried again.
-  await cli.client.change("PATCH", `/v1/ha/resources/${encodeURIComponent(id)}`, {
-    json: { state: "started" },
-  });
+  await retryFailed(cli);
   cli.print.note(
     `${node} may go on without ${loss}; if ${copy.source} comes back, it is kept there`,
   );

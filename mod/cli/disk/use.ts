@@ -3,9 +3,9 @@ import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { formatMillis } from "../../base/time.ts";
 import type { Cli } from "../cli.ts";
+import { retryFailed } from "../client/retry_failed.ts";
 import { localDate } from "../output/status.ts";
 import { changeDisk, storedDisk } from "./change.ts";
-import { retryFailed } from "./resource.ts";
 
 export async function useCopy(
   cli: Cli,

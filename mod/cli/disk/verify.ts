@@ -17,7 +17,9 @@ export async function verifyDisk(cli: Cli, name: string): Promise<void> {
   cli.print.note("the node that uses the disk compares all blocks, while it is in use");
   await untilDisk(cli, name, ({ comparison }) => (comparison?.ended ?? null) !== null);
   const { comparison } = (await storedDisk(cli, name)).disk;
-  if (comparison === null || comparison.ended === null) return;
+  if (comparison === null || comparison.ended === null) {
+    throw new ProblemError("node.timeout", "another comparison has begun meanwhile");
+  }
   const { differed } = comparison;
   cli.print.line(
     differed === 0

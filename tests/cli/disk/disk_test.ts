@@ -92,7 +92,7 @@ Deno.test("pentad disk grow, verify, use and replace change what the nodes read"
     assert.equal(stored().size, 2 ** 31);
     assert.match((await cli(["disk", "grow", "data", "1G"])).err, /cannot become smaller/);
 
-    done(await cli(["--wait", "1", "disk", "verify", "data"]));
+    assert.equal((await cli(["--wait", "1", "disk", "verify", "data"])).code, EXIT.timeout);
     assert.equal(stored().comparison?.ended, null, "the node that uses the disk compares");
     change((disk) => ({ ...disk, comparison: { asked: 1, ended: 2, differed: 4096 } }));
     assert.match(done(await cli(["disk", "show", "data"])).out, /4 KiB differed/);
@@ -106,7 +106,8 @@ Deno.test("pentad disk grow, verify, use and replace change what the nodes read"
     done(await cli([...use, "--accept-loss"]));
     assert.deepEqual([stored().current, stored().rejected], [["nodeB"], ["nodeA"]]);
     assert.match(done(await cli(["disk", "show", "data"])).out, /nodeA.*kept apart/);
-    done(await cli(["--wait", "1", "disk", "replace", "data", "--on", "nodeA"]));
+    const replaced = await cli(["--wait", "1", "disk", "replace", "data", "--on", "nodeA"]);
+    assert.equal(replaced.code, EXIT.timeout);
     assert.deepEqual([stored().rejected, stored().overwritten], [[], ["nodeA"]]);
   });
 });
