@@ -8,6 +8,7 @@
 import { COMMANDS_FILE } from "../../base/tree_paths.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import { type ClusterSpec, memberOf, nameOf } from "../../base/cluster/cluster.ts";
+import { diskAt, parseDisk } from "../../base/cluster/replicated_disk.ts";
 import { NODE_ID_MAX, type NodeId, nodeId } from "../../base/id.ts";
 import type { Instant } from "../../base/time.ts";
 import type { Change, Fact } from "../../streams.ts";
@@ -59,6 +60,8 @@ export class HaFiles {
   /** The fence devices that switch the members' power. */
   fenceDevices: FenceDevices = NO_DEVICES;
   readonly machines = new Machines();
+  /** By the resource of each replicated disk: the names of the nodes whose copies are current. */
+  readonly currentCopies = new Map<string, readonly string[]>();
   readonly fenceTimes = new FenceTimes();
   readonly removed = new RemovedResources();
   status: ManagerStatus = EMPTY_STATUS;
@@ -161,6 +164,7 @@ export class HaFiles {
     this.power = new Map();
     this.sections.clear();
     this.machines.clear();
+    this.currentCopies.clear();
     this.datacenter = readDatacenter("");
     this.fenceDevices = NO_DEVICES;
     this.status = EMPTY_STATUS;
@@ -186,6 +190,8 @@ export class HaFiles {
     if (meant === null) this.#misnamed.delete(path);
     else this.#misnamed.set(path, meant);
     const bytes = kind === "file" ? data : null;
+    const disk = diskAt(path);
+    if (disk !== null) return this.#setCopies(`disk:${disk}`, bytes);
     switch (path) {
       case LOCK:
         this.lock = kind === "directory" ? { epoch: version, holder: writer } : null;
@@ -222,6 +228,12 @@ export class HaFiles {
     }
   }
 
+  #setCopies(id: string, record: Uint8Array | null): void {
+    const disk = record === null ? null : parseDisk(record);
+    if (disk === null) this.currentCopies.delete(id);
+    else this.currentCopies.set(id, disk.current);
+  }
+
   #setOut(text: string | null, version: number): void {
     const lines = (text ?? "").split("\n").filter((line) => line.trim() !== "");
     const out = new Map<NodeId, string>();
@@ -256,7 +268,8 @@ const FILES: ReadonlySet<string> = new Set([
 
 /** True if the HA core reads the path, or has to say that nobody does. */
 export function isHaPath(path: string): boolean {
-  return FILES.has(path) || isSectionPath(path) || isMachinePath(path) || meantPath(path) !== null;
+  return FILES.has(path) || isSectionPath(path) || isMachinePath(path) || diskAt(path) !== null ||
+    meantPath(path) !== null;
 }
 
 function linesOf(bytes: Uint8Array | null): string[] {

@@ -367,6 +367,7 @@ export class Manager {
       ...(sizes && { sizes }),
       ...(rebalancing.onStart && { rebalanceOnStart: true }),
       ...{ ...knowledge, ...files, self, spec, timing, machines, removed, mode, out },
+      currentCopies: new Map(this.#files.currentCopies),
       goneFor: (node) => this.#context.goneFor(node),
       leaseless: (node) => this.#leaseless.for(node, now),
       unsteady: (node) => this.#leaseless.isUnsteady(node, now),

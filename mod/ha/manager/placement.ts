@@ -84,13 +84,21 @@ export function candidates(
   });
   const without = new Set(tight.map(({ node }) => node));
   const rows = all.filter(({ node }) => !without.has(node));
-  // A node that keeps losing its lease is better than none.
-  const steady = rows.filter(({ node }) => situation.unsteady?.(node) !== true);
+  // The start on an old copy fails, and says why; the copy may also be complete by then.
+  const copies = situation.currentCopies?.get(id);
+  const current = ifAny(rows, ({ name }) => copies?.includes(name) ?? true);
   return {
-    rows: steady.length > 0 ? steady : rows,
+    // A node that keeps losing its lease is better than none.
+    rows: ifAny(current, ({ node }) => situation.unsteady?.(node) !== true),
     tight: tight.sort((a, b) => b.room.free - a.room.free),
     closed,
   };
+}
+
+/** Returns the nodes that pass the test; all of them if none does. */
+function ifAny(rows: readonly Score[], test: (row: Score) => boolean): readonly Score[] {
+  const passed = rows.filter(test);
+  return passed.length > 0 ? passed : rows;
 }
 
 /** Returns a node's load, including what it was given and does not run yet. */
@@ -116,8 +124,7 @@ export function preferredOf(
   { id, rows }: { readonly id: ResourceId; readonly rows: readonly Score[] },
 ): readonly Score[] {
   const group = rules.group(id);
-  const fresh = rows.filter(({ node }) => !draft.wasTried(id, node));
-  const some = fresh.length > 0 ? fresh : rows;
+  const some = ifAny(rows, ({ node }) => !draft.wasTried(id, node));
   if (group === null) return highestTier(rules.nodeRule(id), some);
   const most = Math.max(0, ...some.map(({ node }) => draft.gathered(group, node, id)));
   const beside = most === 0

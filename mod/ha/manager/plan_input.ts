@@ -35,6 +35,8 @@ export interface Situation {
   readonly rebalanceOnStart?: boolean;
   /** Missing if no node has reported its size. */
   readonly sizes?: Sizes;
+  /** By the resource of each replicated disk: the names of the nodes whose copies are current. */
+  readonly currentCopies?: ReadonlyMap<string, readonly string[]>;
   readonly mode: Mode;
   readonly commands: readonly Command[];
   /**
