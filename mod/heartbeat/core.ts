@@ -19,7 +19,7 @@ import type {
   HeartbeatView,
   Refusal,
 } from "./events.ts";
-import { Gate, type Opened, type PlainPacket } from "./gate.ts";
+import { Gate, type Opened, type PlainPacket } from "./packet_gate.ts";
 import { NEVER_HEARD, type Peer } from "./peer.ts";
 import { Proof } from "./proof.ts";
 import { Roster } from "./roster.ts";

@@ -12,7 +12,7 @@
  */
 import type { BootId } from "../base/id.ts";
 import { EPOCH, type Instant, type Millis } from "../base/time.ts";
-import { ReplayWindow } from "./replay.ts";
+import { ReplayWindow } from "./replay_window.ts";
 
 /**
  * Maximum number of replaced incarnations that are remembered. A forgotten one could become a

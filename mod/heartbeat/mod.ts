@@ -3,7 +3,7 @@
  *
  * @module
  */
-export type { PlainPacket } from "./gate.ts";
+export type { PlainPacket } from "./packet_gate.ts";
 export { HeartbeatCore } from "./core.ts";
 export type { HeartbeatEffect, HeartbeatEvent, HeartbeatOptions, HeartbeatView } from "./events.ts";
 export { expectedVotes, neededVotes } from "./quorum.ts";

@@ -15,7 +15,7 @@ import type { StorageEffect, StorageEvent, StorageOptions, StorageView } from ".
 import { Fences } from "./fence.ts";
 import type { PulseSlot } from "./layout/layout.ts";
 import { opponent, partner } from "./tie_break/arbiter.ts";
-import { Attendance } from "./tie_break/witness_vote.ts";
+import { Attendance } from "./tie_break/witness_reachability.ts";
 import { DistressMessages } from "./disk/distress.ts";
 import { Lun, type LunListener } from "./disk/lun.ts";
 import { Mailbox } from "./mailbox.ts";

@@ -84,7 +84,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a witness that one node reaches counts",
-    file: "storage/tie_break/witness_vote.ts",
+    file: "storage/tie_break/witness_reachability.ts",
     find: "home.liveKey !== null && now - seen <= LOOKS_MAX * home.paceMs;",
     put: "home.liveKey !== null && seen <= now;",
     shape: REMOTE_TEST,
@@ -92,7 +92,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a dead witness keeps its vote forever",
-    file: "storage/tie_break/witness_vote.ts",
+    file: "storage/tie_break/witness_reachability.ts",
     find: ">= ABSENT_MS) {",
     put: ">= Infinity) {",
     shape: REMOTE_TEST,

@@ -5,7 +5,7 @@ import { StorageContext } from "../../mod/storage/context.ts";
 import { openDisk } from "../../mod/storage/disk/enrol.ts";
 import { BLOCK_BYTES } from "../../mod/storage/layout/block.ts";
 import { decodePulse, PRESENCE, slotOffset } from "../../mod/storage/layout/layout.ts";
-import { ABSENT_MS, BACK_MS } from "../../mod/storage/tie_break/witness_vote.ts";
+import { ABSENT_MS, BACK_MS } from "../../mod/storage/tie_break/witness_reachability.ts";
 import { specOf } from "../config/cluster.ts";
 import { bothUp, type Host, pairSpec, SETTLE, TIMING, UUID, World } from "./world.ts";
 

@@ -5,7 +5,7 @@ import { hostName } from "../../host/linux/system/host_facts.ts";
 import { checkHost } from "../check/run.ts";
 import { exitOfFindings } from "../check/finding.ts";
 import { printFindings } from "../check/print.ts";
-import { checkFar } from "../check/far.ts";
+import { checkFar } from "../check/remote_host.ts";
 import type { Cli } from "../cli.ts";
 import { settingsOption } from "../settings_file.ts";
 import { rebootCommand, upgradeCommand } from "./check_ready.ts";

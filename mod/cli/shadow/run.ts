@@ -4,7 +4,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Cli } from "../cli.ts";
 import { type Entry, JournalWriter, type ShadowedConfig } from "./journal.ts";
 import type { Observer, Sight } from "./observe/observer.ts";
-import { giveUpPowers } from "./powers.ts";
+import { giveUpPowers } from "./drop_permissions.ts";
 
 /** The time between two looks. */
 const LOOK_MS: Millis = 1000;

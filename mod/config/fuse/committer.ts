@@ -15,7 +15,7 @@ import { reason } from "../../base/reason.ts";
 import { operationsOf, planOf } from "../state/patch.ts";
 import type { MountParts } from "./context.ts";
 import { Draft } from "./dirty_file.ts";
-import type { FlightResult, Flights, Plan } from "./flights.ts";
+import type { FlightResult, Flights, Plan } from "./pending_transactions.ts";
 import { type Commit, fence, type Handles, type OpenFile, type Waiter } from "./handles.ts";
 import type { Nodes, Place } from "./inodes.ts";
 import { EXTENT_PATHS_BYTES_MAX, EXTENTS_MAX } from "./limits.ts";

@@ -1,6 +1,6 @@
 /** Open files with their uncommitted changes, and open directories with their entries. @module */
 import { Draft } from "./dirty_file.ts";
-import type { Flight } from "./flights.ts";
+import type { Flight } from "./pending_transactions.ts";
 import {
   HANDLES_MAX,
   OTHERS_HANDLES_MAX,

@@ -22,7 +22,7 @@ import { LOCKS } from "./permissions.ts";
 import type { NodeSample } from "./virtual/rrd.ts";
 import type { FuseRequest } from "./protocol/requests.ts";
 import { decodeRequest, encodeNotice, encodeReply } from "./protocol/mod.ts";
-import { LockAges } from "./locks/lock_expiry.ts";
+import { LockAges } from "./locks/directory_lock_expiry.ts";
 import type { Raft } from "../raft/state.ts";
 import type { Replica, Step } from "../state/state_machine.ts";
 import { LockCourier } from "./locks/lock_client.ts";

@@ -11,7 +11,7 @@ import { NAME_BYTES_MAX, pathFault } from "../state/path.ts";
 import { Calls } from "./pending_calls.ts";
 import { Committer } from "./committer.ts";
 import type { MountParts, StepClock } from "./context.ts";
-import { type FlightRequest, Flights } from "./flights.ts";
+import { type FlightRequest, Flights } from "./pending_transactions.ts";
 import { Handles } from "./handles.ts";
 import { type Findable, Nodes, type Place } from "./inodes.ts";
 import { Notices } from "./invalidations.ts";

@@ -18,7 +18,7 @@ import {
 import type { ReservationState } from "../../host/ports.ts";
 import type { LastWords } from "../../streams.ts";
 import type { StorageContext } from "../context.ts";
-import { Doubt } from "./doubt.ts";
+import { Doubt } from "./lost_registration.ts";
 import { enrol, type Enrolment, holdReservation, openDisk } from "./enrol.ts";
 import { type Registration, removeLateKeys, reopenAt } from "./enrol.ts";
 import { clearFormerSlots } from "./former_slots.ts";

@@ -10,7 +10,7 @@ import {
   hostFacts,
 } from "../../../mod/host/linux/system/checkup.ts";
 import { clusterFindings } from "../../../mod/cli/check/cluster_findings.ts";
-import { readFar } from "../../../mod/cli/check/far.ts";
+import { readFar } from "../../../mod/cli/check/remote_host.ts";
 import { exitOfFindings, type Finding } from "../../../mod/cli/check/finding.ts";
 import { hostFindings, type HostMeans } from "../../../mod/cli/check/host_findings.ts";
 import {

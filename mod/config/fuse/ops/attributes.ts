@@ -2,7 +2,7 @@
 import { type Patch, planOf } from "../../state/patch.ts";
 import { FILE_BYTES_MAX } from "../../wire/messages.ts";
 import type { Files } from "./files.ts";
-import type { Plan } from "../flights.ts";
+import type { Plan } from "../pending_transactions.ts";
 import type { OpenFile } from "../handles.ts";
 import { VALID_MS } from "../limits.ts";
 import type { Place } from "../inodes.ts";

@@ -1,7 +1,7 @@
 /** The FUSE calls that change names: MKDIR, UNLINK, RMDIR, RENAME. @module */
 import type { Operation } from "../../../streams.ts";
 import { inoOf } from "../../state/tree.ts";
-import type { Plan } from "../flights.ts";
+import type { Plan } from "../pending_transactions.ts";
 import type { OpenFile } from "../handles.ts";
 import type { Findable, PendingFile, Place } from "../inodes.ts";
 import { isLock, LOCKS } from "../permissions.ts";

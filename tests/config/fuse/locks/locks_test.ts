@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { instant } from "../../../../mod/base/time.ts";
 import { LOCK_EXPIRY_MS, LOCK_RETRY_MS } from "../../../../mod/base/timing.ts";
-import { LockAges } from "../../../../mod/config/fuse/locks/lock_expiry.ts";
+import { LockAges } from "../../../../mod/config/fuse/locks/directory_lock_expiry.ts";
 import { Bench, WALL_START } from "../bench.ts";
 import { System, WRITE } from "../system.ts";
 

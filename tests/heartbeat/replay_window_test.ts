@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { REPLAY_WINDOW, ReplayWindow } from "../../mod/heartbeat/replay.ts";
+import { REPLAY_WINDOW, ReplayWindow } from "../../mod/heartbeat/replay_window.ts";
 import { SEED } from "./world.ts";
 
 Deno.test("ReplayWindow.accept() takes each number once, in any order within the window", () => {

@@ -18,7 +18,7 @@ import type { MountParts, StepClock } from "./context.ts";
 import { RETRIES_MAX } from "./limits.ts";
 import { errnoOf, isConflict } from "./protocol/refusal.ts";
 import type { Caller, Errno } from "./protocol/requests.ts";
-import { Turns } from "./turns.ts";
+import { Turns } from "./commit_order.ts";
 
 /**
  * The transaction to send, based on the current tree; an error; or `nothing` if there is nothing to

@@ -1,7 +1,7 @@
 /** A shadow cannot affect its host: the runtime refuses every means, whatever the code tries. */
 import assert from "node:assert/strict";
 
-const POWERS = new URL("../../../mod/cli/shadow/powers.ts", import.meta.url).href;
+const POWERS = new URL("../../../mod/cli/shadow/drop_permissions.ts", import.meta.url).href;
 const TRY = `
 import { giveUpPowers } from ${JSON.stringify(POWERS)};
 await giveUpPowers({ programs: Deno.args[0] === "programs" });
