@@ -69,7 +69,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   load: benchLoad,
   disks: () => benchDisks({ lab: words[1] === "lab" }),
   witness: benchWitness,
-  takeover: benchTakeover,
+  takeover: () => benchTakeover(words.slice(1)),
 };
 const words = Deno.args.filter((word) => word !== "--sources");
 const alone = words[0] === undefined ? all : ALONE[words[0]];

@@ -16,6 +16,7 @@
  * @module
  */
 import { parseArgs } from "node:util";
+import { profileNamed } from "../mod/base/timing.ts";
 import type { ClusterShape } from "../mod/sim/mod.ts";
 import { describe, flagsOf, planOf, playSeed, tellSeed } from "./sim/seed.ts";
 import type { SeedAsk, SeedResult, SeedSums } from "./sim/seed.ts";
@@ -41,7 +42,7 @@ const { crowd, groups, quiet } = values;
 const switches = values.switches ? { switches: true } : {};
 const first = Number(values.seed);
 const count = Number(values.count);
-const profile = values.profile === "standard" ? "standard" as const : "fast" as const;
+const profile = profileNamed(values.profile);
 const shapes: readonly ClusterShape[] = values.usual
   ? [{ nodes: 3, witness: false, profile }, { nodes: 2, witness: true, profile }]
   : [{ nodes: Number(values.nodes), witness: values.witness, profile, ...switches }];

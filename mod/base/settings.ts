@@ -12,7 +12,7 @@ import { isNodeName } from "./id.ts";
 import { type JsonPath, parseJsonPlaces } from "./text/json_places.ts";
 import { nearest } from "./text/nearest.ts";
 import { clauseOf, ProblemError } from "./problem/problem.ts";
-import { PROFILE_NAMES, type ProfileName } from "./timing.ts";
+import { INITIAL_PROFILES, type ProfileName } from "./timing.ts";
 
 /** The default path of the file. */
 export const SETTINGS_PATH = "/etc/pentad/settings.json";
@@ -200,7 +200,7 @@ const FILE = z.strictObject({
       "number of backups to keep; the oldest is deleted",
     ),
   }).prefault({}).describe("scheduled backups, in backup/ below the state directory"),
-  profile: z.enum(PROFILE_NAMES as readonly ["standard", "fast"]).default("standard")
+  profile: z.enum(INITIAL_PROFILES).default("standard")
     .describe("the timing profile that pentad init uses by default"),
   mount: z.union([z.literal("off"), PATH], {
     error: 'must be an absolute path, or "off"',

@@ -17,12 +17,19 @@ import { assert } from "./assert.ts";
 import type { Millis } from "./time.ts";
 
 /**
- * The timing profiles. With `standard`, other nodes take over 60 s after the last heartbeat; `fast`
- * is for LANs that are monitored.
+ * The timing profiles, slowest first; the wire format numbers them in this order. With `standard`,
+ * other nodes take over 60 s after the last heartbeat; `fast` is for LANs that are monitored, and
+ * `quiet` for clusters whose recorded heartbeats have always been on time.
  */
-export type ProfileName = "standard" | "fast";
-/** All profile names, for validation and help. */
-export const PROFILE_NAMES: readonly ProfileName[] = ["standard", "fast"];
+export const PROFILE_NAMES = ["standard", "fast", "quiet"] as const;
+export type ProfileName = typeof PROFILE_NAMES[number];
+/** The profiles for a new cluster, which has not recorded any heartbeats yet. */
+export const INITIAL_PROFILES = ["standard", "fast"] as const;
+
+/** Returns the profile with this name; `standard` if there is none. */
+export function profileNamed(name: string | undefined): ProfileName {
+  return PROFILE_NAMES.find((each) => each === name) ?? "standard";
+}
 
 /** A node is DOWN if more than this many heartbeats in a row are lost. */
 export const BEAT_LOSS_MAX = 5;
@@ -38,6 +45,8 @@ const LATE_BEATS = 2;
 export const CLOCK_DRIFT_RATIO = 0.001;
 /** Allowance for a timer that fires late and for the time that a kill takes. */
 export const LATENESS_MS = 150;
+/** Clients wait as if heartbeats were at least this far apart: they must outlast an election. */
+const CLIENT_BEAT_MIN_MS = 200;
 
 interface Inputs {
   readonly beatMs: Millis;
@@ -59,6 +68,7 @@ const INPUTS: Readonly<Record<ProfileName, Inputs>> = {
     electionMinMs: 1000,
   },
   fast: { beatMs: 200, watchdogMs: 2000, recoveryMs: 4200, raftBeatMs: 50, electionMinMs: 300 },
+  quiet: { beatMs: 100, watchdogMs: 1000, recoveryMs: 2200, raftBeatMs: 50, electionMinMs: 300 },
 };
 
 /** Every derived timeout, in milliseconds. */
@@ -103,6 +113,7 @@ export function timingOf(profile: ProfileName): Timing {
   const deadMs = (BEAT_LOSS_MAX + 1) * beatMs;
   const tieBreakMs = TIE_BREAK_BEATS * beatMs;
   const leaseMs = deadMs + tieBreakMs;
+  const clientBeatMs = Math.max(beatMs, CLIENT_BEAT_MIN_MS);
   const slackMs = Math.ceil(recoveryMs * CLOCK_DRIFT_RATIO) + LATENESS_MS;
   const timing: Timing = {
     profile,
@@ -121,8 +132,8 @@ export function timingOf(profile: ProfileName): Timing {
     raftBeatMs,
     electionMinMs,
     haRoundMs: 2 * beatMs,
-    proposeMs: 2 * deadMs,
-    fuseCallMs: 5 * beatMs,
+    proposeMs: 12 * clientBeatMs,
+    fuseCallMs: 5 * clientBeatMs,
   };
   assertTiming(timing);
   return timing;
@@ -198,7 +209,7 @@ export function timingTable(timing: Timing): readonly TimingRow[] {
       "input; each election timeout is random, from this value to twice this value",
     ),
     row("haRoundMs", "2 × beatMs"),
-    row("proposeMs", "2 × deadMs"),
-    row("fuseCallMs", "5 × beatMs"),
+    row("proposeMs", `12 × max(beatMs, ${CLIENT_BEAT_MIN_MS})`),
+    row("fuseCallMs", `5 × max(beatMs, ${CLIENT_BEAT_MIN_MS})`),
   ];
 }

@@ -1,5 +1,5 @@
 /** What follows from a status document: which nodes are there, and which votes count. @module */
-import type { ProfileName } from "../base/timing.ts";
+import { type ProfileName, profileNamed } from "../base/timing.ts";
 import type { StatusDocument } from "../node/view.ts";
 
 /**
@@ -31,5 +31,5 @@ export function outOfTouch({ nodes }: Pick<StatusDocument, "nodes">, name: strin
 
 /** The timing profile of the cluster. */
 export function profileOf({ cluster }: Pick<StatusDocument, "cluster">): ProfileName {
-  return cluster?.profile === "fast" ? "fast" : "standard";
+  return profileNamed(cluster?.profile);
 }

@@ -4,7 +4,7 @@
  * @module
  */
 import { type ProofTime, proofTimes } from "../base/cluster/death_outlook.ts";
-import { type Timing, timingOf } from "../base/timing.ts";
+import { profileNamed, type Timing, timingOf } from "../base/timing.ts";
 import type { NodeStatus, Overview } from "./view.ts";
 
 /** One proof of death, and the nodes whose death it can prove. */
@@ -20,7 +20,7 @@ export function takeoverTimes(
   { cluster, nodes }: Pick<Overview, "cluster" | "nodes">,
 ): readonly TakeoverTime[] {
   if (cluster === null) return [];
-  const timing = timingOf(cluster.profile === "fast" ? "fast" : "standard");
+  const timing = timingOf(profileNamed(cluster.profile));
   const found = new Map<string, TakeoverTime>();
   for (const node of nodes) {
     for (const time of timesOf(node, timing)) {

@@ -1,35 +1,28 @@
 /**
- * Measures how long a service is down when its node dies: a pair with local disks and a witness
- * server, with and without a fence device (the real `fence_ipmilan`, and a simulated board).
+ * Measures how long a service is down when its node dies, with each proof of death: a pair with a
+ * shared disk, or with a witness server and a fence device (the real `fence_ipmilan`, and a simulated
+ * board), or with a witness server alone.
  *
  * @module
  */
-import type { ProfileName } from "../../mod/base/timing.ts";
+import { PROFILE_NAMES, type ProfileName } from "../../mod/base/timing.ts";
 import { boardMissing, IpmiBoard } from "../../tests/host/ipmi_board.ts";
 import { ServerWorld } from "../../tests/host/witness/server_world.ts";
 import { LocalCluster, type LocalNode, pause } from "../../tests/support/local_cluster.ts";
 import { percentile, row } from "./machine_limits.ts";
 
-/**
- * One part of the measurement: the profile, whether there is a fence device, and how many deaths
- * are measured.
- */
+const PROOFS = ["disk", "device", "wait"] as const;
+const PROOF_TITLES = { disk: "shared disk", device: "fence device", wait: "by waiting" } as const;
+
+/** One part of the measurement. */
 interface Part {
   readonly profile: ProfileName;
-  readonly fenced: boolean;
+  readonly proof: typeof PROOFS[number];
   readonly deaths: number;
 }
 
-/**
- * All parts of the measurement. With the profile `standard`, a death without a fence device takes a
- * minute, so there are fewer deaths.
- */
-const PARTS: readonly Part[] = [
-  { profile: "fast", fenced: false, deaths: 20 },
-  { profile: "fast", fenced: true, deaths: 20 },
-  { profile: "standard", fenced: true, deaths: 5 },
-  { profile: "standard", fenced: false, deaths: 5 },
-];
+/** With the profile `standard`, a takeover may take a minute, so it is measured less often. */
+const DEATHS = { standard: 5, fast: 50, quiet: 50 } as const;
 const LIMIT_MS = 120_000;
 /**
  * A shell script that simulates the host behind a management board: the host has power until the
@@ -91,17 +84,20 @@ async function whole({ nodes }: LocalCluster, victim: LocalNode, fenced: boolean
   if (!isThere) await victim.run("ha", "relocate", "exec:web", victim.name, "--wait", "60");
 }
 
-/**
- * Kills the node that runs the service. Returns the duration of the outage in milliseconds, and the
- * phases of the takeover.
- */
+/** The duration of an outage, and the proof and the phases of its takeover. */
+interface Death {
+  readonly ms: number;
+  readonly phases: string;
+}
+
+/** Kills the node that runs the service, and starts it again after the takeover. */
 async function death(
   { victim, other, file }: {
     readonly victim: LocalNode;
     readonly other: LocalNode;
     readonly file: string;
   },
-): Promise<{ readonly ms: number; readonly phases: string }> {
+): Promise<Death> {
   // Read the time before the power cut too, because the file is empty if its writer is killed while
   // it writes.
   const before = writtenAt(file);
@@ -120,21 +116,22 @@ async function death(
  */
 async function phasesOf(node: LocalNode): Promise<string> {
   for (;;) {
-    const found = (await node.run("events")).match(/detect=.*start=\S+/g);
+    const found = (await node.run("events")).match(/proof=\S+ detect=.*?start=\S+/g);
     if (found !== null) return found.at(-1) ?? "";
     await pause(LOOK_MS);
   }
 }
 
-async function measure({ profile, fenced, deaths }: Part): Promise<void> {
+async function measure({ profile, proof, deaths }: Part): Promise<void> {
+  const [disk, fenced] = [proof === "disk", proof === "device"];
   const witness = new ServerWorld();
   const names = ["nodeA", "nodeB"];
-  const cluster = new LocalCluster({ names, disk: false, watchdog: "process", direct: true });
+  const cluster = new LocalCluster({ names, disk, watchdog: "process", direct: true });
   const boards: IpmiBoard[] = [];
   try {
     await cluster.form(profile);
     const [other, victim] = [cluster.node(0), cluster.node(1)];
-    await other.run("storage", "witness", "set", witness.ticket());
+    if (!disk) await other.run("storage", "witness", "set", witness.ticket());
     if (fenced) {
       const board = new IpmiBoard(BOARD);
       boards.push(board);
@@ -144,23 +141,22 @@ async function measure({ profile, fenced, deaths }: Part): Promise<void> {
       await other.run(...add, ...board.parameters, "power_wait=0");
     }
     const file = `${cluster.folder}/written`;
-    await other.run("ha", "add", "exec:web", "--command", serviceOf(file));
-    const times: number[] = [];
-    let phases = "";
+    const recovery = disk ? ["--recover-on", "storage"] : [];
+    await other.run("ha", "add", "exec:web", "--command", serviceOf(file), ...recovery);
+    const found: Death[] = [];
     for (let count = 0; count < deaths; count++) {
       await whole(cluster, victim, fenced);
       // A host whose processes are dead still has power, until its board cuts it.
       for (const board of boards) await board.host("set", "power", "1");
       await pause(CALM_MS + Math.random() * 1000);
-      const found = await death({ victim, other, file });
-      times.push(found.ms);
-      phases = found.phases;
+      found.push(await death({ victim, other, file }));
     }
-    const seconds = (part: number) => (percentile(times, part) / 1000).toFixed(2);
-    row(
-      `${profile}, ${fenced ? "fence device" : "by waiting"}: down for`,
-      `p50 ${seconds(0.5)}  most ${seconds(1)} s, ${deaths} deaths (${phases})`,
-    );
+    const times = found.map(({ ms }) => ms);
+    const [median, worst] = [percentile(times, 0.5), percentile(times, 1)];
+    const told = (ms: number) =>
+      `${(ms / 1000).toFixed(2)} s (${found.find((each) => each.ms === ms)?.phases})`;
+    row(`${profile}, ${PROOF_TITLES[proof]}, ${deaths} deaths: down for`, `p50 ${told(median)}`);
+    row("  at worst", told(worst));
   } finally {
     for (const board of boards) await board.close();
     await cluster.close();
@@ -168,11 +164,21 @@ async function measure({ profile, fenced, deaths }: Part): Promise<void> {
   }
 }
 
-/** Measures takeovers with both profiles, with and without a fence device. */
-export async function benchTakeover(): Promise<void> {
+/**
+ * Measures takeovers with all profiles and proofs. `words` may select profiles and proofs by name, and
+ * give the number of deaths.
+ */
+export async function benchTakeover(words: readonly string[]): Promise<void> {
+  const chosen = <Name extends string>(names: readonly Name[]) =>
+    names.some((name) => words.includes(name))
+      ? names.filter((name) => words.includes(name))
+      : names;
+  const deaths = words.map(Number).find((each) => each > 0);
   const missing = boardMissing();
-  for (const part of PARTS) {
-    if (part.fenced && missing !== null) row(`${part.profile}, fence device`, missing);
-    else await measure(part);
+  for (const profile of chosen(PROFILE_NAMES)) {
+    for (const proof of chosen(PROOFS)) {
+      if (proof === "device" && missing !== null) row(`${profile}, fence device`, missing);
+      else await measure({ profile, proof, deaths: deaths ?? DEATHS[profile] });
+    }
   }
 }

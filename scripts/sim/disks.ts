@@ -1,7 +1,7 @@
 /**
  * `deno run -A scripts/sim/disks.ts --seed N --count N [--nodes 2] [--disks 3] [--witness]
- * [--moves] [--remote] [--one-nexus] [--standard] [--quiet] [--verbose]`: simulates clusters with
- * shared disks.
+ * [--moves] [--remote] [--one-nexus] [--standard] [--profile fast] [--quiet] [--verbose]`:
+ * simulates clusters with shared disks.
  *
  * Without --nodes and --disks the shape differs from seed to seed; with --remote it is a pair whose
  * witness is not a disk, with --moves a pair whose witness moves from disk to disk. Each seed
@@ -13,6 +13,7 @@
  * @module
  */
 import { parseArgs } from "node:util";
+import { profileNamed } from "../../mod/base/timing.ts";
 import {
   drawRemote,
   drawTieBreak,
@@ -37,6 +38,7 @@ const { values } = parseArgs({
     remote: { type: "boolean", default: false },
     "one-nexus": { type: "boolean", default: false },
     standard: { type: "boolean", default: false },
+    profile: { type: "string", default: "fast" },
     verbose: { type: "boolean", default: false },
     quiet: { type: "boolean", default: false },
   },
@@ -46,8 +48,10 @@ const { values } = parseArgs({
  * witness.
  */
 const SHAPES = [[2, 1], [2, 3], [2, 3], [2, 2], [3, 1], [2, 3], [3, 3], [4, 2]] as const;
+const profile = profileNamed(values.profile);
+
 function shapeOf(seed: number): TieBreakShape {
-  if (values.remote) return { nodes: 2, disks: 1, witness: true, home: true, profile: "fast" };
+  if (values.remote) return { nodes: 2, disks: 1, witness: true, home: true, profile };
   const [nodes, disks] = values.moves ? [2, 2 + seed % 2] : SHAPES[seed % SHAPES.length] ?? [2, 1];
   const wanted = Number(values.nodes ?? nodes);
   return {
@@ -56,7 +60,7 @@ function shapeOf(seed: number): TieBreakShape {
     witness: values.witness || wanted === 2,
     habits: !values.standard,
     ...(values.moves && { apart: true }),
-    profile: "fast",
+    profile,
   };
 }
 

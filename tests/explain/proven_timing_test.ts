@@ -15,6 +15,8 @@ function hours(beatMs: number, ...lates: readonly number[]): LatenessSample[] {
 Deno.test("the fastest profile is the one whose tolerance no heartbeat has used half of", () => {
   const cases = [
     [[], null],
+    [[3, 249, 8], "quiet"],
+    [[3, 250, 8], "fast"],
     [[3, 499, 8], "fast"],
     [[3, 500, 8], "standard"],
     // One lost heartbeat may stand for a pause of two seconds.
@@ -34,6 +36,7 @@ Deno.test("the verdict names the worst heartbeat, and counts close calls", () =>
   assert.deepEqual(profiles.map((each) => [each.profile, each.close_calls, each.takeover_ms]), [
     ["standard", 0, 60_000],
     ["fast", 2, 4200],
+    ["quiet", 2, 2200],
   ]);
 });
 
@@ -41,6 +44,6 @@ Deno.test("slow heartbeats prove less about a fast profile than its own do", () 
   const intervals = (beatMs: number) =>
     provenTiming(hours(beatMs, 0, 0, 0, 0, 0, 0)).profiles
       .map((each) => Math.round((each.alarm_interval_ms ?? NaN) / HOUR_MS));
-  assert.deepEqual(intervals(timingOf("standard").beatMs), [2, 1]);
-  assert.deepEqual(intervals(timingOf("fast").beatMs), [2, 2]);
+  assert.deepEqual(intervals(timingOf("standard").beatMs), [2, 1, 1]);
+  assert.deepEqual(intervals(timingOf("fast").beatMs), [2, 2, 2]);
 });

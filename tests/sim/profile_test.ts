@@ -97,7 +97,14 @@ Deno.test("the leader refuses another profile while HA is armed", () => {
   }
 });
 
-for (const [from, to] of [["standard", "fast"], ["fast", "standard"]] as const) {
+const CHANGES = [
+  ["standard", "fast"],
+  ["fast", "standard"],
+  ["standard", "quiet"],
+  ["quiet", "standard"],
+] as const;
+
+for (const [from, to] of CHANGES) {
   Deno.test(`from ${from} to ${to}, nothing restarts, and the new timeouts apply`, () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const site = new Site(seed, 2 + seed % 2, from);

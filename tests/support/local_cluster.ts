@@ -5,6 +5,7 @@
  * @module
  */
 import type { WitnessState } from "../../mod/api/mod.ts";
+import type { ProfileName } from "../../mod/base/timing.ts";
 import { LocalCluster as Cluster } from "../../mod/demo/local_cluster.ts";
 import {
   type CliResult,
@@ -110,10 +111,11 @@ export class LocalCluster extends Cluster<LocalNode> {
   }
 
   /** Starts all nodes, forms a cluster of them and waits until all of them vote. */
-  async form(profile: "fast" | "standard" = "fast"): Promise<void> {
+  async form(profile: ProfileName = "fast"): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.start()));
     const disk = (node: LocalNode) => this.lun === null ? [] : ["--disk", node.disk];
-    await this.node(0).run("init", "local", "--profile", profile, ...disk(this.node(0)));
+    const first = profile === "quiet" ? "fast" : profile;
+    await this.node(0).run("init", "local", "--profile", first, ...disk(this.node(0)));
     for (const node of this.nodes.slice(1)) {
       const ticket = await this.node(0).run("join", "ticket", "new");
       await node.run("join", "--ticket", ticket, ...disk(node));
@@ -129,6 +131,8 @@ export class LocalCluster extends Cluster<LocalNode> {
           status.nodes.every((member) => member.state === "online"),
       );
     }
+    if (profile === first) return;
+    await this.node(0).run("heartbeat", "profile", profile, "--accept-risk", "false-alarms");
   }
 
   /** Kills all processes and removes all files. */

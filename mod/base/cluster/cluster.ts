@@ -82,7 +82,7 @@ const MEMBER = struct({
 const SPEC = struct({
   id: hex(16),
   name: text(63),
-  profile: choice(PROFILE_NAMES as readonly ["standard", "fast"]),
+  profile: choice(PROFILE_NAMES),
   members: list(MEMBER, MEMBERS_MAX),
   witness: option(struct({ disk: hex(16) })),
 });

@@ -1,7 +1,7 @@
 /** `pentad demo`: shows on this host alone what happens when a node or a network fails. @module */
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import { ProblemError } from "../../base/problem/problem.ts";
-import { PROFILE_NAMES } from "../../base/timing.ts";
+import { INITIAL_PROFILES } from "../../base/timing.ts";
 import type { Demo } from "../../demo/demo.ts";
 import type { Cli } from "../cli.ts";
 
@@ -16,7 +16,7 @@ export function demoCommand(cli: Cli): CommandUnknownOpts {
       "start two nodes on this host, kill one, and cut the network; needs no root, and leaves nothing",
     )
     .addOption(
-      new Option("--profile <name>", "timing of the cluster").choices(PROFILE_NAMES)
+      new Option("--profile <name>", "timing of the cluster").choices(INITIAL_PROFILES)
         .default("fast"),
     )
     .option("--keep", "leave the cluster running until Ctrl-C, and print commands to look at it")
@@ -28,7 +28,7 @@ export function demoCommand(cli: Cli): CommandUnknownOpts {
       try {
         demo = new Demo({
           command: file === null ? [program, ...words] : [file],
-          profile: PROFILE_NAMES.find((each) => each === profile) ?? "fast",
+          profile: INITIAL_PROFILES.find((each) => each === profile) ?? "fast",
           say: (line) => silent || cli.print.line(line),
         });
       } catch (error) {

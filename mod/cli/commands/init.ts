@@ -1,6 +1,6 @@
 /** `pentad init NAME`: creates a cluster with this node as its first member. @module */
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
-import { PROFILE_NAMES } from "../../base/timing.ts";
+import { INITIAL_PROFILES } from "../../base/timing.ts";
 import type { Cli } from "../cli.ts";
 import { THIRD_VOTE } from "../../explain/mod.ts";
 
@@ -13,7 +13,7 @@ export function initCommand(cli: Cli): CommandUnknownOpts {
         "--profile <name>",
         "time until services run again after a power cut: about 60 s (standard) or 5 s (fast, " +
           "for nodes on one switch)",
-      ).choices(PROFILE_NAMES),
+      ).choices(INITIAL_PROFILES),
     )
     .option(
       "--disk <path...>",

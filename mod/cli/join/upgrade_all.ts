@@ -28,8 +28,9 @@ export async function upgradeOthers(
 ): Promise<void> {
   const { version } = await versionOf(file);
   const { nodes, cluster, ha } = await mustBeWhole(cli);
-  if (profileOf({ cluster }) === "fast" && ha.mode === "armed") {
-    throw notNow("with the profile fast, HA must be disarmed meanwhile: pentad ha disarm");
+  const profile = profileOf({ cluster });
+  if (profile !== "standard" && ha.mode === "armed") {
+    throw notNow(`with the profile ${profile}, HA must be disarmed first: run pentad ha disarm`);
   }
   const others = nodes.filter(({ self }) => !self);
   // On a terminal, the user can confirm a host's key and enter a password when its turn comes.

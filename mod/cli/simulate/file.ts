@@ -161,7 +161,7 @@ export function readSimulation(text: string): SimulationFile {
  * How long the simulation continues after the last event, in seconds, for each profile: enough for
  * a failover and the start of its resources.
  */
-const REST_SECONDS = { standard: 120, fast: 20 } as const;
+const REST_SECONDS = { standard: 120, fast: 20, quiet: 20 } as const;
 
 /** Returns the simulation that a file describes. */
 export function simulationOf(file: SimulationFile): SimulationOptions {

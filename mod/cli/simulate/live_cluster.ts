@@ -15,7 +15,7 @@ const THERE: readonly string[] = ["started", "request_start", "relocate"];
  * How many seconds a node is away in the simulation until it counts as dead; longer than it takes
  * to prove a death by waiting.
  */
-const AWAY_SECONDS = { standard: 90, fast: 15 } as const;
+const AWAY_SECONDS = { standard: 90, fast: 15, quiet: 15 } as const;
 
 /** How many seconds the simulation waits until HA is armed or disarmed. */
 const TURN_SECONDS = 5;

@@ -26,7 +26,7 @@ Deno.test("heartbeat timing --proven judges each profile", async () => {
     assert.match(all.out, /standard\t1 m 0 s\t5.0 s\tfewer than one in 24 h 02 m/);
     assert.match(all.out, /fast\t4.2 s\t1.0 s\tpossible: 1 close call, late by 500 ms or more/);
     assert.match(all.err, /less than a week/);
-    assert.equal(json(await proven("--last", "2d", "--json")).fastest, "fast");
+    assert.equal(json(await proven("--last", "2d", "--json")).fastest, "quiet");
   });
 });
 
@@ -43,5 +43,17 @@ Deno.test("heartbeat profile refuses a profile that has had a close call in the 
     assert.equal((await dry()).code, 10);
     assert.match(done(await cli(["heartbeat", "profile", "standard"])).out, /^nothing changes/);
     assert.deepEqual([node.asks, node.calls], [[], []]);
+  });
+});
+
+Deno.test("heartbeat profile accepts quiet only after a day of heartbeats that were on time", async () => {
+  await withDaemon(async ({ node, cli }) => {
+    const dry = () => cli(["heartbeat", "profile", "quiet", "--dry-run"]);
+    record(node, []);
+    assert.match((await dry()).err, /quiet needs a day of recorded heartbeats/);
+    record(node, [250]);
+    assert.match((await dry()).err, /250 ms late/);
+    record(node, [249]);
+    assert.equal((await dry()).code, 10);
   });
 });

@@ -11,13 +11,18 @@ import { settledStatus } from "../../client/settled_status.ts";
 import { provenOf, WEEK_MS, worstText } from "./proven.ts";
 
 const RISK = "false-alarms";
+/** A day includes the nightly backups and the busiest hour. */
+const QUIET_RECORD_MS = 24 * 3_600_000;
 
 export function profileCommand(cli: Cli): CommandUnknownOpts {
   return new Command("profile")
     .description("change how soon a silent node counts as dead; HA is disarmed for that moment")
     .addArgument(new Argument("<name>", "the new timing profile").choices(PROFILE_NAMES))
     .addOption(
-      new Option("--accept-risk <risk>", "proceed although heartbeats have been too late for it")
+      new Option(
+        "--accept-risk <risk>",
+        "proceed although the recorded heartbeats do not support it",
+      )
         .choices([RISK]),
     )
     .option("--dry-run", "only show what would change; exit code 10 if anything would")
@@ -45,10 +50,19 @@ function tell({ print }: Cli, wanted: ProfileName, means: string): void {
   else print.line(means);
 }
 
-/** Refuses a faster profile that has had a close call in the last week. */
+/**
+ * Refuses a faster profile that has had a close call in the last week, and `quiet` until heartbeats have
+ * been recorded for long enough.
+ */
 async function mustBeProven(cli: Cli, profile: ProfileName, now: ProfileName): Promise<void> {
   if (timingOf(profile).deadMs > timingOf(now).deadMs) return;
-  const { profiles, worst } = await provenOf(cli, WEEK_MS);
+  const { profiles, worst, recorded_ms: recordedMs } = await provenOf(cli, WEEK_MS);
+  if (profile === "quiet" && recordedMs < QUIET_RECORD_MS) {
+    const why = `quiet needs a day of recorded heartbeats, and this node has ${
+      formatMillis(recordedMs)
+    }`;
+    throw new ProblemError("heartbeat.profile-unproven", why);
+  }
   if (worst === null || profiles.find((each) => each.profile === profile)?.close_calls === 0) {
     return;
   }
