@@ -1,12 +1,13 @@
 /**
- * `deno task bench [config | database | mount | growth | load | disks [lab] | witness | takeover]`:
+ * `deno task bench [cost | config | database | mount | growth | load | disks [lab] | witness | takeover]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
+ * `cost`: the table of processor, disk and memory beside etcd and an empty program;
  * `config`: the config core alone, in more detail; `database`: its database alone; `mount`: the
  * mount alone; `growth`: the mount with many files; `load`: a node under everything that clients and
  * files can do to it; `disks`: shared disks alone, with `lab` also reservations of a real target,
  * and replicated disks; `witness`: a witness server with 100 clusters; `takeover`: how long a
- * service is down when its node dies.
+ * service is down when its node dies (more words select, as in `takeover quiet disk 10`).
  *
  * It measures what users run: the single executable, built for this run, or the one that
  * PENTAD_EXECUTABLE names. With `--sources` it measures the sources under `deno run`.
@@ -14,6 +15,7 @@
  * @module
  */
 import { benchBeats } from "./bench/beats.ts";
+import { benchCost } from "./bench/cost.ts";
 import { benchDatabase } from "./bench/database.ts";
 import { benchDisks } from "./bench/disks.ts";
 import { benchLoad } from "./bench/load.ts";
@@ -25,7 +27,6 @@ import {
   percentile,
   row,
 } from "./bench/machine_limits.ts";
-import { commits } from "./bench/commits.ts";
 import { benchConfig } from "./bench/config.ts";
 import { benchGrowth } from "./bench/growth.ts";
 import { benchMount } from "./bench/mount.ts";
@@ -62,6 +63,7 @@ function mean(): string {
 }
 
 const ALONE: Readonly<Record<string, () => Promise<void>>> = {
+  cost: benchCost,
   config: benchConfig,
   database: benchDatabase,
   mount: benchMount,
@@ -91,9 +93,7 @@ async function buildInto(folder: string): Promise<void> {
 }
 
 async function all(): Promise<void> {
-  const fsyncs = measureFsync();
-  const fsync = percentile(fsyncs, 0.5);
-  row("limit: fsync of a preallocated 4 KiB block", milliseconds(fsyncs));
+  row("limit: fsync of a preallocated 4 KiB block", milliseconds(measureFsync()));
   row("limit: loopback TCP round trip, 256 bytes", milliseconds(await measureRoundTrip()));
   await cliStart();
   row("heartbeats handled by one processor", `${benchBeats().toFixed(0)}/s`);
@@ -102,8 +102,7 @@ async function all(): Promise<void> {
     "one plan, 64 nodes, 10000 resources, 1000 rules",
     `no work ${quietMs.toFixed(0)} ms   half to be recovered ${recoveryMs.toFixed(0)} ms`,
   );
-  await commits({ nodes: 2, clients: [1, 64], fsync });
-  await commits({ nodes: 3, clients: [1, 64], fsync });
+  await benchCost();
   await benchDisks({ lab: false });
   await benchLoad();
 }

@@ -1,18 +1,20 @@
 /**
- * An empty pair of nodes, as a baseline: everything that a commit passes through on two nodes,
- * without any decisions. There is HTTP, a connection, and on both sides one durable write to a
- * preallocated file, but no log, no tree, no keys and no checks. No program that uses this runtime
- * and waits for two disks can be faster on this host.
+ * An empty cluster, as a baseline: everything that a commit passes through, without any decisions.
+ * There is HTTP, a connection to each follower, and on every node one durable write to a preallocated
+ * file, but no log, no tree, no keys and no checks. The nodes also exchange as many packets as those of
+ * an idle cluster do. No program that uses this runtime and waits for two disks needs less on this host.
  *
  * @module
  */
 import { LeanHttp } from "./http_client.ts";
 import { concat, encodeText } from "../../mod/base/codec/bytes.ts";
+import { type ProfileName, profileNamed, type Timing, timingOf } from "../../mod/base/timing.ts";
 import { fileLibrary, O_CLOEXEC, O_DSYNC, O_RDWR } from "../../mod/host/ffi/file.ts";
-import { alone, crowd, VALUE, type Writer } from "./commits.ts";
+import { V8_FLAGS } from "../../mod/host/linux/system/runtime_flags.ts";
+import type { Measured, Writer } from "./commits.ts";
 
 const SELF = new URL(import.meta.url).pathname;
-const CLIENTS = 64;
+const LOOPBACK = "127.0.0.1";
 /**
  * Length in bytes of the field before each group of writes, which contains the length of the group.
  */
@@ -21,47 +23,39 @@ const BLOCK_BYTES = 4096;
 /** Size of the file to which a node writes, in blocks. */
 const BLOCKS = 1024;
 
-/** The result of {@link measureEmptyPair}. */
-export interface EmptyPair {
-  /** Duration of each write by one client, in milliseconds. */
-  readonly times: readonly number[];
-  /** Writes per second by 64 clients at once. */
-  readonly rate: number;
-}
-
-/** Measures writes of 200 bytes to an empty pair of nodes, by one client and by many at once. */
-export async function measureEmptyPair(): Promise<EmptyPair> {
+/** Starts an empty cluster whose clients write `value`. */
+export async function startEmpty(
+  count: number,
+  { profile, value }: { readonly profile: ProfileName; readonly value: Uint8Array },
+): Promise<Measured> {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-empty-" });
   const nodes: Deno.ChildProcess[] = [];
-  const start = async (role: string) => {
-    const args = ["run", "-A", "--no-check", SELF, role, folder];
+  const start = async (...words: readonly string[]) => {
+    const args = ["run", "-A", "--no-check", `--v8-flags=${V8_FLAGS}`, SELF, folder, ...words];
     const node = new Deno.Command(Deno.execPath(), { args, stdout: "piped" }).spawn();
     nodes.push(node);
     const reader = node.stdout.getReader();
-    await reader.read();
+    const { value: ports } = await reader.read();
     await reader.cancel();
+    return new TextDecoder().decode(ports).trim();
   };
-  try {
-    await start("follower");
-    await start("leader");
-    const connect = (): Writer => {
+  const followers = await Promise.all(Array.from({ length: count - 1 }, () => start(profile)));
+  await start(profile, ...followers);
+  return {
+    pid: nodes.at(-1)?.pid ?? 0,
+    connect(): Writer {
       const http = new LeanHttp({ transport: "unix", path: `${folder}/http` });
-      const put = async () => await http.send("PUT /", { body: VALUE }) === 201;
+      const put = async () => await http.send("PUT /", { body: value }) === 201;
       return { put, close: () => http.close() };
-    };
-    // Warm up first, because pentad's nodes are also warm when they are measured.
-    await crowd(connect, { count: 1, prefix: "" });
-    const times = await alone(connect(), "");
-    await crowd(connect, { count: CLIENTS, prefix: "" });
-    const { rate } = await crowd(connect, { count: CLIENTS, prefix: "" });
-    return { times, rate };
-  } finally {
-    for (const node of nodes) {
-      node.kill("SIGKILL");
-      await node.status;
-    }
-    Deno.removeSync(folder, { recursive: true });
-  }
+    },
+    async close() {
+      for (const node of nodes.toReversed()) {
+        node.kill("SIGKILL");
+        await node.status;
+      }
+      Deno.removeSync(folder, { recursive: true });
+    },
+  };
 }
 
 /** Stores groups of writes in a preallocated file, each in blocks of its own. */
@@ -111,11 +105,21 @@ class Groups {
   }
 }
 
+const HEARTBEAT = new Uint8Array(128);
+
+function portOf({ addr }: { readonly addr: Deno.Addr }): number {
+  return (addr as Deno.NetAddr).port;
+}
+
+/** Prints its ports, answers each heartbeat, and stores each group that is not empty. */
 async function follow(folder: string): Promise<void> {
-  const disk = new Disk(`${folder}/follower`);
-  const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  Deno.writeTextFileSync(`${folder}/port`, String((listener.addr as Deno.NetAddr).port));
-  console.log("ready");
+  const disk = new Disk(`${folder}/follower-${Deno.pid}`);
+  const listener = Deno.listen({ hostname: LOOPBACK, port: 0 });
+  const socket = Deno.listenDatagram({ transport: "udp", hostname: LOOPBACK, port: 0 });
+  console.log(`${portOf(listener)},${portOf(socket)}`);
+  (async () => {
+    for await (const [, from] of socket) await socket.send(HEARTBEAT, from);
+  })();
   const leader = await listener.accept();
   leader.setNoDelay(true);
   const buffer = new Uint8Array(65_536);
@@ -127,24 +131,42 @@ async function follow(folder: string): Promise<void> {
       got += more;
       if (got >= HEAD_BYTES) wanted = HEAD_BYTES + new DataView(buffer.buffer).getUint32(0);
     }
-    await disk.write(buffer.slice(HEAD_BYTES, wanted));
+    if (wanted > HEAD_BYTES) await disk.write(buffer.slice(HEAD_BYTES, wanted));
     await leader.write(new Uint8Array(32));
   }
 }
 
-async function lead(folder: string): Promise<void> {
-  const disk = new Disk(`${folder}/leader`);
-  const port = Number(Deno.readTextFileSync(`${folder}/port`));
-  const follower = await Deno.connect({ hostname: "127.0.0.1", port });
+/** Connects to a follower, and sends heartbeats. Returns a function that has the follower store bytes. */
+async function connect(
+  ports: string,
+  { beatMs, raftBeatMs }: Timing,
+): Promise<(group: Uint8Array) => Promise<void>> {
+  const [port = 0, beatPort = 0] = ports.split(",").map(Number);
+  const follower = await Deno.connect({ hostname: LOOPBACK, port });
   follower.setNoDelay(true);
-  const buffer = new Uint8Array(65_536);
-  const second = async (group: Uint8Array) => {
+  const buffer = new Uint8Array(1500);
+  const groups = new Groups(async (group) => {
     const head = new Uint8Array(HEAD_BYTES);
     new DataView(head.buffer).setUint32(0, group.length);
     await follower.write(concat(head, group));
     await follower.read(buffer);
-  };
-  const groups = new Groups((group) => Promise.all([disk.write(group), second(group)]));
+  });
+  setInterval(() => groups.add(new Uint8Array(0)), raftBeatMs);
+  const socket = Deno.listenDatagram({ transport: "udp", hostname: LOOPBACK, port: 0 });
+  setInterval(async () => {
+    await socket.send(HEARTBEAT, { transport: "udp", hostname: LOOPBACK, port: beatPort });
+    await socket.receive(buffer);
+  }, beatMs);
+  return (group) => groups.add(group);
+}
+
+async function lead(folder: string, timing: Timing, ports: readonly string[]): Promise<void> {
+  const disk = new Disk(`${folder}/leader`);
+  const followers = await Promise.all(ports.map((each) => connect(each, timing)));
+  // In a cluster of two or three, the leader and any follower are a majority.
+  const groups = new Groups((group) =>
+    Promise.all([disk.write(group), Promise.race(followers.map((store) => store(group)))])
+  );
   const onListen = () => console.log("ready");
   Deno.serve({ path: `${folder}/http`, onListen }, async (request) => {
     await groups.add(new Uint8Array(await request.arrayBuffer()));
@@ -153,6 +175,7 @@ async function lead(folder: string): Promise<void> {
 }
 
 if (import.meta.main) {
-  const [role, folder = ""] = Deno.args;
-  await (role === "leader" ? lead(folder) : follow(folder));
+  const [folder = "", profile, ...followers] = Deno.args;
+  const timing = timingOf(profileNamed(profile));
+  await (followers.length === 0 ? follow(folder) : lead(folder, timing, followers));
 }

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { ProfileName } from "../../mod/base/timing.ts";
 import { LeanHttp } from "./http_client.ts";
 import { milliseconds, percentile, row } from "./machine_limits.ts";
 import { LocalCluster, type LocalNode, pause } from "../../tests/support/local_cluster.ts";
@@ -20,6 +21,13 @@ export const VALUE = new Uint8Array(200).fill(120);
 export interface Writer {
   put(path: string): Promise<boolean>;
   close(): void;
+}
+
+/** A running cluster of some program, and the process of its leader. */
+export interface Measured {
+  readonly pid: number;
+  connect(): Writer;
+  close(): Promise<void>;
 }
 
 /** A client of a node: HTTP over its Unix socket. */
@@ -86,22 +94,41 @@ export async function crowd(
   return { times, rate: times.length / seconds };
 }
 
+interface ClusterOptions {
+  readonly mount?: boolean;
+  readonly profile?: ProfileName;
+}
+
 /**
- * Runs `body` with a cluster whose nodes are connected directly, so that the measuring process does
- * not carry their traffic.
+ * Starts a cluster whose nodes are connected directly, so that the measuring process does not carry
+ * their traffic.
  */
-export async function withCluster(
+export async function startPentad(
   nodes: number,
-  options: { readonly mount?: boolean; readonly profile?: "fast" | "standard" },
-  body: (cluster: LocalCluster, leader: LocalNode) => Promise<void>,
-): Promise<void> {
+  { profile = "fast", ...more }: ClusterOptions,
+): Promise<Measured & { readonly cluster: LocalCluster; readonly leader: LocalNode }> {
   const names = ["nodeA", "nodeB", "nodeC"].slice(0, nodes);
-  const shape = { names, disk: false, watchdog: "none", direct: true } as const;
-  const { profile = "fast", ...more } = options;
-  const cluster = new LocalCluster({ ...shape, ...more });
+  const cluster = new LocalCluster({ names, disk: false, watchdog: "none", direct: true, ...more });
   try {
     await cluster.form(profile);
-    await body(cluster, await leaderOf(cluster));
+    const leader = await leaderOf(cluster);
+    const [connect, close] = [() => new Client(leader), () => cluster.close()];
+    return { cluster, leader, pid: leader.pid, connect, close };
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  }
+}
+
+/** Runs `body` with a cluster of {@link startPentad}. */
+export async function withCluster(
+  nodes: number,
+  options: ClusterOptions,
+  body: (cluster: LocalCluster, leader: LocalNode) => Promise<void>,
+): Promise<void> {
+  const { cluster, leader } = await startPentad(nodes, options);
+  try {
+    await body(cluster, leader);
   } finally {
     await cluster.close();
   }
@@ -171,7 +198,8 @@ interface Spent {
   readonly disk: number;
 }
 
-function spentBy(pid: number): Spent {
+/** Returns what a process has used so far. */
+export function spentBy(pid: number): Spent {
   const fields = Deno.readTextFileSync(`/proc/${pid}/stat`).split(") ")[1]?.split(" ") ?? [];
   const disk = /^write_bytes: (\d+)$/m.exec(Deno.readTextFileSync(`/proc/${pid}/io`))?.[1];
   // utime and stime are in hundredths of a second.
@@ -190,8 +218,12 @@ export async function idleOf(pid: number): Promise<string> {
   const before = spentBy(pid);
   await pause(IDLE_SECONDS * 1000);
   const cpu = (spentBy(pid).cpuMs - before.cpuMs) / IDLE_SECONDS / 10;
-  const rss = /VmRSS:\s+(\d+) kB/.exec(Deno.readTextFileSync(`/proc/${pid}/status`))?.[1];
-  return `RSS ${(Number(rss) / 1024).toFixed(0)} MiB   CPU ${cpu.toFixed(1)} % when idle`;
+  return `RSS ${residentMiB(pid).toFixed(0)} MiB   CPU ${cpu.toFixed(1)} % when idle`;
+}
+
+/** Returns the resident memory of a process. */
+export function residentMiB(pid: number): number {
+  return Number(/VmRSS:\s+(\d+) kB/.exec(Deno.readTextFileSync(`/proc/${pid}/status`))?.[1]) / 1024;
 }
 
 /** Returns the median of some numbers. */

@@ -4,9 +4,7 @@
  */
 import { measureFsync, measureRoundTrip, measureSqlite } from "./machine_limits.ts";
 import { milliseconds, percentile, row } from "./machine_limits.ts";
-import { Client, commits, idleOf, leaderOf, timesOf, withCluster } from "./commits.ts";
-import { measureEmptyPair } from "./baseline_node.ts";
-import { benchEtcd } from "./etcd.ts";
+import { Client, commits, leaderOf, timesOf, withCluster } from "./commits.ts";
 import { benchMount } from "./mount.ts";
 import { benchStall } from "./stalled_disk.ts";
 import { type LocalNode, pause } from "../../tests/support/local_cluster.ts";
@@ -21,17 +19,6 @@ async function reads(): Promise<void> {
     const quorum = await timesOf(() => client.get("x?read=quorum"));
     row("read, quorum (ReadIndex), 3 nodes", milliseconds(quorum));
     client.close();
-  });
-}
-
-/** Time after which a new cluster does nothing but send heartbeats. */
-const SETTLED_MS = 10_000;
-
-/** Measures how much memory and CPU time the leader of an idle cluster takes. */
-async function idle(profile: "fast" | "standard"): Promise<void> {
-  await withCluster(2, { profile }, async (_cluster, leader) => {
-    await pause(SETTLED_MS);
-    row(`leader, idle, 2 nodes, profile ${profile}`, await idleOf(leader.pid));
   });
 }
 
@@ -69,13 +56,7 @@ export async function benchConfig(): Promise<void> {
   row("limit: fsync of a preallocated 4 KiB block", milliseconds(fsyncs));
   row("limit: loopback TCP round trip, 256 bytes", milliseconds(await measureRoundTrip()));
   row("limit: node:sqlite commit, 200 bytes", milliseconds(measureSqlite()));
-  const limit = { ms: fsync, name: "fsync" };
-  const empty = await measureEmptyPair();
-  row("limit: an empty pair, 1 client", milliseconds(empty.times, limit));
-  row("limit: an empty pair, 64 clients", `${empty.rate.toFixed(0)}/s`);
   for (const nodes of [1, 2, 3]) await commits({ nodes, clients: [8, 64], fsync });
-  await benchEtcd();
-  for (const profile of ["standard", "fast"] as const) await idle(profile);
   await reads();
   await loss("SIGKILL");
   await loss("SIGSTOP");

@@ -1,20 +1,9 @@
-/**
- * Compares pentad with etcd, if etcd is installed. Both have the same number of members, the same
- * disk and the same client, which sends requests directly to the leaders. Each round measures both
- * programs, one after the other, so that other load on the host affects both. So the ratio says
- * more than the times.
- *
- * @module
- */
+/** An etcd cluster and its client, as the peer with which pentad's commits are compared. @module */
 import { encodeText } from "../../mod/base/codec/bytes.ts";
-import { alone, Client, crowd, median, VALUE, withCluster, type Writer } from "./commits.ts";
+import { type Measured, VALUE, type Writer } from "./commits.ts";
 import { LeanHttp } from "./http_client.ts";
-import { row } from "./machine_limits.ts";
 import { pause } from "../../tests/support/local_cluster.ts";
 
-const ROUNDS = 3;
-const SECONDS = 3;
-const CROWD = 64;
 const START_MS = 20_000;
 
 /** Writes to etcd through its JSON gateway, with the HTTP client that also measures pentad. */
@@ -59,8 +48,8 @@ class EtcdCluster {
     ));
   }
 
-  /** Starts all members; returns the address of the leader. */
-  async start(): Promise<string> {
+  /** Starts all members; returns the leader. */
+  async start(): Promise<Pick<Measured, "pid" | "connect">> {
     const all = this.#members.map(({ name, peer }) => `${name}=${peer}`).join();
     for (const { name, client, peer } of this.#members) {
       const child = new Deno.Command("etcd", {
@@ -77,7 +66,13 @@ class EtcdCluster {
     const end = performance.now() + START_MS;
     while (performance.now() < end) {
       const leader = await this.#leader();
-      if (leader !== null) return leader;
+      const pid = this.#children[this.#members.findIndex(({ client }) => client === leader)]?.pid;
+      if (leader !== null && pid !== undefined) {
+        return {
+          pid,
+          connect: () => new EtcdClient(leader),
+        };
+      }
       await pause(100);
     }
     throw new Error(`etcd has no leader after ${START_MS} ms`);
@@ -128,41 +123,14 @@ async function isInstalled(): Promise<boolean> {
   }
 }
 
-/** Compares pentad with etcd in clusters of 1, 2 and 3 members. */
-export async function benchEtcd(): Promise<void> {
-  if (!await isInstalled()) {
-    return console.log("etcd: not compared (the program etcd is not installed)");
-  }
-  for (const nodes of [1, 2, 3]) await pair(nodes);
-}
-
-async function pair(nodes: number): Promise<void> {
+/** Starts an etcd cluster; returns null if etcd is not installed. */
+export async function startEtcd(nodes: number): Promise<Measured | null> {
+  if (!await isInstalled()) return null;
   const etcd = new EtcdCluster(nodes);
   try {
-    const url = await etcd.start();
-    await withCluster(nodes, {}, async (_cluster, leader) => {
-      const sides = [() => new EtcdClient(url), () => new Client(leader)];
-      const times: number[][] = [[], []];
-      const rates: number[][] = [[], []];
-      for (let round = 0; round < ROUNDS; round++) {
-        for (const [side, connect] of sides.entries()) {
-          times[side]?.push(median(await alone(connect(), `pair-${round}`)));
-          const ask = { count: CROWD, prefix: `crowd-${round}`, seconds: SECONDS };
-          rates[side]?.push((await crowd(connect, ask)).rate);
-        }
-      }
-      const [theirs = NaN, ours = NaN] = times.map(median);
-      const [fewer = NaN, more = NaN] = rates.map(median);
-      row(
-        `etcd | pentad, ${nodes} of each, 1 client, p50`,
-        `${theirs.toFixed(2)} ms | ${ours.toFixed(2)} ms   ${(ours / theirs).toFixed(2)} × etcd`,
-      );
-      row(
-        `etcd | pentad, ${nodes} of each, ${CROWD} clients`,
-        `${fewer.toFixed(0)}/s | ${more.toFixed(0)}/s   ${(more / fewer).toFixed(2)} × etcd`,
-      );
-    });
-  } finally {
+    return { ...await etcd.start(), close: () => etcd.close() };
+  } catch (error) {
     await etcd.close();
+    throw error;
   }
 }

@@ -18,7 +18,7 @@ import { Prng } from "../../../mod/base/prng.ts";
 import { applied, entry } from "../../contract/database_suite.ts";
 
 const SECTOR_BYTES = 512;
-const SEEDS = 400;
+const SEEDS = Number(Deno.env.get("PENTAD_TAIL_SEEDS") || 400);
 const EPOCH = 7;
 
 /** A disk with the file, on which some records were written, each after the one before it. */

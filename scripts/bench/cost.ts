@@ -1,0 +1,146 @@
+/**
+ * `deno task bench cost`: what pentad costs a host, as one table. Each row compares pentad with etcd,
+ * if that is installed, and with an empty program on the same runtime (`baseline_node.ts`). Each round
+ * measures all of them, one after the other, so that other load on the host affects them alike.
+ *
+ * @module
+ */
+import { pause } from "../../tests/support/local_cluster.ts";
+import { pentad } from "../../tests/support/pentad_command.ts";
+import { startEmpty } from "./baseline_node.ts";
+import {
+  crowd,
+  type Measured,
+  median,
+  residentMiB,
+  spentBy,
+  startPentad,
+  VALUE,
+} from "./commits.ts";
+import { startEtcd } from "./etcd.ts";
+
+const ROUNDS = 5;
+const SECONDS = 1.5;
+const CLIENTS = 64;
+/** Time after which a new cluster does nothing but send heartbeats. */
+const SETTLE_MS = 20_000;
+/** The kernel counts processor time in steps of 10 ms, so an idle process is watched for long. */
+const IDLE_MS = 40_000;
+const STATUS_RUNS = 15;
+
+/** The columns: pentad, etcd (null if it is not installed), and the empty program. */
+type Sides = readonly [Measured, Measured | null, Measured];
+
+function print(name: string, cells: readonly string[]): void {
+  console.log(name.padEnd(46) + cells.map((cell) => cell.padStart(13)).join(""));
+}
+
+/** Prints one value for each side, and pentad's value divided by each of the others. */
+function compare(name: string, digits: number, values: readonly (number | null)[]): void {
+  const [own = null, ...others] = values;
+  print(name, [
+    ...values.map((value) => value?.toFixed(digits) ?? "-"),
+    ...others.map((value) => own === null || value === null ? "-" : (own / value).toFixed(2)),
+  ]);
+}
+
+/** What one round has measured of one side. */
+interface Round {
+  readonly commitMs: number;
+  readonly cpuMs: number;
+  readonly diskKB: number;
+  readonly rate: number;
+}
+
+async function playRound({ pid, connect }: Measured, prefix: string): Promise<Round> {
+  const before = spentBy(pid);
+  const { times } = await crowd(connect, { count: 1, prefix: `one-${prefix}`, seconds: SECONDS });
+  const after = spentBy(pid);
+  const { rate } = await crowd(connect, { count: CLIENTS, prefix, seconds: SECONDS });
+  return {
+    commitMs: median(times),
+    cpuMs: (after.cpuMs - before.cpuMs) / times.length,
+    diskKB: (after.disk - before.disk) / times.length / 1000,
+    rate,
+  };
+}
+
+async function commits(nodes: number, sides: Sides): Promise<void> {
+  const rounds = sides.map((): Round[] => []);
+  // The runtime compiles the code during round 0, which therefore does not count.
+  for (let round = 0; round <= ROUNDS; round++) {
+    for (const [at, side] of sides.entries()) {
+      const result = side && await playRound(side, `round-${round}`);
+      if (result !== null && round > 0) rounds[at]?.push(result);
+    }
+  }
+  const medians = (key: keyof Round) =>
+    rounds.map((all) => all.length === 0 ? null : median(all.map((each) => each[key])));
+  compare(`${nodes} nodes: commit of 200 bytes, 1 client, ms`, 2, medians("commitMs"));
+  compare("  processor time of the leader, ms", 2, medians("cpuMs"));
+  compare("  written to the leader's disk, KB", 1, medians("diskKB"));
+  compare(`  commits per second, ${CLIENTS} clients`, 0, medians("rate"));
+}
+
+/** Returns the part of one processor that each side uses while it is idle, in percent. */
+async function idleShares(sides: Sides): Promise<readonly (number | null)[]> {
+  const before = sides.map((side) => side && spentBy(side.pid).cpuMs);
+  await pause(IDLE_MS);
+  return sides.map((side, at) =>
+    side && 100 * (spentBy(side.pid).cpuMs - (before[at] ?? NaN)) / IDLE_MS
+  );
+}
+
+function memoryOf(sides: Sides): readonly (number | null)[] {
+  return sides.map((side) => side && residentMiB(side.pid));
+}
+
+/** Returns how long a command takes, in milliseconds. */
+async function timeOf([program = "", ...args]: readonly string[]): Promise<number> {
+  const started = performance.now();
+  const { success } = await new Deno.Command(program, { args }).output();
+  if (!success) throw new Error(`${program} ${args.join(" ")} failed`);
+  return performance.now() - started;
+}
+
+async function status(socket: string): Promise<void> {
+  const [own, bare] = [[], []] as [number[], number[]];
+  for (let run = 0; run < STATUS_RUNS; run++) {
+    own.push(await timeOf([...pentad(), "status", "--socket", socket]));
+    bare.push(await timeOf([Deno.execPath(), "eval", "0"]));
+  }
+  compare("pentad status, ms", 0, [median(own), null, median(bare)]);
+}
+
+/** Measures and prints the table. */
+export async function benchCost(): Promise<void> {
+  const running: Measured[] = [];
+  const start = async (nodes: number, profile: "standard" | "fast", hasPeer = true) => {
+    const own = await startPentad(nodes, { profile });
+    running.push(own);
+    const peer = hasPeer ? await startEtcd(nodes) : null;
+    if (peer !== null) running.push(peer);
+    const empty = await startEmpty(nodes, { profile, value: VALUE });
+    running.push(empty);
+    return [own, peer, empty] as const;
+  };
+  const closeAll = () => Promise.all(running.splice(0).map((each) => each.close()));
+  print("", ["pentad", "etcd", "empty", "× etcd", "× empty"]);
+  try {
+    await commits(3, await start(3, "standard"));
+    await closeAll();
+    const loaded = await start(2, "standard");
+    await commits(2, loaded);
+    const rested = pause(60_000).then(() => memoryOf(loaded));
+    const [standard, fast] = [await start(2, "standard"), await start(2, "fast", false)];
+    await pause(SETTLE_MS);
+    const shares = await Promise.all([idleShares(standard), idleShares(fast)]);
+    compare("  memory a minute after these writes, MiB", 0, await rested);
+    compare("2 idle nodes: % of a processor, standard", 2, shares[0]);
+    compare("  the same with the profile fast", 2, shares[1]);
+    compare("  memory, MiB", 0, memoryOf(standard));
+    await status(standard[0].leader.socket);
+  } finally {
+    await closeAll();
+  }
+}
