@@ -41,14 +41,14 @@ export type Tag = string;
 /**
  * How this node sees another one.
  *
- * - `online`: both hear each other on the network.
+ * - `online`: the two nodes hear from each other on the network.
  * - `isolated`: they do not, but the node is alive: its disk pulse continues, one direction of a
- *   link works, or another node hears it.
+ *   link works, or another node hears from it.
  * - `unheard`: like `isolated`, but neither this node nor a majority was in touch with it for
  *   `deadMs`.
- * - `down`: no node has heard it for `deadMs`.
- * - `unknown`: its handshake is not complete, and less than `deadMs` ago this node started, or the
- *   other one joined or started.
+ * - `down`: no node has heard from it for `deadMs`.
+ * - `unknown`: its handshake is not complete, and this node started, or the peer joined or started,
+ *   less than `deadMs` ago.
  */
 export type MemberState = "unknown" | "online" | "isolated" | "unheard" | "down";
 
@@ -62,8 +62,8 @@ export interface MemberHealth {
   readonly node: NodeId;
   readonly state: MemberState;
   /**
-   * The peer's current incarnation; null if the peer was never heard, or if it is lost and may have
-   * restarted.
+   * The peer's current incarnation; null if the peer was never heard from, or if it is lost and may
+   * have restarted.
    */
   readonly boot: BootId | null;
   /**
@@ -77,8 +77,8 @@ export interface MemberHealth {
    */
   readonly silentMs: Millis;
   /**
-   * When the silence that `silentMs` measures ended at the earliest: the peer may have returned
-   * since. `EPOCH` if unknown.
+   * The earliest time at which the silence that `silentMs` measures may have ended: the peer may
+   * have returned since. `EPOCH` if unknown.
    */
   readonly silentUntil: Instant;
   readonly vitals: Vitals | null;
@@ -104,13 +104,13 @@ export type HeartbeatFact =
   /**
    * This node may keep its resources for one lease from `provenAt` on: the send time of its newest
    * heartbeat that no majority can have missed. It is never earlier than in `heartbeat.proof`.
-   * `majority`: a majority heard this node within the last lease; false if only half of an even
-   * number of votes did.
+   * `majority`: a majority heard from this node within the last lease; false if only half of an
+   * even number of votes did.
    */
   | { readonly fact: "heartbeat.lease"; readonly provenAt: Instant; readonly majority: boolean }
   /** Whether a majority is known to use the newest cluster spec; false until this is published. */
   | { readonly fact: "heartbeat.agreed"; readonly agreed: boolean }
-  /** This host was restored to an earlier state of its memory: this daemon must exit. */
+  /** This host was restored from an earlier memory snapshot: this daemon must exit. */
   | { readonly fact: "heartbeat.rewound"; readonly because: Reason }
   /**
    * Two hosts send heartbeats with the identity of one node. `twin` is the incarnation on the
@@ -161,7 +161,7 @@ export interface Transaction {
   readonly operations: readonly Operation[];
   /** The author, for example `root@nodeA` or `ha@nodeB`. */
   readonly author: string;
-  /** The reason for the change, for people who read the history. */
+  /** The reason for the change, as shown in the history. */
   readonly reason: string;
   /** The author's wall clock, in seconds since 1970. Used for display and for mtime. */
   readonly time: number;
@@ -233,7 +233,9 @@ export type ConfigFact =
     readonly changes: readonly Change[];
   }
   | { readonly fact: "config.outcome"; readonly tag: Tag; readonly outcome: Outcome }
-  /** A read barrier (ReadIndex) ended: the applied state is now at least as new as the request. */
+  /**
+   * A read barrier (ReadIndex) completed: the applied state is now at least as new as the request.
+   */
   | {
     readonly fact: "config.barrier";
     readonly tag: Tag;
@@ -392,7 +394,7 @@ export type StorageFact =
     readonly place: "disk" | "witness";
     readonly words: Uint8Array;
   }
-  /** A self-test of the disk with this uuid ended. */
+  /** A self-test of the disk with this uuid finished. */
   | {
     readonly fact: "storage.tested";
     readonly disk: string;
@@ -458,8 +460,9 @@ export type Request =
     readonly disks: readonly string[] | null;
   }
   /**
-   * The newest trouble of this node. The storage core leaves these words on the shared disks when the
-   * lease runs short. After the first such request, it also reads those of others.
+   * This node's last words: its most recent trouble events. The storage core writes them to the
+   * shared disks when the lease is about to expire. After the first such request, it also reads the
+   * last words of other nodes.
    */
   | { readonly request: "storage.distress"; readonly words: Uint8Array }
   /** Shut down cleanly: stop our resources, release the manager lock, write the shutdown marker. */

@@ -20,7 +20,7 @@ import { ROUTES } from "./routes/all.ts";
 import type { RunningNode, Stamp } from "./node/running_node.ts";
 
 /**
- * An event stream without news gets a keepalive at this interval, which keeps the connection open.
+ * An idle event stream gets a keepalive at this interval, which keeps the connection open.
  */
 const KEEP_ALIVE_MS = 15_000;
 /**
@@ -114,7 +114,7 @@ export function allRoutes(): readonly Route[] {
     route({
       method: "GET",
       path: "/v1/openapi.json",
-      summary: "This description",
+      summary: "Returns this OpenAPI document",
       answer: { status: 200, content: "application/json" },
       handle: () => json(openapi(all, API_VERSION)),
     }),
@@ -130,7 +130,7 @@ async function handle(each: Route, context: Context, shared: Shared): Promise<Re
   if (!accepts(request.headers.get("Accept"), types)) {
     throw new ProblemError(
       "api.not-acceptable",
-      `the answer is available only as ${types.join(" or ")}`,
+      `the response is available only as ${types.join(" or ")}`,
     );
   }
   const reason = reasonOf(request);
@@ -237,8 +237,8 @@ function mark(answer: Response, stamp: () => Stamp): Response {
     headers.set("Pentad-Quorate", String(quorate));
     headers.set("Pentad-Config-Version", String(version));
   } catch {
-    // Ignore the failure: these headers are only additional, and the answer itself reports the
-    // problem.
+    // Ignore the failure: these headers are merely informational, and the response itself reports
+    // the problem.
     headers.set("Pentad-Node", "-");
   }
   return answer;

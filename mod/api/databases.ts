@@ -1,4 +1,8 @@
-/** Refuses resources whose agents promote instances, unless pentad knows the instances. @module */
+/**
+ * Refuses resources whose agents promote instances, unless pentad has a record of the instances.
+ *
+ * @module
+ */
 import {
   databasePath,
   databaseResource,
@@ -9,9 +13,9 @@ import { engineOf, ENGINES, filesOf, readResources } from "../ha/mod.ts";
 import type { RunningNode } from "./node/running_node.ts";
 
 /**
- * Throws if the resource `id` is a database without a record of its instances, with more of them
- * than its server can keep current, or with the files of another one on the same node. `text` is
- * the resources file with it.
+ * Throws if the resource `id` is a database that has no record of its instances, has more instances
+ * than its server can keep current, or shares files with another database on the same node. `text`
+ * is the resources file, including this resource.
  */
 export function checkDatabase(
   node: Pick<RunningNode, "read">,
@@ -35,14 +39,15 @@ export function checkDatabase(
     throw new ProblemError("ha.database-unreplicated", why);
   }
   if (isNew && own.nodes.length > own.instancesMax) {
-    const why = `its server waits for one follower only, so it can have ${own.instancesMax} nodes`;
+    const why =
+      `its server waits for only one follower, so it is limited to ${own.instancesMax} nodes`;
     throw new ProblemError("ha.database-unready", why);
   }
   for (const other of databases) {
     const file = own.files.find((each) => other.files.includes(each));
     const shared = own.nodes.find((each) => other.nodes.includes(each));
     if (other === own || file === undefined || shared === undefined) continue;
-    throw new ProblemError("ha.database-folder", `"${other.id}" uses "${file}" on ${shared}, too`);
+    throw new ProblemError("ha.database-folder", `"${other.id}" also uses "${file}" on ${shared}`);
   }
 }
 

@@ -16,7 +16,10 @@ import { isNodeName } from "../base/id.ts";
 
 export const SCHEDULE_FILE = "ha/drill.cfg";
 
-/** How a rehearsal ended. `skipped`: the cluster was not in a state in which it says anything. */
+/**
+ * How a rehearsal ended. `skipped`: the state of the cluster would have made the result
+ * meaningless.
+ */
 export const REHEARSAL_RESULTS = ["worked", "failed", "skipped"] as const;
 
 /** A rehearsal that has taken place. */
@@ -93,8 +96,8 @@ export function timeText(minute: number): string {
 }
 
 /**
- * Returns when the next rehearsal is due, possibly in the past: then it is made up for,
- * because it disturbs nothing. One that was skipped is tried again on the next day.
+ * Returns when the next rehearsal is due, possibly in the past: a missed rehearsal is run late,
+ * because it is harmless. A skipped rehearsal is retried the next day.
  */
 export function nextRehearsal({ every, day, minute, since, last }: DrillSchedule): number {
   const after = new Date(Math.max(since, last?.at ?? 0));
@@ -117,15 +120,15 @@ function lastIn(text: string): Rehearsed | null {
     : { at, node, result: known, said: said.slice(0, SAID_MAX) };
 }
 
-/** The node whose turn it is: the next one by name after the last one. */
+/** The node whose turn it is: the node that follows `last` in name order. */
 export function nextInTurn(nodes: readonly string[], last: string | null): string {
   const sorted = nodes.toSorted();
   return sorted.find((name) => last !== null && name > last) ?? sorted[0] ?? "";
 }
 
 /**
- * The node that carries out the rehearsal: the manager or, if its own death is rehearsed, another node
- * that is online. So a host that would take over can check what it has installed.
+ * The node that carries out the rehearsal: the manager or, if the manager's failure is rehearsed,
+ * another online node. This lets a host that would take over check its installed software.
  */
 export function rehearserOf(
   victim: string,

@@ -59,7 +59,7 @@ export function addDevice(
   return { text: printSections({ head, sections: withSection(sections, section) }), device };
 }
 
-/** Changes the given properties of a fence device; the other properties stay. */
+/** Changes the given properties of a fence device; the others are left unchanged. */
 export function changeDevice(text: string, name: string, change: DeviceChange): DeviceEdit {
   const { head, sections } = parseSections(text);
   const old = sectionIn(sections, name);
@@ -99,8 +99,9 @@ function changed(old: Section, change: DeviceChange): { section: Section; device
 }
 
 /**
- * Returns the parameters of a section with the changes; null if none are left. The old ones count
- * even if the rest of the section has errors, so that correcting an error keeps the password.
+ * Returns the parameters of a section with the changes; null if none are left. The old parameters
+ * are used even if the rest of the section has errors, so that correcting an error keeps the
+ * password.
  */
 function changedParameters(
   old: Section,

@@ -102,7 +102,7 @@ export async function haFilesOf(
   const found = await node.contents(asks);
   const versions = found.map(({ entry }) => entry?.version ?? 0);
   if (before !== undefined && isSame(versions)) return before.files;
-  // The stored contents and the new ones may be from different moments and not fit together, so
+  // The stored contents and the new ones may be from different moments and be inconsistent, so
   // read all files again in one request.
   const contents = before === undefined
     ? found
@@ -178,7 +178,7 @@ function* writtenInSlices(files: SectionFiles): Sliced<ReadonlyMap<string, Writt
 
 const WRITTEN = new WeakMap<Definitions, Promise<ReadonlyMap<string, WrittenResource>>>();
 
-/** A change of properties; a property that is null or an empty text is removed. */
+/** A change of properties; a property that is null or an empty string is removed. */
 export type PropertyChange = Readonly<Record<string, string | number | null | undefined>>;
 
 /**
@@ -190,7 +190,7 @@ export function changeResource(
   id: string,
   { change: given, paramChanges, record }: {
     readonly change: PropertyChange;
-    /** Changes of single parameters of an agent, as NAME=VALUE words; `NAME=` removes one. */
+    /** Changes to individual agent parameters, as NAME=VALUE words; `NAME=` removes one. */
     readonly paramChanges?: string | undefined;
     readonly record: string | null;
   },
@@ -212,11 +212,14 @@ export function changeResource(
   return next;
 }
 
-/** The parameters of an agent after `changes`, which apply to the new ones if all are replaced. */
+/**
+ * The agent parameters after `changes`. If `params` replaces the whole set, `changes` applies to
+ * the new set.
+ */
 function changedParams(old: Section, { params }: PropertyChange, changes: string): string {
   const words = splitWords(changes);
   if (words === null) {
-    throw new ProblemError("ha.bad-resource", `"${idOf(old)}": a quote in params is not closed`);
+    throw new ProblemError("ha.bad-resource", `"${idOf(old)}": unterminated quote in params`);
   }
   const before = params === undefined ? propertiesOf(old).get("params") : params;
   return withChangedWords(String(before ?? ""), words);
@@ -347,7 +350,7 @@ function sectionIn({ sections, hides }: SectionFile, id: string): Section {
   if (found !== undefined) return found;
   if (hides === null) {
     const meant = askMeant(id, sections.map(idOf));
-    throw new ProblemError("ha.no-such-resource", `no resource is called "${id}"${meant}`);
+    throw new ProblemError("ha.no-such-resource", `there is no resource named "${id}"${meant}`);
   }
   const { line, why } = hides;
   throw new ProblemError("ha.bad-file", `"${RESOURCES_FILE}" line ${line}: ${why}`);

@@ -1,6 +1,6 @@
 /**
  * Turns an import into one transaction: the HA files with the new sections, and all other files. A
- * name that exists already is refused, because the two may not mean the same.
+ * name that already exists is refused, because it may refer to something different.
  *
  * @module
  */
@@ -39,7 +39,7 @@ const NAMED_MAX = 8;
 
 /**
  * Returns the transaction that writes the import. It fails if HA has been armed in the meantime, or
- * if anybody has changed one of the files.
+ * if one of the files has changed.
  */
 export function importChange(
   node: RunningNode,
@@ -67,7 +67,7 @@ export function importChange(
   };
 }
 
-/** The directories above a path, the outermost first. */
+/** The ancestor directories of a path, outermost first. */
 function foldersOf(path: string): string[] {
   const parts = path.split("/").slice(0, -1);
   return parts.map((_, at) => parts.slice(0, at + 1).join("/"));

@@ -1,6 +1,6 @@
 /**
- * Checks the resources and rules that an import makes, and formats them as sections of the HA files.
- * The command line uses it without a daemon, and the API before it writes anything.
+ * Checks the resources and rules that an import creates, and formats them as sections of the HA
+ * files. The command line uses it without a daemon, and the API before it writes anything.
  *
  * @module
  */
@@ -44,8 +44,8 @@ export function importedResourceFault(resource: ImportedResource): string | null
 }
 
 /**
- * Returns why rules would not be in force, by their IDs. A rule that is not in the answer would be
- * in force. `nodes` and `resources` contain all names that rules may use.
+ * Returns the reason why each rule would not be in force, keyed by rule ID. Rules that are absent
+ * from the result would be in force. `nodes` and `resources` contain all names that rules may use.
  */
 export function importedRuleFaults(
   rules: readonly ImportedRule[],
@@ -125,8 +125,8 @@ export function adoptionIn(text: string): Adoption {
 }
 
 /**
- * Returns `ha/resources.cfg` after everything was taken over: commands, which waited for that, may
- * start. Null if nothing was being taken over.
+ * Returns `ha/resources.cfg` as it is after everything has been taken over: command resources,
+ * which were waiting for this, may start. Null if nothing was being taken over.
  */
 export function finishedAdoption(text: string): string | null {
   const file = parseSections(text);
@@ -142,8 +142,8 @@ export function finishedAdoption(text: string): string | null {
 }
 
 /**
- * Returns `ha/resources.cfg` in which one resource is wanted started, and is to be taken over from
- * `former`; with null, it has been.
+ * Returns `ha/resources.cfg` with one resource set to started and marked for adoption from
+ * `former`; null means that the adoption is complete.
  */
 export function withAdoption(text: string, id: string, former: FormerManager | null): string {
   const file = parseSections(text);

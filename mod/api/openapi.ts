@@ -5,9 +5,9 @@ import type { Route } from "./route.ts";
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Problems that the answer of any route may report. */
+/** Problems that any route may report. */
 const EVERYWHERE: readonly ProblemCode[] = ["api.bad-request", "api.not-acceptable", "bug"];
-/** Further problems that the answer of any route with a request body may report. */
+/** Additional problems that any route with a request body may report. */
 const WITH_BODY: readonly ProblemCode[] = ["api.too-large", "api.slow-request", "api.busy"];
 
 /** The OpenAPI document for these routes. */
@@ -78,7 +78,7 @@ function headerParameters({ headers, method }: Route): Json[] {
   const all: Record<string, string> = { ...headers };
   if (method !== "GET") {
     all["Idempotency-Key"] =
-      "16 hex digits; a change that is repeated with the same key is applied only once, " +
+      "16 hex digits; a change that is retried with the same key is applied only once, " +
       "as long as fewer than 65,536 log entries were added in between";
     all["Pentad-Reason"] = "The reason for the change, shown in the history";
   }

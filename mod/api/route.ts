@@ -77,7 +77,7 @@ export interface RouteSpec<Query extends z.ZodType, Body extends z.ZodType> {
   readonly answer: {
     readonly status: number;
     readonly content: z.ZodType | string;
-    /** A second media type that some answers have. */
+    /** An alternative media type, used by some responses. */
     readonly also?: string;
   };
   /**

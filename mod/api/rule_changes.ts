@@ -46,9 +46,9 @@ export function groupsAfter(
 }
 
 /**
- * Returns a function that returns the files to write so that a removed resource is in no group any
- * more. If the rules cannot be changed, they stay as they are, because that must not prevent the
- * removal.
+ * Returns a function that computes the files to write in order to take a removed resource out of
+ * its group. If the rules cannot be changed, they stay as they are, because that must not prevent
+ * the removal.
  */
 export async function leavingGroup(
   call: Call<unknown, unknown>,

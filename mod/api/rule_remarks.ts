@@ -49,7 +49,7 @@ export async function ruleRemarksOf(
 
 const KNOWN = new WeakMap<SectionFiles, readonly FileFault[]>();
 
-/** Resources whose names differ only in letter case, which people take for one. */
+/** Resources whose names differ only in letter case, and are therefore easily confused. */
 function variantsIn(files: SectionFiles): readonly FileFault[] {
   const ids = [...files.definitions.resources.keys()];
   if (new Set(ids.map((id) => id.toLowerCase())).size === ids.length) return [];
@@ -59,7 +59,7 @@ function variantsIn(files: SectionFiles): readonly FileFault[] {
     const id = `${type}:${name}`;
     const other = first.get(id.toLowerCase()) ?? id;
     first.set(id.toLowerCase(), other);
-    const why = `"${id}" and "${other}" are two resources, though only letter case differs`;
+    const why = `"${id}" and "${other}" are separate resources whose names differ only in case`;
     return other === id ? [] : [{ file: RESOURCES_FILE, line: at, why }];
   });
 }
@@ -75,6 +75,6 @@ function remarksIn(files: SectionFiles, overview: Overview): readonly FileFault[
   if (next === undefined) return found;
   const why = `${
     found.length - REMARKS_MAX
-  } more unknown names from this line on; to list them: pentad ha rules check`;
+  } more unknown names from this line on; list them with pentad ha rules check`;
   return [...found.slice(0, REMARKS_MAX), { ...next, why }];
 }

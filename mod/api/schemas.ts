@@ -32,27 +32,28 @@ const NODE = z.strictObject({
   }),
   links: z.string(),
   one_way: z.literal(true).optional().meta({
-    description: "The answering node hears it, but it does not hear the answering node",
+    description: "The responding node hears from this member, but not the other way around",
   }),
   links_out: z.array(z.string()).meta({
-    description: "Heartbeat addresses at which this node does not reach it",
+    description: "Heartbeat addresses at which this node cannot reach the member",
   }),
   losses: z.int().optional().meta({
-    description: "How often this node lost contact to it in the last ten minutes",
+    description: "How often this node lost contact with the member in the last ten minutes",
   }),
   clock_s: z.number().nullable().meta({
     description: "Seconds by which its clock is ahead of this node's clock",
   }),
   dead_in_ms: z.number().nullable().meta({
     description:
-      "Time until its silence proves its death; null: it is not silent, or its silence proves nothing",
+      "Time until the node's silence proves it dead; null: it is not silent, or its silence " +
+      "proves nothing",
   }),
   proofs: z.array(z.strictObject({
     proof: z.enum(["wait", "clean-stop", "self-fenced", "fence-agent", "storage", "confirmed"]),
     in_ms: z.number(),
   })).optional().meta({
     description:
-      "If the node is silent: the proofs of its death that need no administrator, and the time until each",
+      "If the node is silent: the automatic ways to prove it dead, and the time remaining for each",
   }),
   touches: z.array(z.string()).meta({ description: "Members that exchange heartbeats with it" }),
   rtt_ms: z.number().nullable(),
@@ -63,12 +64,12 @@ const NODE = z.strictObject({
   memory: z.number().nullable(),
   io_delay: z.number().nullable(),
   battery: z.enum(["battery", "low"]).optional()
-    .meta({ description: "The node runs on the battery of its uninterruptible power supply" }),
+    .meta({ description: "The node is running on UPS battery power" }),
   size: z.strictObject({
     cores: z.number(),
     memory_bytes: z.number(),
     usable_bytes: z.number().meta({
-      description: "Memory that other programs than the resources leave",
+      description: "Memory left for resources after other programs have taken their share",
     }),
     free_bytes: z.number().meta({
       description:
@@ -84,19 +85,22 @@ export const RESOURCE = z.strictObject({
   wanted: z.string(),
   node: z.string().nullable(),
   home: z.string().nullable().optional()
-    .meta({ description: "The node to which it returns as soon as that node can run it again" }),
+    .meta({
+      description:
+        "The node that the resource will return to as soon as that node can run it again",
+    }),
   reason: z.string(),
   running_s: z.number().nullable().optional()
-    .meta({ description: "How long this node has seen it running without interruption" }),
+    .meta({ description: "How long this node has seen the resource running without interruption" }),
   detail: z.string().meta({ description: "Error message of its last failure" }),
   size: z.strictObject({ memory_bytes: z.number(), cores: z.number() }).optional()
-    .meta({ description: "What it needs; 0 stands for an unknown size" }),
+    .meta({ description: "The resource's requirements; 0 means unknown" }),
   standby: z.string().optional()
-    .meta({ description: "The nodes that could not take it over now, with the reasons" }),
+    .meta({ description: "The nodes that could not take over the resource now, with the reasons" }),
 });
 
 export const GROUP_MEMBERS = z.strictObject({
-  id: z.string().meta({ description: "Such as group:shop" }),
+  id: z.string().meta({ description: "For example, group:shop" }),
   members: z.array(z.string()).meta({
     description: "IDs of its resources, in the order in which they start",
   }),
@@ -126,7 +130,8 @@ export const STATUS = z.strictObject({
     margin_ms: z.number(),
     left: z.string().optional().meta({
       description:
-        "What ran on this node and cannot be killed; until it is gone, nothing starts here",
+        "Leftover processes on this node that cannot be killed; until they are gone, nothing " +
+        "starts here",
     }),
   }),
   dc: z.string().nullable(),
@@ -206,12 +211,13 @@ export const STATUS = z.strictObject({
     }).nullable(),
     faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
   })).optional().meta({
-    description: "Disks of which two nodes have a copy each, and which copies contain all data",
+    description: "Disks that are replicated between two nodes, and which copies contain all data",
   }),
   databases: z.array(z.strictObject({
     name: z.string(),
     writer: z.string().nullable().meta({
-      description: "The node that became the writer last; whether it writes, its resource shows",
+      description: "The node that most recently became the writer; its resource shows " +
+        "whether it is writing",
     }),
     nodes: z.array(z.string()),
     current: z.array(z.string()),
@@ -224,7 +230,7 @@ export const STATUS = z.strictObject({
   failed_boot_tests: z.array(z.strictObject({
     ...{ id: z.string(), node: z.string(), at: z.string(), said: z.string() },
   })).optional().meta({
-    description: "Virtual machines whose copy on another node did not start in its newest test",
+    description: "Virtual machines whose copy on another node did not start in its latest test",
   }),
   scheduled_copies: z.array(z.strictObject({
     name: z.string(),
@@ -237,7 +243,7 @@ export const STATUS = z.strictObject({
       fault: z.string().nullable(),
     })),
   })).optional().meta({
-    description: "Directories of one node, of which other nodes receive a snapshot at intervals",
+    description: "Directories that one node periodically sends to other nodes as snapshots",
   }),
   mount: z.strictObject({
     path: z.string().nullable(),
@@ -247,12 +253,12 @@ export const STATUS = z.strictObject({
   ha: z.strictObject({
     mode: z.enum(["armed", "disarmed", "arming"]),
     unguarded: z.array(z.string()).meta({
-      description: "Nodes whose death only an administrator can confirm",
+      description: "Nodes that only an administrator can confirm as dead",
     }),
     dead: z.array(z.string()).meta({ description: "Members that are proven dead" }),
     out: z.array(z.string()).meta({
       description:
-        "Nodes that were removed by force; no resource starts until their death is confirmed",
+        "Nodes that were removed by force; no resource starts until they are confirmed dead",
     }),
     faults: z.array(FAULT).meta({
       description: "Invalid lines in HA files; the last valid definitions stay in force",
@@ -273,7 +279,7 @@ export const STATUS = z.strictObject({
     description: "Code of the problem that keeps this node from taking part in the cluster",
   }),
   starting_ms: z.number().nullable().meta({
-    description: "Time since the start, if the node is still starting",
+    description: "Time since startup, if the node is still starting",
   }),
   interfaces: z.array(
     z.strictObject({ address: z.string(), name: z.string().nullable(), up: z.boolean() }),
@@ -291,7 +297,7 @@ export const EVENT = z.strictObject({
 });
 
 export const PAST_EVENT = z.strictObject({
-  seq: z.int().meta({ description: "Number in the record of this node" }),
+  seq: z.int().meta({ description: "Sequence number in this node's event record" }),
   at: z.string().meta({ format: "date-time" }),
   node: z.string().nullable().meta({
     description: "The member that reported this about itself; null if this node did",
@@ -300,7 +306,7 @@ export const PAST_EVENT = z.strictObject({
   text: z.string(),
   code: z.string().nullable(),
   args: z.record(z.string(), z.union([z.string(), z.number()])).meta({
-    description: "The values in the reason's sentence, by name",
+    description: "The values used in the text of the reason, by name",
   }),
 });
 
@@ -366,7 +372,7 @@ export const MEMBER = z.strictObject({
 
 const CONTENT = z.strictObject({ size: z.int(), crc32: z.string() }).nullable();
 
-/** The difference between two versions of one path, as text for people to read. */
+/** The difference between two versions of one path, as human-readable text. */
 export const FILE_DIFF = z.strictObject({
   path: z.string(),
   change: z.enum(["added", "removed", "changed"]),
@@ -381,7 +387,7 @@ export const FILE_DIFF = z.strictObject({
 /** The fields that every answer with differences contains. */
 export const DIFFS = {
   files: z.array(FILE_DIFF),
-  omitted: z.int().meta({ description: "Number of further paths that are not listed" }),
+  omitted: z.int().meta({ description: "Number of additional paths that are not listed" }),
 };
 
 export const TRANSACTION = z.strictObject({

@@ -49,14 +49,14 @@ export interface ApiServer {
 }
 
 /**
- * Starts serving the API. Throws a ProblemError if another daemon answers on the socket, or if the
- * socket cannot be created there. The other entrances are opened later if they are not available
- * yet, because no other program on this host may keep the node from working.
+ * Starts serving the API. Throws a ProblemError if another daemon is listening on the socket, or if
+ * the socket cannot be created there. The other listeners are opened later if they are not
+ * available yet, because no other program on this host may keep the node from working.
  */
 export async function serveApi(node: RunningNode, options: ServeOptions): Promise<ApiServer> {
   const { socket, api = null, readers = null, closeLimitMs = CLOSE_LIMIT_MS, lookMs = LOOK_MS } =
     options;
-  // Without a token, anybody who can reach the port could control the cluster, so there is no TCP
+  // Without a token, anyone who can reach the port could control the cluster, so there is no TCP
   // access then.
   if (api !== null && api.token.length < TOKEN_CHARACTERS_MIN) {
     const why = `"api.token" must have at least ${TOKEN_CHARACTERS_MIN} characters`;
@@ -115,8 +115,8 @@ class Doors {
   /** Fronts that accept no more connections, but still forward those that are open. */
   readonly #formerFronts: TcpFront[] = [];
   /**
-   * Starts to listen for TCP connections if nothing does yet, or if the certificate was renewed; null
-   * if there is no TCP access.
+   * Starts listening for TCP connections if there is no listener yet, or if the certificate was
+   * renewed; null if there is no TCP access.
    */
   #keepFront: (() => void) | null = null;
 
@@ -165,7 +165,8 @@ class Doors {
     this.#openInner();
     const certificate = tls === undefined ? null : new CertificateWatch(tls);
     const host = place.hostname.includes(":") ? `[${place.hostname}]` : place.hostname;
-    // If any port will do, a renewed certificate must not change the one that clients know.
+    // If any port will do, a renewed certificate must not change the port that clients already
+    // know.
     let { port } = place;
     let used: Certificate | null = null;
     this.#keepFront = () => {
@@ -196,7 +197,7 @@ class Doors {
       const isTransient = error instanceof AddrInUse || error instanceof AddrNotAvailable ||
         error instanceof ProblemError;
       if (!isTransient) throw error;
-      this.#node.note(`the API is not open at "${listen}" yet: ${messageOf(error)}`);
+      this.#node.note(`the API is not listening on "${listen}" yet: ${messageOf(error)}`);
     }
   }
 
@@ -208,8 +209,8 @@ class Doors {
   }
 
   /**
-   * Creates the API's sockets again if somebody has removed them: without them, nobody could send
-   * the daemon any command, not even to stop. Any other file at their path stays there. If anything
+   * Recreates the API's sockets if they have been removed: without them, the daemon could not
+   * receive any command, not even to stop. Any other file at their path is left alone. If anything
    * fails, the next check tries again; the other sockets do not wait for that.
    */
   async look(): Promise<void> {
@@ -230,7 +231,7 @@ class Doors {
     }
   }
 
-  /** Opens a socket again, and creates its directory, if somebody has removed them. */
+  /** Recreates a socket and its directory if they have been removed. */
   async #again(socket: string, open: () => void): Promise<void> {
     if (isInPlace(socket)) return;
     await clearPlace(socket);
@@ -251,8 +252,8 @@ class Doors {
   }
 
   /**
-   * Closes all connections at once. Does not call shutdown() first, because after that Deno could
-   * not cut off any connection.
+   * Closes all connections immediately. Does not call shutdown() first, because after that Deno
+   * could not cut off any connection.
    */
   async end(): Promise<void> {
     this.#ending.abort();
@@ -262,8 +263,8 @@ class Doors {
   }
 
   /**
-   * Opens a Unix socket at its final path. If that fails, nothing is left of it: {@link look} tries
-   * again for as long as the daemon runs.
+   * Opens a Unix socket at its final path. If that fails, nothing is left behind: {@link look}
+   * tries again for as long as the daemon runs.
    */
   #open(socket: string, handler: Handler, group: number | null = null): void {
     const made = `${privateRoom(socket)}/s`;

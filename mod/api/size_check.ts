@@ -5,7 +5,7 @@ import type { NodeStatus } from "../node/view.ts";
 
 /**
  * Throws if a resource needs more memory or cores than any node has. Nodes that have not reported
- * their size may have enough, so nothing is refused while there is one.
+ * their size may have enough, so nothing is refused while any such node exists.
  */
 export function checkSize(
   id: string,

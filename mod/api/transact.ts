@@ -118,7 +118,7 @@ export async function updateFile(
 }
 
 /**
- * Removes something from a file; returns null if the client may be repeating a request that has
+ * Removes something from a file; returns null if the client may be retrying a request that has
  * already removed it. `code` is the problem that `remove` throws if there is nothing to remove.
  */
 export function removeOnce<T>(
@@ -135,8 +135,9 @@ export function removeOnce<T>(
 }
 
 /**
- * Throws if this node has no contact with a majority, because nobody could commit the change. While
- * a new leader is being elected there is still a majority, so the change waits for that leader.
+ * Throws if this node has no contact with a majority, because the change could not be committed.
+ * While a new leader is being elected there is still a majority, so the change waits for that
+ * leader.
  */
 async function mustHaveQuorum({ node }: AnyCall): Promise<void> {
   const end = performance.now() + QUORUM_MS;
@@ -144,7 +145,7 @@ async function mustHaveQuorum({ node }: AnyCall): Promise<void> {
   // change.
   while (!node.stamp(LOOK_MS).quorate) {
     // If the node has failed or the host is not a member, let the node refuse the change: its error
-    // message says more than a missing majority.
+    // message is more specific than one about a missing majority.
     const { failed, cluster } = node.overview();
     if (failed !== null || cluster === null) return;
     if (performance.now() >= end) {
@@ -165,7 +166,7 @@ export function readText(call: Pick<AnyCall, "node">, path: string): string {
 
 /**
  * The request ID of one attempt. Each attempt is a transaction of its own, so it needs its own ID;
- * if the client repeats the whole request, the attempts have the same IDs again.
+ * if the client retries the whole request, the attempts reuse the same IDs.
  */
 function tryId(requestId: string, tries: number): string {
   if (tries === 0) return requestId;

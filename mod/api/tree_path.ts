@@ -35,7 +35,7 @@ export function decodeTreePath(raw: string): string {
     try {
       return decodeURIComponent(part);
     } catch {
-      throw refuse("a percent-encoded character of the path is not UTF-8");
+      throw refuse("a percent-encoded character in the path is not UTF-8");
     }
   });
   for (const name of names) {

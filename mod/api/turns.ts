@@ -11,8 +11,8 @@ const TURN_MS = 10;
 
 /**
  * Does the work slice by slice; other requests are answered in between. At each pause, a timer
- * makes the runtime look for new requests. `setImmediate` would not do that: a runtime that always
- * has a task looks for requests only after every 61 tasks, unless it is configured otherwise
+ * makes the runtime poll for new requests. `setImmediate` would not do that: a runtime that always
+ * has a task polls for requests only after every 61 tasks, unless it is configured otherwise
  * (`EVENT_INTERVAL` in `scripts/build/unpacking.ts`).
  */
 export async function inTurns<Result>(work: Sliced<Result>): Promise<Result> {

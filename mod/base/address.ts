@@ -1,4 +1,4 @@
-/** Network addresses as people write them: `HOST:PORT`, IPv6 as `[ADDRESS]:PORT`. @module */
+/** Network addresses as users write them: `HOST:PORT`, IPv6 as `[ADDRESS]:PORT`. @module */
 import { parseIp } from "./ip.ts";
 
 /** A host and a port. */
@@ -28,7 +28,7 @@ export function parseAddress(text: string, anyPort = false): Address | null {
 }
 
 /**
- * True if a host, with or without brackets, is a wildcard address, however its zeros are written: a
+ * True if a host, with or without brackets, is a wildcard address, in any notation: a
  * node can listen on it, but no other node can connect to it.
  */
 export function isWildcard(host: string): boolean {

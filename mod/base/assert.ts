@@ -9,7 +9,7 @@ export class AssertionFailure extends Error {
   override readonly name = "AssertionFailure";
 }
 
-/** Throws unless `condition` holds. `message` says what should have been true. */
+/** Throws unless `condition` holds. `message` states the invariant. */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionFailure(`Expected: ${message}`);
 }

@@ -21,14 +21,14 @@ export interface EventId {
 
 /** Highest node id that fits the wire format. */
 export const NODE_ID_MAX = 0xffff;
-/** Maximum number of members. A heartbeat that lists them all must fit one datagram. */
+/** Maximum number of members. A heartbeat that lists them all must fit in one datagram. */
 export const MEMBERS_MAX = 64;
 
 /** Converts a number to a node id; asserts its range. */
 export function nodeId(value: number): NodeId {
   assert(
     Number.isInteger(value) && value >= 1 && value <= NODE_ID_MAX,
-    `Node id ${value} is 1..65535`,
+    `Node id ${value} is in the range 1..65535`,
   );
   return value as NodeId;
 }
@@ -57,18 +57,18 @@ export function isResourceId(text: string): text is ResourceId {
 }
 
 /**
- * Returns a message saying that a text is not a resource id. Its example is made from the text,
- * because most users only forget the kind.
+ * Returns a message saying that a text is not a resource id. The example in the message is derived
+ * from the text, because the usual mistake is to omit the kind.
  */
 export function resourceIdFault(text: string): string {
   const kind = /^\d+$/.test(text) ? "vm" : "exec";
   const example = isResourceId(`${kind}:${text}`) ? `${kind}:${text}` : "exec:web";
-  return `"${text.slice(0, 80)}" is not kind:name, as in "${example}"`;
+  return `"${text.slice(0, 80)}" is not of the form kind:name, as in "${example}"`;
 }
 
 /** Converts text to a resource id; asserts its format. */
 export function resourceId(text: string): ResourceId {
-  assert(isResourceId(text), `Resource id "${text}" is kind:name`);
+  assert(isResourceId(text), `Resource id "${text}" has the form kind:name`);
   return text;
 }
 

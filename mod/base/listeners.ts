@@ -2,8 +2,8 @@
 import { after, type Instant, type Millis, NEVER } from "./time.ts";
 
 /**
- * Interval between attempts to open the missing addresses. It is short, so that an address is soon
- * in use after its link comes up.
+ * Interval between attempts to open the missing addresses. It is short, so that an address is
+ * opened soon after its link comes up.
  */
 export const OPEN_AGAIN_MS: Millis = 1000;
 

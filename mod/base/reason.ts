@@ -7,68 +7,72 @@
 
 /** All codes with their sentences. `{name}` is replaced by the reason's argument of that name. */
 export const REASONS = {
-  "heartbeat.started": "{node} has started to send heartbeats",
-  "heartbeat.heard": "{node} is heard on {links} of {all} links",
+  "heartbeat.started": "{node} has started sending heartbeats",
+  "heartbeat.heard": "{node} is reachable on {links} of {all} links",
   "heartbeat.silent": "no heartbeat from {node} for {ms} ms; more than {max} in a row are missing",
   "heartbeat.isolated":
     "no heartbeat from {node} for {ms} ms, but it still writes to the witness or shared disk",
   "heartbeat.heard-elsewhere":
     "no heartbeat from {node} for {ms} ms here, but another member receives them",
   "heartbeat.unheard":
-    "{node} is alive, but a majority has not heard it for {ms} ms, so it must not run anything",
+    "{node} is alive, but a majority has not heard from it for {ms} ms, so it must not run " +
+    "anything",
   "heartbeat.rebooted": "{node} has restarted",
   "heartbeat.rewound":
-    "{node} received heartbeat {theirs} of this node, which has sent only {ours}: the memory " +
-    "of this host was restored from an earlier state",
+    "{node} received heartbeat {theirs} from this node, which has sent only {ours}: this " +
+    "host's memory was reverted to an earlier state",
   "heartbeat.twin":
     "two hosts are running as {node} at the same time (incarnations {boot} and {other})",
-  "heartbeat.twin-gone": "only one host is running as {node} again",
+  "heartbeat.twin-gone": "only one host is running as {node} now",
   "heartbeat.link-up": "link {link} to {node} works in both directions",
   "heartbeat.link-down": "nothing was received from {node} on link {link} for {ms} ms",
-  "heartbeat.link-one-way": "{node} is heard on link {link} but does not hear this node",
+  "heartbeat.link-one-way":
+    "link {link} works in one direction only: {node} receives nothing from this node",
   "heartbeat.lossy":
     "{percent} % of the last {beats} heartbeats from {from} to {to} were lost; check the " +
     "cable, the switch and the MTU",
-  "heartbeat.loss-ended": "nearly all heartbeats from {from} to {to} arrive again",
+  "heartbeat.loss-ended": "nearly all heartbeats from {from} to {to} are arriving again",
   "heartbeat.view": "view {epoch}: {members}; {present} of {expected} votes, {needed} needed",
-  "config.elected": "{node} won the election of term {term} with the votes of {votes}",
-  "config.deposed": "{node} no longer leads: the election of term {term} has begun",
-  "config.no-majority": "{node} no longer leads: no majority has answered for {ms} ms",
-  "config.follows": "{node} leads term {term}",
-  "config.no-leader": "no leader has been heard for {ms} ms",
+  "config.elected": "{node} won the election for term {term} with votes from {votes}",
+  "config.deposed": "{node} is no longer the leader: the election for term {term} has begun",
+  "config.no-majority": "{node} is no longer the leader: no majority has responded for {ms} ms",
+  "config.follows": "{node} is the leader in term {term}",
+  "config.no-leader": "no contact with a leader for {ms} ms",
   "config.cascade":
     "{node} may have transactions that are missing here: according to the witness, only {set} " +
     "may commit",
   "config.diverged": "{node} has checksum {theirs} at index {index}, but this node has {mine}",
-  "config.odd": "{node} has a different checksum than most other nodes, so it no longer leads",
-  "config.told-odd": "{node} and a majority differ at index {index}",
+  "config.odd":
+    "{node} has a different checksum than most other nodes, so it is no longer the leader",
+  "config.told-odd": "{node} differs from the majority at index {index}",
   "config.undecided":
-    "{node} and {other} differ at index {index}; both pass verification, and no majority " +
-    "shows which of them is wrong",
+    "{node} and {other} differ at index {index}; both pass verification, and there is no " +
+    "majority to decide which is wrong",
   "config.damaged": "{what}; {count} of {rows} rows are damaged on the disk",
   "config.mended":
-    "{rows} rows of the tree, and the log after index {index}, were written again from memory",
+    "{rows} rows of the tree, and the log after index {index}, were rewritten from memory",
   "config.own-damage": "this node's own verification failed: {what}",
   "config.snapshot-needed":
     "the log of {node} ends before index {base}, where this node's log begins",
   "config.snapshot-installed":
     "{node} sent its state at index {index}; the log continues from there",
-  "config.rebuilds": "{node} differs from the other nodes and is rebuilt from this node's state",
-  "config.rebuilt-by": "{node} found the difference, and sends its state at index {base}",
+  "config.rebuilds":
+    "{node} differs from the other nodes and is being rebuilt from this node's state",
+  "config.rebuilt-by": "{node} detected the mismatch and is sending its state at index {base}",
   "config.bad-snapshot": "{node} sent an invalid snapshot: {why}",
   "config.recovering":
-    "this node does not vote until it has received its data again from the others: {why}",
-  "config.recovered": "{node} has sent everything up to index {index} again",
+    "this node does not vote until it has recovered its data from the other nodes: {why}",
+  "config.recovered": "{node} has resent everything up to index {index}",
   "config.unproven": "the database may have been restored from an older copy: {why}",
   "config.peer-recovers": "{node} lost its data and is receiving it again",
   "config.lost":
     "{node} had acknowledged index {match}, but its log ends at {index}: it may be using " +
     "an older copy of its database",
-  "config.narrow": "{node} leads but does not reach a member that {to} reaches",
-  "config.hands-over": "this node asks {node} to take over as leader",
+  "config.narrow": "{node} is the leader but cannot reach a member that {to} can reach",
+  "config.hands-over": "this node is asking {node} to take over as leader",
   "config.unheard": "no majority has received a heartbeat from {node}, the leader, for {ms} ms",
   "config.kept-lead": "{node} did not take over in time",
-  "config.asked-to-lead": "{node} leads, and asks this node to take over",
+  "config.asked-to-lead": "{node}, the leader, asked this node to take over",
   "config.learner-slow":
     "{node} is too slow to vote: each of {rounds} catch-up rounds took more than {ms} ms",
   "config.removed": "{node} was removed from the cluster at index {index}",
@@ -86,8 +90,8 @@ export const REASONS = {
   "ha.lost-dc": "no node holds the manager lock",
   "ha.guard-held": "a majority received this node's heartbeat {ms} ms ago",
   "ha.guard-half":
-    "half of the votes received this node's heartbeat {ms} ms ago, so no majority can take " +
-    "over what it runs",
+    "nodes with half of the votes received this node's heartbeat {ms} ms ago, so no majority " +
+    "can take over its resources",
   "ha.guard-lapsed":
     "no majority has received this node's heartbeats for {ms} ms; all its resources are " +
     "killed",
@@ -97,24 +101,24 @@ export const REASONS = {
     "some killed resources have not exited yet; until they have, this node must not run anything",
   "ha.placed": "{id} → {node}, which has the highest score: {candidates}",
   "ha.squeezed":
-    "{id} → {node}, although it needs {needed} of memory and only {free} is free there: no node " +
-    "has more",
+    "{id} → {node}, although it needs {needed} of memory and only {free} is free there: no " +
+    "node has more free",
   "ha.power-low":
-    "{id} stops: no node has mains power, and the battery of {node} is low; it starts again with " +
-    "the power",
+    "{id} is stopping: no node has mains power, and the battery of {node} is low; it will " +
+    "restart when power returns",
   "ha.rebalanced": "{id} moves from {from} to {node}, to balance the load: {gain}",
   "ha.sent": "{id} → {node}, as requested; scores: {candidates}",
   "ha.returned": "{id} → {node}, where it ran before; scores: {candidates}",
   "ha.barred":
-    "{id} stays on {node}: it failed on {others}, where it belongs; once that is fixed, " +
-    "pentad ha relocate moves it back",
+    "{id} stays on {node}: it failed on {others}, where it belongs; once that is fixed, move " +
+    "it back with pentad ha relocate",
   "ha.owned": "{id} → {node}, which has its definition",
   "ha.owner-asked": "{id} moves to {to} as soon as {node} reports that it is not running there",
   "ha.given": "the definition of {id} moves from {from} to {node}; the resource stays stopped",
   "ha.no-node": "no node can run {id}: {why}",
   "ha.requested": "the wanted state of {id} is {state}",
   "ha.file-fault": "{file} line {line}: {why}",
-  "ha.misnamed-file": "nothing reads {file}; {meant} was probably meant",
+  "ha.misnamed-file": "{file} is ignored; it should probably be named {meant}",
   "ha.files-sound": "every line is valid and in force",
   "ha.started": "{id} started on {node}",
   "ha.stopped": "{id} stopped on {node}",
@@ -129,49 +133,49 @@ export const REASONS = {
   "ha.restarted-alone":
     "{id} restarts on {node}, attempt {tries}: without a quorum, no other node can take it over",
   "ha.outdated":
-    "{id} still runs on {node} with its old definition; to apply the new one: pentad ha stop {id}, " +
+    "{id} still runs on {node} with its old definition; to apply the new one, run pentad ha " +
+    "stop {id}, " +
     "then pentad ha start {id}",
   "ha.look-failed": "{node} cannot tell whether {id} is already running there: {why}",
-  "ha.adopted": "{id} was already running on {node}, and is managed from now on",
-  "ha.node-fail": "{node} is down; {id} waits for proof that the node is dead",
+  "ha.adopted": "{id} was already running on {node}, and is now managed by pentad",
+  "ha.node-fail": "{node} is down; {id} is waiting for proof that the node is dead",
   "ha.fence-wait":
-    "{node} counts as dead: it has been unreachable for {ms} ms, so its lease has ended and " +
+    "{node} is considered dead: it has been unreachable for {ms} ms, so its lease has ended and " +
     "its watchdog has had time to fire",
   "ha.fence-unarmed":
-    "{node} had no watchdog, so only a person or the shared disk can prove its death",
+    "{node} had no watchdog, so only an administrator or the shared disk can prove its death",
   "ha.fence-shot":
-    "the resources of {node} wait for proof that it is dead; fence devices: {devices}",
-  "ha.fence-failed": "fence device {device} does not confirm that {node} is off: {why}",
-  "ha.fence-off": "{node} counts as dead: its fence device reports that the power is off",
+    "the resources of {node} are waiting for proof that it is dead; fence devices: {devices}",
+  "ha.fence-failed": "fence device {device} has not confirmed that {node} is off: {why}",
+  "ha.fence-off": "{node} is considered dead: its fence device reports that the power is off",
   "ha.fence-on": "fencing had switched the node off",
   "ha.fence-found-off": "its fence device reported that the power was off",
   "ha.fence-device": "fence device {device} cannot control the power of {node}: {why}",
   "ha.fence-device-well": "fence device {device} can control the power of {node} again",
-  "ha.clean-stop": "{node} reported that nothing runs there any more",
+  "ha.clean-stop": "{node} reported that it is no longer running anything",
   "ha.self-fenced": "{node} reported that it fenced itself",
   "ha.node-failed": "{node} reported a failure: {why}",
   "ha.storage-proof": "{node} can no longer write: its key was removed from every disk",
-  "ha.confirmed-dead": "a person confirmed that {node} is dead",
+  "ha.confirmed-dead": "an administrator confirmed that {node} is dead",
   "ha.takeover": "takeover: {id} from {from} to {node}, reason={why}",
   "ha.migrated": "{id} moves from {from} to {node}: {why}",
-  "ha.handed-over": "{id} was migrated from {from} to {node} while it was running",
+  "ha.handed-over": "{id} was live-migrated from {from} to {node}",
   "ha.migration-failed": "{id} keeps running on {node}, because it could not be migrated: {why}",
-  "ha.migration-refused": "{node} refuses the migration of {id}: {why}",
+  "ha.migration-refused": "{node} refused the migration of {id}: {why}",
   "ha.rule-moved": '{id} moves from {from} to {node}: rule "{rule}": {why}',
   "ha.failback": '{id} moves back from {from} to {node}, which rule "{rule}" prefers',
   "ha.drained": "{id} moves from {from} to {node}: {from} is in maintenance",
   "ha.kept": "{id} stays on {node}, which is in maintenance: {why}",
   "ha.parting": "{node} is shutting down; its resources: {parting}",
-  "ha.reboot": "a reboot was requested, and nothing runs on {node} any more",
+  "ha.reboot": "a reboot was requested, and {node} is no longer running anything",
   "ha.parted": "{id} moves from {from} to {node}: {from} is shutting down",
   "ha.home": "{id} moves back from {from} to {node}, where it ran before",
-  "ha.frozen": "{id} waits until {node}, which was shut down, is back",
+  "ha.frozen": "{id} is waiting for {node}, which was shut down, to return",
   "ha.thawed": "{node} is back, so {id} stays there",
   "ha.waits-for": '{id} starts after {other}, by rule "{rule}"',
   "ha.perhaps-renamed":
-    "{id} may do the same as {other}, which was removed, so it starts once {other} has stopped",
-  "ha.renamed":
-    "{id} does the same as {other}, which was removed, so it starts once {other} has stopped",
+    "{id} may duplicate {other}, which was removed, so it starts once {other} has stopped",
+  "ha.renamed": "{id} duplicates {other}, which was removed, so it starts once {other} has stopped",
   "ha.needs": '{id} runs only while {other} runs, by rule "{rule}"',
   "ha.stops-after": '{id} stops after {other}, by rule "{rule}"',
   "ha.order-refused": "{id} is not moved to {node}: {why}",
@@ -180,18 +184,18 @@ export const REASONS = {
     "HA was disarmed: nothing is started, stopped, moved or fenced until it is armed again",
   "ha.disarmed-refused": 'the command "{order}" is ignored: HA is disarmed',
   "ha.disarm-refused": "HA cannot be disarmed now: {why}",
-  "ha.arming": "HA is armed again once every node reports that it holds its lease",
+  "ha.arming": "HA will be armed again once every node reports that it holds its lease",
   "ha.armed": "every node that is not dead reported that it holds its lease",
   "ha.guard-suspended": "HA is disarmed: resources on {node} keep running without a lease",
   "ha.fence-disarmed":
-    "{node} became silent while HA was disarmed, so only a person or the shared disk can " +
+    "{node} went silent while HA was disarmed, so only an administrator or the shared disk can " +
     "prove its death",
-  "ha.node-back": "{node} is heard again",
-  "ha.gave-up": "{id} failed on {node} and is not moved again ({others}): {why}",
-  "ha.retried": "{id} is tried again, because the cause of its failure may be gone",
-  "ha.invalid": "{id} cannot run on any node as it is defined: {why}",
+  "ha.node-back": "{node} is reachable again",
+  "ha.gave-up": "{id} failed on {node} and will not be moved again ({others}): {why}",
+  "ha.retried": "retrying {id}, because the cause of its failure may have been fixed",
+  "ha.invalid": "{id} cannot run on any node as currently defined: {why}",
   "storage.ready": "disk {disk} has the cluster's label, and this node is registered on it",
-  "storage.disk-lost": "disk {disk} does not answer: {why}",
+  "storage.disk-lost": "disk {disk} is not responding: {why}",
   "storage.pulse-seen": "{node} is writing its disk heartbeat",
   "storage.pulse-silent": "{node} has written no disk heartbeat for {ms} ms",
   "storage.head-start":
@@ -207,33 +211,33 @@ export const REASONS = {
     "another host removed this node's registration from disk {disk}, as the winner of a " +
     "tie-break does",
   "storage.forgotten":
-    "disk {disk} lost every registration: it was reset, or somebody cleared them",
+    "disk {disk} lost every registration: it was reset, or the registrations were cleared",
   "storage.unfence-waits":
     "this node is not registered on disk {disk}; it will register as soon as no resource runs " +
-    "here, or the other nodes hear it",
+    "here, or the other nodes hear from it",
   "storage.witness-out":
     "a node has not reached the witness {disk} for {seconds} s, so the witness no longer " +
-    "counts, and each node keeps what it runs when the other one dies",
-  "storage.witness-in": "both nodes reach the witness {disk}, so it counts",
+    "counts, and each node keeps its own resources running if the other fails",
+  "storage.witness-in": "both nodes can reach the witness {disk}, so its vote counts",
   "storage.witness-released":
     "both nodes take part in commits again, so the witness vote is released",
   "storage.tested": "disk {disk} passed its self-test",
-  "storage.tested-short": "the self-test of disk {disk} has not shown that {what}",
+  "storage.tested-short": "the self-test of disk {disk} could not confirm that {what}",
   "storage.no-abort":
     "disk {disk} has not confirmed that it aborts the writes of a removed node, so they may " +
-    "still arrive there",
+    "still reach the disk",
   "storage.fenced": "{node} can no longer write to disk {disk}",
   "storage.pill-left":
     "this node left {node} a command on the disk to stop its resources, in case it is still alive",
   "storage.pill-read":
     "{node} left a command on the disk for this node to stop its resources; all of them are killed",
-  "join.invited": "a ticket for one join was created; it is valid for {ms} ms",
-  "join.revoked": "a person revoked the ticket",
+  "join.invited": "a single-use join ticket was created; it is valid for {ms} ms",
+  "join.revoked": "an administrator revoked the ticket",
   "join.key": "the cluster key was renewed: this node now uses key {id}",
   "join.key-strange": "this node does not have the cluster key {id}: it missed a renewal",
   "join.denied": 'the host "{node}" may not join: {why}',
   "join.learner": "{node} joins as a learner",
-  "join.promoted": "{node} has caught up and votes from now on",
+  "join.promoted": "{node} has caught up and is now a voter",
 } as const satisfies Readonly<Record<string, string>>;
 
 /** A stable code from {@link REASONS}. */

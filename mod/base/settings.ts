@@ -31,7 +31,7 @@ export const SOCKET_PATH_BYTES_MAX = 107;
 export const TOKEN_CHARACTERS_MIN = 16;
 const TOKEN_CHARACTERS_MAX = 256;
 
-/** What resets the node if the daemon hangs. */
+/** The mechanism that resets the node if the daemon hangs. */
 export type WatchdogChoice = "auto" | "process" | "none";
 
 /** The complete settings, with defaults filled in. */
@@ -88,7 +88,7 @@ export interface Settings {
   readonly mount: string;
 }
 
-/** When backups are made. */
+/** The backup schedule. */
 export type BackupTime =
   | { readonly kind: "off" }
   /** Daily, at this minute of the day in the host's local time. */
@@ -116,7 +116,10 @@ const REACHABLE = ADDRESS.refine(
   (text) => !isWildcard(parseAddress(text)?.hostname ?? ""),
   'must be an address that peers can reach; a wildcard is allowed only in "bind"',
 );
-const LINKS = z.array(REACHABLE).min(1).max(LINKS_MAX).refine(differ, "must not repeat an address");
+const LINKS = z.array(REACHABLE).min(1).max(LINKS_MAX).refine(
+  differ,
+  "must not contain duplicate addresses",
+);
 
 const TOKEN = z.string().regex(/^[\x21-\x7e]*$/, "must be printable ASCII without spaces")
   .min(TOKEN_CHARACTERS_MIN).max(TOKEN_CHARACTERS_MAX);
@@ -136,7 +139,10 @@ const FILE = z.strictObject({
       "use the addresses in links with this port",
   ),
   bind: z.strictObject({
-    links: z.array(ADDRESS).min(1).max(LINKS_MAX).refine(differ, "must not repeat an address")
+    links: z.array(ADDRESS).min(1).max(LINKS_MAX).refine(
+      differ,
+      "must not contain duplicate addresses",
+    )
       .describe("one address for each entry of links, in the same order"),
     peer: ADDRESS.describe('address to listen on instead of the one in "peer"'),
   }).optional().describe("addresses to listen on, if they differ from links and peer"),
@@ -153,8 +159,7 @@ const FILE = z.strictObject({
       "a second secret, for monitoring; it grants read access to status, nodes and events",
     ),
     certificate: PATH.optional().describe(
-      "certificate in PEM format, with those of its issuers: encrypts the connections with TLS. It is " +
-        "read again after a renewal",
+      "TLS certificate in PEM format, including its issuer chain; it is reloaded after a renewal",
     ),
     key: PATH.optional().describe("private key of the certificate, in PEM format"),
   }).refine(({ certificate, key }) => (certificate === undefined) === (key === undefined), {
@@ -170,7 +175,7 @@ const FILE = z.strictObject({
       "group of this host whose members have read access to status, nodes and events, through a " +
         "socket beside the run directory (RUN-readers/api.sock)",
     ),
-  disks: z.array(PATH).max(DISKS_MAX).refine(differ, "must not repeat a path").default([])
+  disks: z.array(PATH).max(DISKS_MAX).refine(differ, "must not contain duplicate paths").default([])
     .describe("paths of the shared disks"),
   watchdog: z.enum(["auto", "process", "none"]).default("auto").describe(
     "what resets the node if pentad hangs; auto: /dev/watchdog, if the host has one; process: a " +
@@ -182,7 +187,9 @@ const FILE = z.strictObject({
   ),
   history: z.strictObject({
     megabytes: z.int().min(HISTORY_MEGABYTES_MIN).max(4096).default(256)
-      .describe("mebibytes of transactions, including the content that they replaced"),
+      .describe(
+        "maximum size of the history in MiB, including the content that transactions replaced",
+      ),
     days: z.int().min(1).max(3650).default(400).describe(
       "transactions older than this many days are deleted",
     ),

@@ -1,9 +1,12 @@
-/** Sizes of disks as people write them. Units are powers of 1024, as LVM and Proxmox VE use them. @module */
+/** Human-readable disk sizes. Units are powers of 1024, as in LVM and Proxmox VE. @module */
 
 const UNITS = ["", "K", "M", "G", "T", "P"] as const;
 const SIZE = /^(\d+(?:\.\d+)?)\s*([KMGTP]?)(?:i?B)?$/i;
 
-/** Reads a size such as `100G`, `1.5 TiB` or `4096`; null if it is none, or not a whole number of bytes. */
+/**
+ * Parses a size such as `100G`, `1.5 TiB` or `4096`; null if it is invalid or not a whole number of
+ * bytes.
+ */
 export function parseSize(text: string): number | null {
   const [, number = "", unit = ""] = SIZE.exec(text.trim()) ?? [];
   if (number === "") return null;
@@ -13,7 +16,7 @@ export function parseSize(text: string): number | null {
   return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : null;
 }
 
-/** Writes a size with the largest unit that leaves at least 1, such as `1.5 GiB`. */
+/** Formats a size in the largest unit that gives a value of at least 1, such as `1.5 GiB`. */
 export function formatBytes(bytes: number): string {
   const power = Math.min(UNITS.length - 1, Math.max(0, Math.floor(Math.log2(bytes || 1) / 10)));
   const value = Number((bytes / 1024 ** power).toFixed(1));
@@ -22,7 +25,7 @@ export function formatBytes(bytes: number): string {
   }`;
 }
 
-/** Writes what a resource needs, such as `4 GiB of memory and 2 cores`. */
+/** Formats a resource's requirements, such as `4 GiB of memory and 2 cores`. */
 export function formatNeeds(needs: { readonly memory: number; readonly cores: number }): string {
   const { memory } = needs;
   const cores = Number(needs.cores.toFixed(1));

@@ -40,7 +40,7 @@ export function finish<Result>(work: Sliced<Result>): Result {
   }
 }
 
-/** Returns the same items, with a pause after each slice of them. */
+/** Yields the items unchanged, pausing after each slice. */
 export function* pausing<Item>(items: Iterable<Item>): Iterable<Item> {
   let count = 0;
   for (const item of items) {
@@ -53,7 +53,7 @@ function nothing(): void {
   // Outside of `withPauses`, nothing needs to run during the work.
 }
 
-/** Visits all items, and yields after each slice of them. */
+/** Visits all items, and yields after each slice. */
 export function* inSlices<Item>(items: Iterable<Item>, visit: (item: Item) => void): Sliced<void> {
   let count = 0;
   for (const item of items) {

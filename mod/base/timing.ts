@@ -83,9 +83,9 @@ export interface Timing {
   readonly leaseMs: Millis;
   /** Timeout of the hardware (or process) watchdog. */
   readonly watchdogMs: Millis;
-  /** Time from DOWN until a node is certain to be dead, if there is no better proof. */
+  /** Time from DOWN until a node is known to be dead, if there is no better proof. */
   readonly fenceWaitMs: Millis;
-  /** The minimum for `fenceWaitMs`: until then, the silent node may still run something. */
+  /** The minimum for `fenceWaitMs`: until then, the silent node may still be running something. */
   readonly fenceWaitMinMs: Millis;
   readonly slackMs: Millis;
   /** How long the node with fewer disk locks waits before it claims the witness vote. */
@@ -158,15 +158,15 @@ export function assertTiming(timing: Timing): void {
   assert(
     timing.leaseMs >=
       timing.deadMs + LATE_BEATS * timing.beatMs + timing.headStartMs + timing.claimMs,
-    "A survivor can win the judgement before its own lease ends",
+    "A survivor can win the tie-break before its own lease expires",
   );
-  assert(timing.petMs * 4 <= timing.watchdogMs, "A watchdog survives three missed pets");
+  assert(timing.petMs * 4 <= timing.watchdogMs, "The watchdog tolerates three missed keepalives");
   assert(timing.raftBeatMs * 4 <= timing.electionMinMs, "A leader survives three lost heartbeats");
   assert(
     timing.fuseCallMs > 2 * timing.electionMinMs && timing.fuseCallMs < timing.proposeMs,
-    "A program outwaits an election, and its write is retried for longer than it waits",
+    "The FUSE call timeout is longer than an election and shorter than the write retry period",
   );
-  assert(timing.electionMinMs < timing.deadMs, "A new leader is there before a node is DOWN");
+  assert(timing.electionMinMs < timing.deadMs, "A new leader is elected before a node is DOWN");
 }
 
 /** One row of the table that `pentad heartbeat timing` prints. */

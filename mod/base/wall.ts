@@ -2,8 +2,8 @@
 import { type Instant, instant } from "./time.ts";
 
 /**
- * The smallest difference, in seconds, that counts as a jump of the clock. A smaller one comes from
- * reading two clocks one after the other, and must not make dates go backwards.
+ * The smallest difference, in seconds, that counts as a jump of the clock. A smaller difference
+ * results from reading two clocks one after the other, and must not make dates go backwards.
  */
 const JUMP_SECONDS = 0.5;
 

@@ -1,6 +1,6 @@
 /**
  * Decodes captured messages and removes what must not leave the node: the content of files, and
- * keys. Paths, sizes and everything else that the nodes say stay as they were sent.
+ * keys. Paths, sizes and everything else in the messages are kept as sent.
  *
  * @module
  */
@@ -42,7 +42,7 @@ export interface Decoded {
   readonly bytes: Uint8Array;
 }
 
-/** Decodes a message. What cannot be decoded has the layout `unknown`, and no bytes. */
+/** Decodes a message. A message that cannot be decoded gets the layout `unknown` and no bytes. */
 export function decoded({ form, bytes }: Exchange): Decoded {
   const layout = form === "ha" ? HA_LAYOUTS[bytes[0] ?? 0] ?? "unknown" : form;
   const value = layout === "unknown" ? null : decode(LAYOUTS[layout], bytes) as Value | null;
@@ -57,7 +57,9 @@ const HA_LAYOUTS: readonly (Layout | undefined)[] = [
   ...[undefined, "ha-report", "ha-moves", "ha-failure", "ha-trouble"] as const,
 ];
 
-/** The entries of an append are encoded themselves. */
+/**
+ * The entries in an append message have an encoding of their own, so they are cleaned separately.
+ */
 function cleanMessage(message: Value): Value {
   if (message["kind"] !== "append") return blanked(message) as Value;
   const entries = message["entries"] as readonly { term: number; body: Uint8Array }[];
@@ -73,7 +75,7 @@ function cleanMessage(message: Value): Value {
   };
 }
 
-/** Replaces all bytes by zeros: in messages, they are file contents and keys. */
+/** Replaces all byte arrays with zeros, because in messages they hold file contents and keys. */
 function blanked(value: unknown): unknown {
   if (value instanceof Uint8Array) return new Uint8Array(value.length);
   if (Array.isArray(value)) return value.map(blanked);

@@ -1,4 +1,4 @@
-/** How a capture represents a call on a shared disk, which no bytes on a wire describe. @module */
+/** How a capture represents a call on a shared disk, which has no wire format. @module */
 import { clipText } from "../base/codec/bytes.ts";
 import {
   choice,
@@ -36,7 +36,7 @@ export const DISK_MESSAGE = struct({
   call: choice(CALLS),
   /** Identifies the call; its answer has the same tag. */
   tag: u64,
-  /** What is at this offset, in words. */
+  /** Human-readable name of the disk area at this offset. */
   area: text(63),
   offset: f64,
   length: u32,
@@ -77,7 +77,7 @@ export function encodeCall(tag: number, call: DiskCall): Uint8Array {
   });
 }
 
-/** Encodes the answer to a call; `offset` is that of a read. */
+/** Encodes the answer to a call; for a read, `offset` is where it started. */
 export function encodeResult(tag: number, answer: DiskResult, offset: number): Uint8Array {
   const message: DiskMessage = { ...NOTHING, call: "answer", tag, result: "done" };
   if (answer.result === "failed") {
@@ -105,7 +105,7 @@ function areaAt(offset: number): string {
   return block <= SLOT_BLOCK + DISK_NODE_MAX ? "pulses" : "data";
 }
 
-/** The pulses in these blocks; those of nodes that never wrote one are left out. */
+/** The pulses in these blocks; nodes that never wrote a pulse are omitted. */
 function pulsesIn(offset: number, blocks: Uint8Array): DiskMessage["pulses"] {
   const pulses: DiskMessage["pulses"][number][] = [];
   for (let at = 0; at + BLOCK_BYTES <= blocks.length; at += BLOCK_BYTES) {

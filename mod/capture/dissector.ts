@@ -54,7 +54,7 @@ function luaOf(shape: Shape): string {
   }
 }
 
-/** Wireshark's names of fields are in lower case. */
+/** Wireshark field names are lowercase. */
 function snake(name: string): string {
   return name.replace(/[A-Z]/g, (each) => `_${each.toLowerCase()}`).replaceAll("-", "_");
 }

@@ -1,6 +1,6 @@
 /**
  * What a node sends and receives, as the node's thread hands it to a capture: decrypted, but not
- * decoded, because that thread has more important things to do.
+ * decoded, because that thread has more urgent work.
  *
  * @module
  */
@@ -37,7 +37,7 @@ export const EXCHANGE = struct({
   form: choice(FORMS),
   /** What carries the message: `link 0`, `peer channel`, or the path of a disk. */
   medium: text(1024),
-  /** True if the node that captures it sent this message. */
+  /** True if the capturing node sent this message. */
   sent: bool,
   from: END,
   to: END,
@@ -52,7 +52,7 @@ export type Exchange = Infer<typeof EXCHANGE>;
 /** Maximum number of exchanges in one chunk. */
 export const CHUNK_MAX = 4096;
 
-/** What a capture returns at a time. `lost`: the number of messages that are missing before it. */
+/** One batch of captured messages. `lost`: the number of messages that are missing before it. */
 export const CHUNK = struct({
   lost: u32,
   exchanges: list(bytes(EXCHANGE_BYTES_MAX + 8192), CHUNK_MAX),

@@ -16,7 +16,7 @@ const LINE_MAX = 300;
 /** Maximum number of entries or resources that one line names. */
 const NAMED_MAX = 4;
 
-/** Returns what a message says, without its sender and receiver. */
+/** Returns a summary of a message, without its sender and receiver. */
 export function lineOf({ dropped, bytes }: Exchange, decoded: Decoded): string {
   const text = dropped === ""
     ? textOf(decoded, bytes.length)
@@ -111,7 +111,7 @@ function troubleText({ events }: Trouble): string {
   return `trouble: ${newest.join("; ")}`;
 }
 
-/** Lists all numbers, texts and switches of a value, and how long its lists are. */
+/** Lists all numbers, strings and booleans in a value, and the lengths of its lists. */
 function scalars(value: object): string {
   return Object.entries(value).flatMap(([key, each]): string[] => {
     if (key === "kind" || each === null || each === "") return [];

@@ -1,11 +1,11 @@
 /**
- * Wraps a captured message into the headers of a UDP packet, so that every program that reads
- * captures can read it. A message of a TCP connection becomes one packet too, whatever its segments were.
+ * Wraps a captured message in UDP packet headers, so that any capture tool can read it. A message
+ * sent over TCP also becomes a single packet, regardless of how it was segmented.
  *
  * ```text
  * 0  4  magic "PNTC"
  * 4  1  number of the layout (`decoded.ts`)
- * 5  …  why it was dropped, and its description, each behind its length as u16
+ * 5  …  drop reason and description, each prefixed with its length as u16
  * …  …  the message itself
  * ```
  *
@@ -27,7 +27,9 @@ const HEAD = struct({
   dropped: text(63),
   line: text(LINE_BYTES_MAX),
 });
-/** Linux "cooked" capture (LINKTYPE_LINUX_SLL): says who sent a packet, and needs no MAC address. */
+/**
+ * Linux "cooked" capture (LINKTYPE_LINUX_SLL): records who sent a packet, and needs no MAC address.
+ */
 export const COOKED = 113;
 const [RECEIVED, SENT] = [0, 4];
 /** ARPHRD_NONE: an interface without a link layer. */
@@ -37,11 +39,11 @@ const UDP = 17;
 const TTL = 64;
 const UDP_HEADER_BYTES = 8;
 const V4_HEADER_BYTES = 20;
-/** Maximum size of a captured packet; what follows is left out. */
+/** Maximum size of a captured packet; the rest is truncated. */
 export const PACKET_BYTES_MAX = 16 * 1024;
 const NOWHERE = Uint8Array.of(0, 0, 0, 0);
 
-/** A packet, and the length that it would have if nothing had been left out. */
+/** A packet, and its original length before truncation. */
 export interface Packet {
   readonly bytes: Uint8Array;
   readonly length: number;
@@ -67,7 +69,7 @@ interface End {
   readonly port: number;
 }
 
-/** A disk and a joining host have no address here; they get the unspecified one. */
+/** A disk and a joining host have no address here; they get the unspecified address. */
 function endsOf({ from, to }: Exchange): readonly [End, End] {
   const [a, b] = [endOf(from.address), endOf(to.address)];
   const [first, second] = [a ?? b, b ?? a];

@@ -1,6 +1,6 @@
 /**
  * Writes captures in the pcapng format (draft-ietf-opsawg-pcapng), which Wireshark, tshark and
- * tcpdump read. Each link, the peer channel and each disk is an interface of its own.
+ * tcpdump read. Each link, the peer channel and each disk is a separate interface.
  *
  * @module
  */
@@ -21,7 +21,7 @@ const OPTION_APPLICATION = 4;
 export class PcapngWriter {
   readonly #media = new Map<string, number>();
 
-  /** Returns the beginning of the file. `version` is that of pentad. */
+  /** Returns the beginning of the file. `version` is the pentad version. */
   begin(version: string): Uint8Array {
     const content = concat(u32(BYTE_ORDER), u16(1), u16(0), u32(0xffffffff), u32(0xffffffff));
     return block(SECTION, content, [[OPTION_APPLICATION, encodeText(`pentad ${version}`)]]);
@@ -64,7 +64,7 @@ function padded(bytes: Uint8Array): Uint8Array {
   return concat(bytes, new Uint8Array((4 - bytes.length % 4) % 4));
 }
 
-/** Numbers are in the byte order that the section declares: the lowest byte first. */
+/** Numbers are in the byte order that the section declares: little-endian. */
 function u16(value: number): Uint8Array {
   return Uint8Array.of(value & 0xff, value >>> 8);
 }

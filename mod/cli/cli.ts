@@ -1,5 +1,5 @@
 /**
- * What all commands of the command line share: options, output, and the connection to the daemon.
+ * State shared by all CLI commands: options, output, and the connection to the daemon.
  *
  * @module
  */
@@ -20,7 +20,7 @@ export interface Wiring {
   disks(): Promise<DiskPort>;
   /** The single executable that this program was started from; null if it runs from source. */
   readonly file: string | null;
-  /** The program and its first arguments, with which this program starts itself. */
+  /** The executable and leading arguments that this program uses to spawn itself. */
   readonly command: readonly string[];
   /** Reads the files of a stopped node. */
   readonly offline: OpenFiles;
@@ -87,14 +87,14 @@ export class Cli {
     return this.#globals.wait !== undefined;
   }
 
-  /** True if commands go to the daemon of this host, and not over TCP to that of any node. */
+  /** True if commands go to the daemon of this host, rather than over TCP to an arbitrary node. */
   get isHere(): boolean {
     return this.#target().kind === "socket";
   }
 
   /**
-   * Throws unless {@link isHere}: for commands that use files of this host together with what its
-   * daemon says.
+   * Throws unless {@link isHere}: for commands that combine local files with responses from the
+   * local daemon.
    */
   mustBeHere(): void {
     void this.socket;
@@ -124,7 +124,7 @@ export class Cli {
 
   /**
    * Returns the version of the daemon that this run has contacted; null if there is none, or if the
-   * daemon does not tell its version.
+   * daemon does not report its version.
    */
   async daemonVersion(): Promise<string | null> {
     if (this.#client === null) return null;
@@ -145,7 +145,7 @@ export class Cli {
     const { isPacked, openBundle } = await import("./bundle/opened_bundle.ts");
     const files = isPacked(path) ? openBundle(path) : await this.wiring.offline(path);
     for (const why of files.faults) {
-      this.io.err(`warning: the data may lack the newest changes: ${why}\n`);
+      this.io.err(`warning: the data may be missing the latest changes: ${why}\n`);
     }
     return files;
   }
@@ -156,7 +156,7 @@ export class Cli {
       if (this.#globals.socket !== undefined || this.#globals.api !== undefined) {
         throw new ProblemError(
           "cli.usage",
-          "--data reads files, but --socket and --api ask a daemon: use one of them",
+          "--data reads files, but --socket and --api query a daemon: use only one of them",
         );
       }
       return { kind: "files", path: data, open: (path) => this.#openFiles(path) };

@@ -17,12 +17,12 @@ export interface Io {
   /** Reads a whole file; null if it is longer than `bytesMax`. Throws Deno's errors. */
   readFile(path: string, bytesMax: number): Promise<Uint8Array | null>;
   /**
-   * True for a device, and for a FIFO, which blocks when it is opened until somebody writes to it.
+   * True for a device, and for a FIFO, which blocks when it is opened until a writer opens it.
    */
   isSpecial(path: string): boolean;
   /** True if users other than the owner and the group may read the file. */
   openToOthers(path: string): boolean;
-  /** Aborted to end a command that otherwise runs until the user stops it (`-f`, `-w`). */
+  /** Aborted to cancel a command that otherwise runs until the user stops it (`-f`, `-w`). */
   readonly signal: AbortSignal;
 }
 
@@ -90,8 +90,8 @@ function print(data: Uint8Array): void {
   try {
     writeAll(Deno.stdout, data);
   } catch (error) {
-    // A program such as `head` in `pentad events | head` has closed the pipe, so nobody reads the
-    // output any more.
+    // A program such as `head` in `pentad events | head` has closed the pipe, so the output is no
+    // longer being read.
     if (error instanceof Deno.errors.BrokenPipe) Deno.exit(0);
     const why = error instanceof Error ? error.message : String(error);
     throw new ProblemError("cli.output", `standard output: ${why}`, { cause: error });

@@ -4,7 +4,7 @@ import { ProblemError } from "../base/problem/problem.ts";
 import { formatMillis, type Millis } from "../base/time.ts";
 
 export const REQUEST_HELP =
-  "id of an earlier request (16 hex digits): repeats it without applying it twice";
+  "id of an earlier request (16 hex digits): retries it without applying it twice";
 
 /** Validates a request ID. */
 export function requestId(text: string): string {
@@ -18,7 +18,7 @@ export function reason(text: string): string {
   throw new ProblemError("cli.usage", "--reason must be one line of ASCII text");
 }
 
-/** Matches a local time without a time zone, as people write it. */
+/** Matches a local time without a time zone, as users typically write it. */
 const LOCAL = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d))?)?$/;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * `pentad status` with only the usual options. People and monitoring run it more often than all
- * other commands, so it does not wait for the command tree, which takes as long to load as
+ * `pentad status` with only the usual options. Users and monitoring tools run it more often than
+ * all other commands, so it does not wait for the command tree, which takes as long to load as
  * everything else that `status` does.
  *
  * @module

@@ -18,8 +18,7 @@ import { FORMATS } from "./output/print.ts";
 const WAIT_SECONDS_MAX = 86_400;
 
 /**
- * Builds the command tree: of all commands, or, for the command line `words`, only of the command
- * that it names.
+ * Builds the command tree: all commands or, if `words` is given, only the command that it names.
  */
 export async function buildProgram(
   cli: Cli,
@@ -30,7 +29,7 @@ export async function buildProgram(
     .option("--socket <path>", "path of the daemon's socket (or PENTAD_SOCKET)")
     .option(
       "--data <path>",
-      "read this state directory, backup or support bundle instead of asking a daemon",
+      "read this state directory, backup or support bundle instead of querying a daemon",
     )
     .option(
       "--api <url>",
@@ -75,7 +74,7 @@ export async function parse(cli: Cli, argv: readonly string[]): Promise<void> {
   }
 }
 
-/** Translates the command line of a program of Proxmox VE, and says what it is here. */
+/** Translates a Proxmox VE command line, and prints the equivalent pentad command. */
 async function ofProxmox(cli: Cli, argv: readonly string[]): Promise<readonly string[]> {
   const program = PROGRAMS.find((each) => each === argv[0]);
   if (program === undefined) return argv;
@@ -103,7 +102,9 @@ function settle(command: CommandUnknownOpts, cli: Cli): void {
   for (const child of command.commands) settle(child, cli);
 }
 
-/** Converts an error message of the library Commander to a clause, with at most one suggestion. */
+/**
+ * Converts an error message from the Commander library to a clause, with at most one suggestion.
+ */
 export function sentence(message: string): string {
   const clause = message.replace(/^error: /, "").replace(/\s*\n\s*/g, " ")
     .replace(/\(Did you mean (?:one of )?([^,?)]+)[^)]*\)/, ', did you mean "$1"?')

@@ -1,7 +1,7 @@
 /**
  * The command line: turns arguments into one command and an exit code. It knows the daemon only
- * through its API. What runs inside this process (the daemon, disk workers, the keeper) is passed
- * in by main.ts.
+ * through its API. The components that run inside this process (the daemon, disk workers, the
+ * keeper) are passed in by main.ts.
  *
  * @module
  */

@@ -70,7 +70,7 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
   readonly #unheard: Unheard;
   readonly #force: Force;
   readonly #verification: Verification;
-  /** Why it is not certain that this database is the newest copy; null if it is certain. */
+  /** Why this database might not be the newest copy; null if it is known to be the newest. */
   readonly #unproven: string | null;
   #started = false;
   #leads = false;
@@ -205,9 +205,9 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
 
   /**
    * Serves the mount of a node that has stopped because it can no longer write to its database.
-   * Programs can read the last tree that this node applied; their writes fail at once. `bytes` is a
-   * request from the kernel; null if only time has passed. After the first call, `step` must not be
-   * called again, because this replica must not accept anything that it cannot store.
+   * Programs can read the last tree that this node applied; their writes fail immediately. `bytes`
+   * is a request from the kernel; null if only time has passed. After the first call, `step` must
+   * not be called again, because this replica must not accept anything that it cannot store.
    */
   serveEnded(bytes: Uint8Array | null, now: Instant): readonly FuseEffect[] {
     this.#ended = true;
@@ -348,9 +348,10 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     const raft = this.#raft;
     const progress = raft.progress.get(from);
     if (raft.role === "leader" && message.term === raft.term && progress) {
-      // A member whose log does not continue into ours may hold committed entries that we lack. No
-      // majority can tell it from a wrong one, so it is not judged. In a pair no majority decides
-      // anyway, and the other replica must be compared before a snapshot overwrites it.
+      // If a member's log does not connect to ours, it may hold committed entries that we lack. A
+      // majority cannot distinguish that from a diverged replica, so skip the divergence check. A
+      // two-node cluster is checked regardless: it has no majority to decide, and the other replica
+      // must be compared before a snapshot overwrites it.
       const continues = message.ok && raft.log.chainAt(message.index) !== undefined;
       if (continues || raft.isSettledPair) this.#twins.judge(raft, from, message);
       if (message.ok && message.index > progress.match) {
@@ -415,7 +416,7 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     raft.becomeFollower(null, reason("config.deposed", args));
   }
 
-  /** Applies committed entries, and tells the other cores and the waiting clients. */
+  /** Applies committed entries, and notifies the other cores and the waiting clients. */
   #apply(): void {
     const raft = this.#raft;
     if (raft.applyAt !== NEVER) return;
@@ -423,7 +424,7 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
       const index = this.#replica.applied + 1;
       const stored = raft.log.at(index);
       const entry = stored === undefined ? null : decodeEntry(stored.body);
-      assert(stored !== undefined && entry !== null, "A committed entry is in the log and whole");
+      assert(stored !== undefined && entry !== null, "A committed entry is in the log and intact");
       const step = this.#replica.apply(index, entry);
       raft.applied = index;
       const { crc: stateCrc, content } = this.#replica;

@@ -9,7 +9,7 @@ import type { CommonEffect, CommonEvent } from "../streams.ts";
 
 /**
  * One request from the kernel to the mount, as read from the FUSE device (`fuse/protocol/` decodes
- * it). Empty `bytes` mean that the mount has ended.
+ * it). Empty `bytes` mean that the file system has been unmounted.
  */
 export type FuseEvent = { readonly kind: "fuse"; readonly bytes: Uint8Array };
 
@@ -40,8 +40,8 @@ export type ConfigEvent =
 export type ConfigEffect =
   | CommonEffect
   /**
-   * Sent at once, even if earlier database writes are not durable yet: the mount reports a change
-   * as done only once a majority holds it durably.
+   * Sent immediately, even if earlier database writes are not durable yet: the mount reports a
+   * change as done only once a majority holds it durably.
    */
   | FuseEffect
   /**
@@ -59,9 +59,9 @@ export type ConfigEffect =
   | { readonly kind: "verify" }
   /**
    * A write to the database, and a barrier: the effects after it, in this and in later lists, wait
-   * until it is durable (except for eager frames). Numbers rise by one. The driver may combine
-   * waiting writes into one transaction. `lazy`: nothing waits for this write. If all of its data
-   * can be rebuilt from the log, later log entries may become durable before it.
+   * until it is durable (except for eager frames). Writes are numbered consecutively. The driver
+   * may combine waiting writes into one transaction. `lazy`: nothing waits for this write. If all
+   * of its data can be rebuilt from the log, later log entries may become durable before it.
    */
   | {
     readonly kind: "persist";
@@ -129,7 +129,7 @@ export interface ConfigView {
      * True if this member lost data and has not recovered all of it yet; until then it has no vote.
      */
     readonly recovering: boolean;
-    /** For a learner: its current round of catching up, and whether it is fit to vote. */
+    /** For a learner: its current round of catching up, and whether it is ready to vote. */
     readonly catchUp:
       | { readonly round: number; readonly ready: boolean; readonly slow: boolean }
       | null;
@@ -142,13 +142,14 @@ export interface ConfigView {
   /** The node to which the leadership is being transferred; null if there is no transfer. */
   readonly transferTo: NodeId | null;
   /**
-   * True if this node is no longer a member, or if a member says so while this node hears no
-   * leader.
+   * True if this node is no longer a member, or if a member reports its removal while this node is
+   * not hearing from a leader.
    */
   readonly removed: boolean;
   /**
    * Why this node does not take part in the cluster; null if it does. Examples are its removal, or
-   * a cascade, in which only another node may hold every committed entry (see `DESIGN.md`).
+   * a cascade, in which another node may be the only one that holds every committed entry (see
+   * `DESIGN.md`).
    */
   readonly blocked: string | null;
 }

@@ -2,7 +2,7 @@
 import type { ConfigView } from "./events.ts";
 import type { Raft } from "./raft/state.ts";
 
-/** Says why a replica that differs from its peers is blocked. */
+/** Explains why a replica that differs from its peers is blocked. */
 const DIVERGED =
   "this replica differs from its peers; the node is rebuilding it from the leader's state";
 
@@ -42,7 +42,7 @@ export function viewOf(
     })),
     transferTo: raft.leadTransfer?.to ?? null,
     blocked: raft.recovery !== null
-      ? "this node is recovering, and has no vote until it has all its data again: " +
+      ? "this node is recovering, and has no vote until all its data is restored: " +
         raft.recovery.why
       : raft.diverged
       ? DIVERGED

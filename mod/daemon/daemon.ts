@@ -95,7 +95,7 @@ const NO_MOUNT: MountStatus = { path: null, state: "off", why: null };
 export class Daemon implements RunningNode {
   readonly #settings: Settings;
   readonly #selfCommand: readonly string[];
-  /** Keeps the important events beyond the end of the daemon. */
+  /** Stores important events so that they survive a restart of the daemon. */
   readonly record: EventRecord;
   /** Directory for recordings of this node's inputs; null if they are not recorded. */
   recordings: string | null = null;
@@ -202,8 +202,8 @@ export class Daemon implements RunningNode {
 
   /**
    * Starts the member that the state directory describes, if there is one. With `acceptMachine`, it
-   * starts even if the directory was created on another host. If the disk is full, this returns at
-   * once, and the member starts when there is space again.
+   * starts even if the directory was created on another host. If the disk is full, this returns
+   * immediately, and the member starts when there is space again.
    */
   async start(acceptMachine = false): Promise<void> {
     const wake = () => this.#wake(acceptMachine);
@@ -260,7 +260,7 @@ export class Daemon implements RunningNode {
   }
 
   /**
-   * Why the node has stopped by itself, and whether its resources may still be running; null if it
+   * Why the node has shut itself down, and whether its resources may still be running; null if it
    * has not.
    */
   #failure(): StatusFailure | null {
@@ -396,7 +396,8 @@ export class Daemon implements RunningNode {
   }
 
   /**
-   * Looks for changes that no core reports, and for what is due. Must be called every few seconds.
+   * Checks for changes that no core reports, and for work that is due. Must be called every few
+   * seconds.
    */
   look(): void {
     this.#rehearsals.look();
@@ -421,8 +422,8 @@ export class Daemon implements RunningNode {
     const { disk, with: others } = ask;
     if (disk !== null) { for (const each of [disk, ...others]) this.#mustKnow(each); }
     await this.#become(async () => {
-      // Create the database first: if the state directory cannot be written, no disk gets the label
-      // of a cluster that never exists, which no other cluster would accept.
+      // Create the database first: if the state directory cannot be written, no disk is labelled
+      // for a cluster that is never created. No other cluster would accept such a disk.
       onDisk(() => makeDatabase(this.#settings.state));
       const identity = { node: FOUNDER, clusterKey: randomBytes(KEY_BYTES), spec };
       if (disk === null) return { identity };
@@ -511,7 +512,8 @@ export class Daemon implements RunningNode {
     let stays = false;
     await this.#outlasting;
     if (this.#running !== null) {
-      // A node that has failed has already stopped, but while HA is disarmed its resources run on.
+      // A node that has failed has already stopped, but while HA is disarmed its resources keep
+      // running.
       if (this.#failed !== null) stays = this.#running.runtime.mayRun;
       else stays = await goInOrder(this.#running, how);
       await this.#halt();
@@ -519,7 +521,7 @@ export class Daemon implements RunningNode {
     this.#pool.close();
     this.#onEnd(
       0,
-      stays ? "stopped; the resources on this node keep running" : "stopped in an orderly way",
+      stays ? "stopped; the resources on this node keep running" : "stopped cleanly",
     );
   }
 
@@ -603,7 +605,7 @@ export class Daemon implements RunningNode {
   }
 
   /**
-   * Called when the node has stopped by itself: it no longer sends heartbeats or votes, and no
+   * Called when the node has shut itself down: it no longer sends heartbeats or votes, and no
    * longer acknowledges writes or renews leases. If only an administrator can remove the cause, the
    * daemon still answers read requests, and restarts the node as soon as possible.
    */
@@ -641,14 +643,14 @@ export class Daemon implements RunningNode {
     }
   }
 
-  /** Dies in a drill, and starts the node again after `ms`. Never rejects. */
+  /** Simulates a node failure for a drill, and restarts the node after `ms`. Never rejects. */
   async #playDead(ms: number): Promise<void> {
     const running = this.#running;
     if (running === null || this.#failed !== null || this.#going.isUnderWay) return;
-    this.#failed = { code: "node.drill", why: `it returns after ${ms / 1000} s` };
+    this.#failed = { code: "node.drill", why: `it will restart after ${ms / 1000} s` };
     try {
       await lieDead(running, { watchdog: this.#drills.watchdog, going: this.#going, ms });
-      // The node has ended, so an orderly stop has nothing left to do.
+      // The node has already stopped, so an orderly stop has nothing left to do.
       if (this.#going.isUnderWay) return;
       this.#failed = null;
       await this.#beginAnew();

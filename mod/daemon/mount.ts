@@ -1,6 +1,6 @@
 /**
- * Keeps the replicated tree mounted while the daemon runs: mounts it, mounts it again if somebody
- * unmounted it, and reports failures. A node without a mount is still a full member.
+ * Keeps the replicated tree mounted while the daemon runs: mounts it, remounts it if it gets
+ * unmounted, and reports failures. A node without a mount is still a full member.
  *
  * This process must never open a file below its own mount: closing it would wait for an answer that
  * only this process can give.
@@ -25,7 +25,7 @@ export interface MountingParts {
   readonly runtime: Mountable;
   readonly fuse: FusePort;
   readonly target: string;
-  /** True if the directory below the mount must refuse new files while nothing is mounted. */
+  /** True if the directory underneath the mount must refuse new files while nothing is mounted. */
   readonly guardFolder: boolean;
   /** Logs an event. */
   readonly say: (text: string) => void;

@@ -29,7 +29,7 @@ const DAY_SECONDS = 24 * 60 * 60;
 export interface HostPorts extends Ports {
   /** Opens witnesses that are not disks. */
   readonly places: WitnessPlaces;
-  /** Calls `listener` when the keeper is lost; another one is started at once. */
+  /** Calls `listener` when the keeper is lost; another one is started immediately. */
   onKeeperLost(listener: (why: string) => void): void;
   /**
    * Releases all ports, and resolves when that is done. Resources keep running under the keeper.

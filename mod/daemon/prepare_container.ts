@@ -1,6 +1,6 @@
 /**
- * Checks a new container on the node that is asked to add it, and finds out the digest of its image, so
- * that a mistake shows before anything is written.
+ * Checks a new container on the node that is asked to add it, and resolves the digest of its image,
+ * so that mistakes are caught before anything is written.
  *
  * @module
  */
@@ -25,7 +25,7 @@ import {
 import { digestsIn, isLocal } from "../ha/agents/container/images.ts";
 
 const LOOK_MS: Millis = 20_000;
-/** Less than the time after which the API ends a connection that has got no answer. */
+/** Time limit for fetching an image; shorter than the API's timeout for an unanswered request. */
 const FETCH_MS: Millis = 1_500_000;
 
 /** Checks a new container on this node. Its image is fetched, which can take minutes. */
@@ -53,7 +53,7 @@ class Look {
 
   constructor(processes: ProcessPort, name: string) {
     this.#engine = new Engine(processes);
-    // Another name than that of the resource: its own checks would end this one.
+    // Use a name other than the resource's, or the resource's own checks would terminate this one.
     this.#id = resourceId(`new:${name}`);
   }
 
@@ -95,7 +95,7 @@ async function composeFault(look: Look, file: string): Promise<string | null> {
       "itself restarts the containers";
 }
 
-/** Fetches an image with this digest, unless this node has it. */
+/** Fetches an image with this digest, unless this node already has it. */
 async function checkedImage(look: Look, image: string, digest: string): Promise<Prepared> {
   const name = pinnedName(image);
   if ((await look.run(["image", name, digest])).status === 0) return { image };
@@ -105,7 +105,9 @@ async function checkedImage(look: Look, image: string, digest: string): Promise<
   return { why: `there is no image "${image}": ${engineFailure("pull", pull).why}` };
 }
 
-/** Adds its digest to the name of an image. As for `docker service create`, the registry is asked first. */
+/**
+ * Pins an image name to its digest. As with `docker service create`, the registry is queried first.
+ */
 async function pinned(look: Look, image: string): Promise<Prepared> {
   const [name = "", given] = image.split("@");
   if (given !== undefined) return await checkedImage(look, image, given);
@@ -123,6 +125,6 @@ async function pinned(look: Look, image: string): Promise<Prepared> {
     const isKnown = (await look.run(["pull", pinnedName(exact)], FETCH_MS)).status === 0;
     if (isKnown) return { image: exact };
   }
-  // An image that is in no registry is the same on another node only by its id.
+  // An image that is not in any registry can be identified on another node only by its id.
   return { image: `${name}@sha256:${id.replace(/^sha256:/, "")}` };
 }

@@ -29,7 +29,7 @@ const VERIFY_MS = 10 * 60_000;
 
 /**
  * Maximum number of attempts to make a change while an earlier change is in progress, or has not
- * reached a member that must know of it.
+ * reached a member that must know about it.
  */
 const BUSY_TRIES = 100;
 /** Pause between two attempts to change the membership. */
@@ -74,7 +74,7 @@ export class NodeRequests {
     waiting.done(fact);
   }
 
-  /** Ends all waiting requests, because the node is stopping. */
+  /** Fails all waiting requests, because the node is stopping. */
   stop(): void {
     for (const { late, stopped } of this.#waiting.values()) {
       late(new ProblemError(stopped, "the daemon is stopping"));
@@ -100,9 +100,9 @@ export class NodeRequests {
   }
 
   /**
-   * Proposes a single write at once. While other requests wait, all writes that arrive in one turn
-   * of the event loop are proposed together: the log, the disk and the peers handle them as one, at
-   * little extra cost.
+   * Proposes a single write immediately. While other requests wait, all writes that arrive in one
+   * turn of the event loop are proposed together: the log, the disk and the peers handle them as
+   * one, at little extra cost.
    */
   #propose(proposal: Proposal): void {
     if (this.#waiting.size === 1) {
@@ -148,7 +148,7 @@ export class NodeRequests {
   /** Reads back and verifies the node's whole database on disk. */
   async verify(): Promise<VerifyReport> {
     const fact = await this.ask((tag) => ({ request: "config.verify", tag }), VERIFY_MS);
-    assert(fact.fact === "config.verified", "The answer to a verification is a report");
+    assert(fact.fact === "config.verified", "A verification returns a report");
     if (fact.report === null) {
       throw new ProblemError("api.busy", "the database is busy, or is being closed");
     }
@@ -156,8 +156,8 @@ export class NodeRequests {
   }
 
   /**
-   * Records that an administrator confirms the death of a node. `name` is the name or number of a
-   * member or a former member.
+   * Records that an administrator has confirmed that a node is dead. `name` is the name or number
+   * of a member or a former member.
    */
   async confirmDead(name: string, by: string): Promise<void> {
     const author = `${by}@${nameOf(this.#runtime.spec, this.#runtime.self)}`;
@@ -230,7 +230,7 @@ export class NodeRequests {
 
   async #outcome(ask: (tag: Tag) => void): Promise<Outcome> {
     const fact = await this.#wait(ask, "config.unknown-outcome");
-    assert(fact.fact === "config.outcome", "The answer to a proposal is an outcome");
+    assert(fact.fact === "config.outcome", "A proposal returns an outcome");
     const { outcome } = fact;
     const lacks = !outcome.ok && outcome.problem.code === "config.no-quorum";
     if (!lacks || !this.#runtime.node.config.view().removed) return outcome;
@@ -258,15 +258,16 @@ export class NodeRequests {
       try {
         ask(tag);
       } catch (error) {
-        // The step that failed has left the node unable to go on. If only this request failed, the
-        // daemon would live on without it. As an unhandled rejection, the error ends the process.
+        // The step that failed has left the node unable to continue. If only this request failed,
+        // the daemon would keep running without a working node. As an unhandled rejection, the
+        // error terminates the process.
         void Promise.reject(error);
       }
     });
   }
 
   /**
-   * Ends waiting requests that have passed their deadline. One timer serves all requests; it
+   * Fails waiting requests that have passed their deadline. One timer serves all requests; it
    * usually finds none that is late.
    */
   #look(): void {

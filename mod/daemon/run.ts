@@ -1,6 +1,6 @@
 /**
  * The composition root: reads the settings, takes the lock, and runs the daemon and its API until a
- * signal or a failure ends them.
+ * signal or a failure stops them.
  *
  * @module
  */
@@ -67,12 +67,12 @@ export async function runDaemon(
   });
   const api = await startApi(daemon, {
     ...{ socket: settings.socket, api: settings.api, readers: readersOf(settings, say) },
-    onCall: (name, ms) => daemon.watch.note(`the API's call "${name}"`, ms),
+    onCall: (name, ms) => daemon.watch.note(`the API call "${name}"`, ms),
     onLost: (why) => say(`bug: the API stopped and is being restarted: ${why}`),
   });
   if (settings.api !== null && api.address === null) {
     say(
-      `the API is not open at "${settings.api.listen}" yet, and opens there as soon as it can: ` +
+      `the API is not listening on "${settings.api.listen}" yet, but will keep trying: ` +
         "see pentad events",
     );
   }
@@ -130,7 +130,7 @@ class Service {
         if (!line.routine) journal.write(entryOf(line));
       })
       : () => {};
-    // Resources and helper processes must not report to systemd in the name of the service.
+    // Resources and helper processes must not report to systemd on behalf of the service.
     for (const name of ["NOTIFY_SOCKET", "JOURNAL_STREAM"]) Deno.env.delete(name);
     const memory = new MemoryWatch();
     const notify = setInterval(() => {
@@ -157,7 +157,7 @@ class Service {
 /** Priorities of syslog(3), for warnings and for informational messages. */
 const [WARNING, INFO] = ["4", "6"];
 
-/** Codes of events about an unclean end of this node, or about what its keeper had to stop. */
+/** Codes of events about an unclean shutdown of this node, or about what its keeper had to stop. */
 const DEATHS: readonly string[] = ["node.died", "node.keeper"];
 
 /** An event as the journal stores it. */

@@ -1,8 +1,8 @@
 /**
  * A link between local nodes that tests can cut: a proxy that forwards datagrams and connections
- * from a node's advertised address to the address where it really listens.
+ * from a node's advertised address to the address where it actually listens.
  *
- * The nodes do not know about it: they use real sockets.
+ * The nodes are unaware of the proxy: they use real sockets.
  *
  * @module
  */
@@ -11,7 +11,7 @@ interface Carrier {
   close(): void;
 }
 
-/** All forwarding to one node. */
+/** Forwards all traffic for one node. */
 export class Cable {
   readonly #carriers: Carrier[] = [];
   readonly #connections = new Set<Deno.TcpConn>();
@@ -59,12 +59,12 @@ export class Cable {
     this.#connections.clear();
   }
 
-  /** Forwards again. */
+  /** Resumes forwarding. */
   mend(): void {
     this.#plugged = true;
   }
 
-  /** Stops forwarding for good. */
+  /** Stops forwarding permanently. */
   close(): void {
     this.cut();
     for (const carrier of this.#carriers) close(carrier);

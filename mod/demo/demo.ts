@@ -1,8 +1,8 @@
 /**
- * `pentad demo`: two nodes on this host survive the death of a node and a cut network.
+ * `pentad demo`: two nodes on this host survive a node failure and a network partition.
  *
- * Everything is real: two daemons as processes of their own, UDP and TCP on loopback, SQLite files,
- * a web server as the resource. Only two things replace hardware: a file for the LUN (its
+ * Everything is real: two daemons as separate processes, UDP and TCP on loopback, SQLite files,
+ * a web server as the resource. Only the hardware is emulated: a file stands in for the LUN (its
  * reservations are kept beside it under a file lock), and a process for the watchdog.
  *
  * @module
@@ -22,16 +22,16 @@ const PROXIES = ["http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"];
 const TITLE_COLUMNS = 92;
 const WORD_COLUMNS = 60;
 
-/** How the demo runs. */
+/** Options of the demo. */
 export interface DemoOptions {
-  /** Starts pentad. */
+  /** The command that starts pentad. */
   readonly command: PentadCommand;
   readonly profile: ProfileName;
   /** Prints a line. */
   readonly say: (line: string) => void;
 }
 
-/** One thing that must be so. */
+/** A condition that the demo verifies. */
 export interface Check {
   readonly text: string;
   readonly ok: boolean;
@@ -45,19 +45,19 @@ export class Demo {
   /** Maximum time that the cluster may take to recover from a failure, on a busy host. */
   readonly #patienceMs: number;
   readonly #cluster: LocalCluster<LocalNode>;
-  /** Connect the nodes, which can fail. */
+  /** Functions that connect each node's cable; they may throw. */
   readonly #cables: (() => void)[] = [];
   readonly #quiet = new AbortController();
   readonly #takeovers: EventLine[] = [];
-  /** The folder that both web servers use. */
+  /** The directory that both web servers share. */
   readonly #shared: string;
   readonly #address: string;
-  /** True while the events that come with every heartbeat are printed too. */
+  /** True while routine events, which occur with every heartbeat, are also printed. */
   #routine = false;
   #removed = false;
 
   constructor(options: DemoOptions) {
-    // The nodes are on loopback, where no proxy leads.
+    // The nodes are on loopback, which a proxy cannot reach.
     for (const name of PROXIES) Deno.env.delete(name);
     this.#options = options;
     this.#timing = timingOf(options.profile);
@@ -78,7 +78,7 @@ export class Demo {
     this.#address = `${net}.1:8080`;
   }
 
-  /** Runs all scenes. Throws an Error if one of them cannot go on. */
+  /** Runs all scenes. Throws an Error if one of them cannot continue. */
   async play(): Promise<void> {
     await this.#form();
     await this.#serve();
@@ -93,7 +93,7 @@ export class Demo {
     if (both.length > 0) throw new Error(`${BROKEN}${both.join(", ")}`);
   }
 
-  /** The commands with which to look at the cluster while it runs. */
+  /** Commands for inspecting the running cluster. */
   get commands(): readonly string[] {
     const program = this.#options.command.map(shellWord).join(" ");
     return [
@@ -102,7 +102,7 @@ export class Demo {
     ];
   }
 
-  /** Ends all processes of the demo, and removes its files; does nothing the second time. */
+  /** Kills all of the demo's processes and removes its files. Idempotent. */
   remove(): void {
     if (this.#removed) return;
     this.#removed = true;
@@ -154,7 +154,7 @@ export class Demo {
     const end = performance.now() + this.#patienceMs;
     for (let answer = await this.#visit();; answer = await this.#visit()) {
       if (answer !== null && wanted(answer)) return answer;
-      if (performance.now() > end) throw new Error("The web server did not answer as it should");
+      if (performance.now() > end) throw new Error("The web server did not respond as expected");
       await pause(20);
     }
   }
@@ -172,8 +172,8 @@ export class Demo {
     const both = (status: StatusDocument) =>
       status.quorate && status.config.writable &&
       status.nodes.filter((n) => n.role === "voter" && n.state === "online").length === 2;
-    await a.until("both vote", both, this.#patienceMs);
-    await b.until("both vote", both, this.#patienceMs);
+    await a.until("both nodes are voters", both, this.#patienceMs);
+    await b.until("both nodes are voters", both, this.#patienceMs);
     const { votes } = await b.until("votes", () => true);
     this.#check(
       `quorate with ${votes.present} of ${votes.expected} votes, ${votes.needed} needed`,
@@ -202,14 +202,14 @@ export class Demo {
     const cut = performance.now();
     await dead.powerCut();
     const frozen = await survivor.until(
-      "it sees the silence",
+      "it detects that the peer is silent",
       (status) => !status.quorate,
       this.#patienceMs,
     )
       .then(() => true, () => false);
     this.#check(`${survivor.name} freezes: no quorum, config read-only`, frozen);
     await survivor.until(
-      "it wins the disk",
+      "it wins the tie-break",
       (s) => s.quorate && s.config.writable,
       this.#patienceMs,
     );
@@ -220,7 +220,7 @@ export class Demo {
       `the web server answers from ${after.node} after ${seconds} s, visit ${after.visits}`,
       true,
     );
-    this.#check("no visit was forgotten", after.visits > before.visits);
+    this.#check("no visit was lost", after.visits > before.visits);
     await this.#phases(survivor);
   }
 
@@ -245,7 +245,7 @@ export class Demo {
   }
 
   async #cutNetwork(): Promise<void> {
-    this.#title("the network between both is cut; heartbeats on the disk go on");
+    this.#title("the network is partitioned; heartbeats on the disk continue");
     const before = await this.#visitUntil(() => true);
     // A daemon that has just started may not have written to the disk yet.
     const isSeen = ({ self, disk_pulse_s: age }: StatusDocument["nodes"][number]) =>
@@ -270,7 +270,10 @@ export class Demo {
       refused.code === EXIT.noQuorum,
     );
     const answer = await this.#visit();
-    this.#check(`${before.node} still serves, the same process`, answer?.token === before.token);
+    this.#check(
+      `${before.node} is still serving, from the same process`,
+      answer?.token === before.token,
+    );
     this.#check("nothing moved", this.#takeovers.length === moved);
   }
 
@@ -298,8 +301,8 @@ export class Demo {
   }
 
   /**
-   * Checks that the node that took over has logged the phases of the takeover. It logs them when the
-   * resource is reported as running, soon after the resource answers.
+   * Checks that the node that took over has logged the phases of the takeover. They are logged when
+   * the resource is reported as running, shortly after it first responds.
    */
   async #phases(winner: LocalNode): Promise<void> {
     const told = () => this.#takeovers.filter((line) => line.node === winner.name).at(-1)?.text;

@@ -2,16 +2,16 @@
 import { diskPath, makeLuns } from "./luns.ts";
 import type { LocalNode, NodePlace } from "./local_node.ts";
 
-/** What a local cluster is made of. */
+/** Options for creating a local cluster. */
 export interface LocalClusterOptions<Node extends LocalNode> {
   readonly names: readonly string[];
   /** Number of LUNs (files) that the nodes share. */
   readonly luns: number;
-  /** Makes the node with this index. */
+  /** Creates the node with this index. */
   readonly make: (place: NodePlace, at: number) => Node;
 }
 
-/** Several nodes, each with its own folder and cable, and shared LUNs if requested. */
+/** Several nodes, each with its own directory and cable, and shared LUNs if requested. */
 export class LocalCluster<Node extends LocalNode> {
   readonly folder: string;
   readonly lun: string | null;
@@ -21,7 +21,7 @@ export class LocalCluster<Node extends LocalNode> {
     this.folder = Deno.makeTempDirSync({ prefix: "pentad-" });
     const luns = makeLuns(this.folder, count);
     this.lun = luns[0] ?? null;
-    // Each cluster has its own addresses, so that several can run at once.
+    // Each cluster has its own addresses, so that several can run concurrently.
     const net = `127.${10 + Math.floor(Math.random() * 240)}.${Math.floor(Math.random() * 256)}`;
     this.nodes = names.map((name, at) => {
       const folder = `${this.folder}/${name}`;
@@ -45,14 +45,14 @@ export class LocalCluster<Node extends LocalNode> {
     for (const node of this.nodes) node.cable.cut();
   }
 
-  /** Mends every cable. */
+  /** Reconnects every cable. */
   mend(): void {
     for (const node of this.nodes) node.cable.mend();
   }
 
   /**
-   * Kills all processes and removes all files, without a turn of the event loop: also while this
-   * process exits.
+   * Kills all processes and removes all files, synchronously, so that it also works while this
+   * process is exiting.
    */
   removeNow(): void {
     for (const node of this.nodes) node.killNow();

@@ -16,7 +16,7 @@ import { commandLine, markedPids, NODE_MARK } from "./processes.ts";
 const LINK_PORT = 5405;
 const PEER_PORT = 5406;
 const DECODER = new TextDecoder();
-/** Time between two looks at whether killed processes are gone. */
+/** Polling interval while waiting for killed processes to exit. */
 const LOOK_MS = 10;
 
 /** The program and its first arguments; pentad's own arguments follow. */
@@ -29,13 +29,13 @@ export interface CliResult {
   readonly stderr: string;
 }
 
-/** Where a node has its files, and addresses of its own on loopback. */
+/** A node's file locations and its loopback addresses. */
 export interface NodePlace {
   readonly name: string;
   readonly folder: string;
   /** The address at which the node listens. */
   readonly here: string;
-  /** The address that it advertises: that of its cable, if it has one. */
+  /** The address that the node advertises: its cable's address, if it has a cable. */
   readonly there: string;
   /** The node's own paths to the LUNs. */
   readonly disks: readonly string[];
@@ -57,11 +57,11 @@ export function settingsAt({ name, folder, here, there, disks }: NodePlace) {
   };
 }
 
-/** What a local node is made of. */
+/** Options for creating a local node. */
 export interface LocalNodeOptions {
   readonly name: string;
   readonly folder: string;
-  /** Starts pentad. */
+  /** The command that starts pentad. */
   readonly command: PentadCommand;
   /** The content of the settings file. */
   readonly settings: Readonly<Record<string, unknown>>;
@@ -95,12 +95,14 @@ export class LocalNode {
     return this.#command;
   }
 
-  /** Environment variables of all processes of this node, besides those of this process. */
+  /** Extra environment variables for all of this node's processes. */
   protected get environment(): Record<string, string> {
     return { [NODE_MARK]: this.folder };
   }
 
-  /** Connects the node by its cable: traffic to `there` arrives at `here`, where it listens. */
+  /**
+   * Connects the node's cable: traffic to `there` is forwarded to `here`, where the node listens.
+   */
   connect({ here, there }: Pick<NodePlace, "here" | "there">): void {
     this.cable.carryUdp(`${there}:${LINK_PORT}`, `${here}:${LINK_PORT}`);
     this.cable.carryTcp(`${there}:${PEER_PORT}`, `${here}:${PEER_PORT}`);
@@ -124,7 +126,7 @@ export class LocalNode {
         .catch(() => {});
     }
     const ended = child.status.then((status) => {
-      throw new Error(`Daemon ${this.name} ended with ${status.code}:\n${this.log()}`);
+      throw new Error(`Daemon ${this.name} exited with code ${status.code}:\n${this.log()}`);
     });
     ended.catch(() => {});
     await Promise.race([ended, this.until("the API answers", () => true, 20_000)]);
@@ -141,7 +143,7 @@ export class LocalNode {
     return this.#daemon.pid;
   }
 
-  /** Ids of all living processes of this node whose command line contains `word`. */
+  /** IDs of all live processes of this node whose command line contains `word`. */
   pids(word = ""): number[] {
     const marked = markedPids(this.folder);
     const daemon = this.#process;
@@ -194,8 +196,8 @@ export class LocalNode {
   }
 
   /**
-   * Kills all processes of the node without a turn of the event loop, so that it also works while
-   * this process exits.
+   * Kills all processes of the node synchronously, so that it also works while this process is
+   * exiting.
    */
   killNow(): void {
     while (this.pids().length > 0) {
@@ -210,7 +212,7 @@ export class LocalNode {
     ControlGroups.removeAll(nodeToken(`${this.folder}/run`));
   }
 
-  /** Waits until the daemon has ended; returns its exit code. */
+  /** Waits until the daemon has exited; returns its exit code. */
   async ended(): Promise<number | null> {
     const status = await this.#daemon?.status;
     this.#daemon = null;
@@ -230,7 +232,9 @@ export class LocalNode {
   /** Runs a command that must succeed; returns what it printed. */
   async run(...args: readonly string[]): Promise<string> {
     const { code, stdout, stderr } = await this.cli(...args);
-    if (code !== 0) throw new Error(`pentad ${args.join(" ")} ended with ${code}:\n${stderr}`);
+    if (code !== 0) {
+      throw new Error(`pentad ${args.join(" ")} exited with code ${code}:\n${stderr}`);
+    }
     return stdout.trim();
   }
 
@@ -247,7 +251,7 @@ export class LocalNode {
       const empty = response.status === 204 || response.status === 304;
       return new Response(empty ? null : body, response);
     } catch (error) {
-      // Its open connections lead to a daemon that is gone.
+      // The client's open connections point to a daemon that has exited.
       this.hangUp();
       throw error;
     }
@@ -269,7 +273,8 @@ export class LocalNode {
   }
 
   /**
-   * Waits until the node's status satisfies `wanted`; after `limitMs` throws with the last status.
+   * Waits until the node's status satisfies `wanted`; throws after `limitMs`, quoting the last
+   * status.
    */
   async until(
     what: string,
@@ -281,7 +286,9 @@ export class LocalNode {
       if (status !== null && wanted(status)) return status;
       if (performance.now() > end) {
         const last = JSON.stringify(status, null, 1);
-        throw new Error(`${this.name}: not in ${limitMs} ms: ${what}\n${last}\n${this.log()}`);
+        throw new Error(
+          `${this.name}: timed out after ${limitMs} ms waiting for: ${what}\n${last}\n${this.log()}`,
+        );
       }
       await pause(25);
     }

@@ -2,7 +2,7 @@
 
 const LUN_BYTES = 16 * 1024 * 1024;
 
-/** Creates `count` LUNs in a folder; returns their paths. */
+/** Creates `count` LUNs in a directory; returns their paths. */
 export function makeLuns(folder: string, count: number): string[] {
   return Array.from({ length: count }, (_, at) => {
     const lun = `${folder}/lun${at === 0 ? "" : at}`;
@@ -13,7 +13,7 @@ export function makeLuns(folder: string, count: number): string[] {
   });
 }
 
-/** A node's own path to a LUN, by index; `folder` is the node's. */
+/** A node's own path to a LUN, by index; `folder` is the node's directory. */
 export function diskPath(folder: string, at: number): string {
   return `${folder}/disk${at === 0 ? "" : at}`;
 }

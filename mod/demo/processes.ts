@@ -11,7 +11,7 @@ import { readStat } from "../host/linux/process/proc.ts";
 export const NODE_MARK = "PENTAD_LOCAL_NODE";
 const LOOKS = 200;
 
-/** Ids of all living processes with this mark, except those that this user may not look into. */
+/** IDs of all live processes with this mark, except those that this user may not inspect. */
 export function markedPids(mark: string): number[] {
   const found: number[] = [];
   for (const entry of Deno.readDirSync("/proc")) {
@@ -43,7 +43,7 @@ function isStarting(pid: number): boolean {
     (readStat(pid)?.session ?? 0) !== 0;
 }
 
-/** The text of a file; null if the process has ended, or may not be read. */
+/** The text of a file; null if the process has exited or the file is not readable. */
 function textOf(path: string): string | null {
   try {
     return Deno.readTextFileSync(path);

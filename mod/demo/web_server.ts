@@ -1,6 +1,6 @@
 /**
  * The demo's resource: a web server that counts its visitors in a file on "shared storage", and
- * records there when it runs, so that two instances at once cannot go unnoticed.
+ * records there when it runs, so that two concurrent instances cannot go unnoticed.
  *
  * @module
  */
@@ -8,13 +8,13 @@
 /** The word after `pentad` that starts the web server. */
 export const WEB_SERVER = "demo-server";
 const NOTE_MS = 50;
-/** Prefix of a message that a guarantee is broken, which no slow host excuses. */
+/** Prefix of messages that report a violated guarantee, which a slow host cannot explain. */
 export const BROKEN = "Broken promise: ";
 
-/** What the web server answers to each visitor. */
+/** The web server's response to each visitor. */
 export interface Answer {
   readonly node: string;
-  /** Another one for each process. */
+  /** Unique to each process. */
   readonly token: string;
   readonly visits: number;
 }
@@ -48,7 +48,7 @@ function count(path: string): number {
   return before + 1;
 }
 
-/** Returns which instances of the web server ran at the same time, as sentences. */
+/** Returns one sentence for each pair of web server instances that ran at the same time. */
 export function overlaps(folder: string): readonly string[] {
   return overlapsIn(Deno.readTextFileSync(`${folder}/journal`));
 }

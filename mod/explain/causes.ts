@@ -1,29 +1,31 @@
 /**
- * What each kind of event means for an explanation: whether it is trouble, how likely it is the
- * cause of other trouble, and what would prevent it.
+ * What each kind of event means for an explanation: whether it indicates a problem, how likely it
+ * is to be the cause of other problems, and what would prevent it.
  *
  * @module
  */
 
 /**
- * How close to the root of a failure an event is. A fault of a host or its disk explains why a node
- * is silent, that explains why others lost contact to it, that explains a lost quorum, and that
- * explains what happens to resources.
+ * How close an event is to the root cause of a failure. Each level explains the next: a host or
+ * disk failure, a silent node, lost contact with that node, a lost quorum, and finally the effects
+ * on resources.
  */
 export type Depth = "host" | "storage" | "silence" | "contact" | "quorum" | "service" | "effect";
 
-/** From the root of a failure to its last effect. */
+/** Ordered from the root cause of a failure to its last effect. */
 export const DEPTHS: readonly Depth[] = [
   ...["host", "storage", "silence", "contact", "quorum", "service", "effect"] as const,
 ];
 
 interface Meaning {
   readonly depth: Depth;
-  /** What explains this trouble wherever both are in one incident, whichever was noticed first. */
+  /**
+   * Codes of events that explain this problem if they occur in the same incident, in either order.
+   */
   readonly explainedBy?: readonly string[];
-  /** What explains this trouble if it happened before. */
+  /** Codes of events that explain this problem only if they precede it. */
   readonly after?: readonly string[];
-  /** What would prevent this trouble, or shorten it; absent if nothing general can be said. */
+  /** How to prevent or shorten this problem; absent if there is no general advice. */
   readonly prevention?: string;
 }
 
@@ -35,7 +37,7 @@ interface Happened {
 
 const SECOND_LINK = 'give each node a second link over another switch ("links" in the settings)';
 
-/** A node that another one does not hear loses the tie-break, and with it its registrations. */
+/** A node that is cut off from its peer loses the tie-break, and therefore its registrations. */
 const CUT_OFF = [
   ...["heartbeat.silent", "heartbeat.isolated", "heartbeat.unheard", "heartbeat.link-one-way"],
 ];
@@ -44,13 +46,13 @@ const REGISTRATION = ["storage.registration-lost", "storage.forgotten"];
 /** Why a node cannot write its state directory. */
 const UNWRITABLE = ["node.disk-full", "node.disk-read-only", "node.database-failed"];
 
-/** The codes of events that are trouble. All other events only accompany it. */
+/** The codes of events that indicate a problem. All other events only provide context. */
 const TROUBLE: Readonly<Record<string, Meaning>> = {
   "ha.drill": { depth: "host" },
-  // A node that cannot write does not record its end either, so its next start reports a crash.
+  // A node that cannot write cannot record its shutdown either, so its next start reports a crash.
   "node.died": { depth: "host", explainedBy: ["node.power", "ha.drill", ...UNWRITABLE] },
   "node.power": { depth: "host" },
-  // The keeper also ends resources because the lease of a node that was cut off has ended.
+  // The keeper also kills resources when a node is cut off and its lease expires.
   "node.keeper": {
     depth: "host",
     explainedBy: ["ha.drill"],
@@ -59,16 +61,16 @@ const TROUBLE: Readonly<Record<string, Meaning>> = {
   "node.stalled": {
     depth: "host",
     after: ["ha.drill"],
-    prevention: "leave the host more processor time and memory, or use the profile standard",
+    prevention: "leave more CPU time and memory free on the host, or use the standard profile",
   },
   "node.low-disk": {
     depth: "host",
     explainedBy: UNWRITABLE,
-    prevention: "alert on free space: pentad metrics rules",
+    prevention: "set up an alert for low disk space (see pentad metrics rules)",
   },
   "node.disk-full": {
     depth: "host",
-    prevention: "give the state directory a file system of its own",
+    prevention: "put the state directory on its own file system",
   },
   "node.disk-read-only": { depth: "host" },
   "node.database-failed": { depth: "host" },
@@ -112,18 +114,22 @@ const TROUBLE: Readonly<Record<string, Meaning>> = {
   "ha.order-refused": { depth: "service" },
   "ha.file-fault": { depth: "service" },
   "ha.fence-failed": { depth: "service" },
-  "ha.fence-unarmed": { depth: "effect", prevention: "give every node a watchdog: pentad check" },
+  "ha.fence-unarmed": {
+    depth: "effect",
+    prevention: "give every node a watchdog (see pentad check)",
+  },
   "join.denied": { depth: "service" },
   "join.failed": { depth: "service" },
   "ha.node-fail": { depth: "effect" },
   "ha.fence-wait": {
     depth: "effect",
-    prevention: "a fence device proves a death within seconds: pentad node fence-device add",
+    prevention: "a fence device proves within seconds that a node is dead; add one with " +
+      "pentad node fence-device add",
   },
 };
 
 /**
- * Events that repeat what others say, or that happen all the time; a timeline is clearer without
+ * Events that duplicate other events or occur constantly; a timeline is clearer without
  * them.
  */
 const NOISE: ReadonlySet<string> = new Set([
@@ -131,14 +137,14 @@ const NOISE: ReadonlySet<string> = new Set([
   ...["storage.head-start", "storage.tested", "join.invited", "config.follows"],
 ]);
 
-/** The depth of an event; null if it is no trouble. */
+/** The depth of an event; null if it does not indicate a problem. */
 export function depthOf(code: string | null): Depth | null {
   return TROUBLE[code ?? ""]?.depth ?? null;
 }
 
 /**
- * True if `event` is an effect of `other`, although its depth does not show that: both are faults of a
- * disk, or the deeper one is a consequence.
+ * True if `event` is an effect of `other`, although its depth does not show that: both are disk
+ * failures, or the deeper one is a consequence.
  */
 export function isEffectOf(event: Happened, other: Happened): boolean {
   const { explainedBy = [], after = [] } = TROUBLE[event.code ?? ""] ?? {};
@@ -147,23 +153,23 @@ export function isEffectOf(event: Happened, other: Happened): boolean {
 }
 
 /**
- * True if a node has to tell the others of this event, because they see only its effects: a fault of its
- * host or its disks, the end of its lease, or a takeover that it has decided as the manager.
+ * True if a node must report this event to the other nodes, which see only its effects: a host or
+ * disk failure, the expiry of its lease, or a takeover that it decided on as the manager.
  */
 export function isForOthers(code: string): boolean {
-  // Every node reads in the tree that a drill begins.
+  // Every node learns from the tree that a drill is starting.
   if (code === "ha.drill") return false;
   const depth = depthOf(code);
   return depth === "host" || depth === "storage" ||
     ["ha.guard-lapsed", "ha.takeover"].includes(code);
 }
 
-/** True if an event with this code is trouble, and does not merely accompany it. */
+/** True if an event with this code indicates a problem, rather than merely providing context. */
 export function isTrouble(code: string): boolean {
   return depthOf(code) !== null;
 }
 
-/** What would prevent the trouble that this code names; null if nothing general can be said. */
+/** Returns advice on preventing the problem with this code; null if there is no general advice. */
 export function preventionOf(code: string | null): string | null {
   return TROUBLE[code ?? ""]?.prevention ?? null;
 }

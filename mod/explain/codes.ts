@@ -1,5 +1,5 @@
 /**
- * Names what each code stands for, wherever pentad has printed it. For a longer explanation, see
+ * A one-line description of every code that pentad prints. For a longer explanation, see
  * `codes/`.
  *
  * @module
@@ -8,67 +8,73 @@ import { isProblemCode, PROBLEMS } from "../base/problem/problem.ts";
 import { isReasonCode, REASONS } from "../base/reason.ts";
 import { STREAMS } from "../streams.ts";
 
-/** `pentad status` prints these codes for a part of a node if no other warning says what is wrong. */
+/**
+ * `pentad status` prints these codes for a part of a node if no other warning explains what is
+ * wrong.
+ */
 const STATES = Object.fromEntries(STREAMS.flatMap((stream) => [
   [`${stream}.degraded`, `the ${stream} part of this node works, but something is missing`],
-  [`${stream}.failed`, `the ${stream} part of this node does not work`],
+  [`${stream}.failed`, `the ${stream} part of this node is not working`],
 ]));
 
 /** Codes of warnings and events that are neither refusals nor reasons of decisions. */
 const OTHERS: Readonly<Record<string, string>> = {
   ...STATES,
-  "config.not-mounted": "the files of the configuration are not mounted on this host",
+  "config.not-mounted": "the configuration files are not mounted on this host",
   "ha.boot-test": "whether a virtual machine would start from its copy on another node",
   "ha.down": "a resource may not be running, and HA is disarmed, so nothing starts it",
-  "ha.drill": "a drill begins: what happens to this node until it is back was ordered",
+  "ha.drill": "a drill is starting: the coming failure of this node is intentional",
   "ha.drill-over": "the result of a drill",
   "ha.error": "a resource failed on every node that may run it; pentad tries again later",
   "ha.fence":
-    "a resource waits for the proof that its node is dead, because it may still run there",
-  "ha.guard-low": "the lease of this node is nearly over; when it is, its resources are killed",
+    "a resource is waiting for proof that its node is dead, because it may still be running there",
+  "ha.guard-low":
+    "this node's lease is about to expire; if it does, the node's resources are killed",
   "ha.out": "a node was removed by force; nothing starts until its death is confirmed",
   "ha.recovery": "a resource must start on another node, but none can run it now",
-  "ha.rehearsal": "whether a takeover would have worked, as the scheduled rehearsal found",
-  "ha.restarts": "a resource failed, and is being started again",
+  "ha.rehearsal": "whether a takeover would have worked, according to the scheduled rehearsal",
+  "ha.restarts": "a resource failed and is being restarted",
   "ha.similar-names": "two resources have names that differ only in letter case",
   "ha.unchecked": "pentad cannot check a running resource, so it may not notice a failure",
-  "ha.waits": "a resource should run, but waits for something else",
+  "ha.waits": "a resource should be running but is waiting for something else",
   "heartbeat.carrier": "a network interface of this host has a carrier again",
-  "heartbeat.narrow-path": "a network path drops packets that are shorter than this host sends",
+  "heartbeat.narrow-path": "a network path has a smaller MTU than this host uses",
   "heartbeat.no-address": "no interface of this host has the address of one of its links",
-  "heartbeat.no-carrier": "a network interface of this host has no carrier: the fault is here",
-  "heartbeat.no-spare": "if one more vote is lost, the cluster has no quorum",
-  "heartbeat.pair": "the cluster has two votes and no third one, so neither node can take over",
-  "heartbeat.unknown": "this node has not heard another one since it started",
-  "join.failed": "this host tried to join a cluster, and could not",
+  "heartbeat.no-carrier": "a network interface of this host has no carrier: the problem is local",
+  "heartbeat.no-spare": "if one more vote is lost, the cluster loses its quorum",
+  "heartbeat.pair": "the cluster has only two votes, so neither node can take over",
+  "heartbeat.unknown": "this node has not heard from another node since it started",
+  "join.failed": "this host failed to join a cluster",
   "node.clock": "the clocks of two nodes differ, so times in events and history do not agree",
-  "node.died": "this node went away without an orderly stop",
-  "node.ended": "the daemon ended because of an error",
+  "node.died": "this node went down without a clean shutdown",
+  "node.ended": "the daemon exited because of an error",
   "node.keeper": "the keeper, which guards the resources, had to act in place of the daemon",
   "node.low-disk": "the disk of the state directory is nearly full; a node with a full disk stops",
-  "node.power": "drives or the management board of this host tell how it went away",
-  "node.stalled": "something on this host held up heartbeats and the renewal of the lease",
-  "node.stopped": "the daemon was stopped in an orderly way",
+  "node.power": "this host's drives or management controller indicate why it went down",
+  "node.stalled": "something on this host delayed heartbeats and lease renewal",
+  "node.stopped": "the daemon was stopped cleanly",
   "storage.copies-current": "both copies of a replicated disk contain all data",
   "storage.copies-differed": "blocks differed between the copies of a replicated disk",
   "storage.copies-split":
-    "the copies of a replicated disk have gone apart; a person must choose one",
-  "storage.copy-old": "one copy of a replicated disk lacks what was written since this moment",
-  "storage.copy-rejected": "writes on one copy of a replicated disk were given up",
-  "storage.disk-waits": "writes to a replicated disk stand still until a majority decides",
+    "the copies of a replicated disk have diverged; an administrator must choose one",
+  "storage.copy-old": "one copy of a replicated disk is missing all writes from this point on",
+  "storage.copy-rejected": "writes on one copy of a replicated disk were abandoned",
+  "storage.disk-waits": "writes to a replicated disk are blocked until a majority decides",
   "storage.writer-replaced":
-    "writes to a replicated disk stand still, because the other node has gone on without this one",
-  "storage.copy-fault": "a node cannot make or receive snapshots of a scheduled copy",
-  "storage.copy-kept": "a node wrote data that its successor did not have; it is kept for you",
+    "writes to a replicated disk are blocked, because the other node has continued without " +
+    "this one",
+  "storage.copy-fault": "a node cannot create or receive snapshots of a scheduled copy",
+  "storage.copy-kept":
+    "a node wrote data that its successor did not have; the data has been preserved",
   "storage.copy-refused": "a node may not use its scheduled copy, because too much would be lost",
-  "storage.copy-taken-over": "a node goes on with its scheduled copy",
-  "storage.database-alone": "one more death would stop a database",
-  "storage.database-current": "other nodes than before have every confirmed transaction",
+  "storage.copy-taken-over": "a node has taken over using its scheduled copy",
+  "storage.database-alone": "one more node failure would stop a database",
+  "storage.database-current": "the set of nodes that have every confirmed transaction has changed",
   "storage.database-fault": "a node cannot run its instance of a database",
   "storage.database-refused": "an instance of a database may not write",
 };
 
-/** The meaning of a code, and what helps if that is known; null for an unknown code. */
+/** The meaning of a code, and its remedy if there is one; null for an unknown code. */
 export function meaningOf(
   code: string,
 ): { readonly meaning: string; readonly remedy: string | null } | null {

@@ -1,21 +1,24 @@
-/** Warnings about replicated disks, and words for their state. Pure. @module */
+/** Warnings about replicated disks, and descriptions of their state. Pure. @module */
 import { formatMillis } from "../base/time.ts";
 import type { DiskStatus, ScheduledStatus, StatusDocument } from "../node/view.ts";
 import type { Warning } from "./warning.ts";
 
-/** Says which copies contain all data, such as `both` or `only n1`. */
+/** Describes which copies contain all data, such as `both` or `only n1`. */
 export function currentText({ nodes, current }: Pick<DiskStatus, "nodes" | "current">): string {
   return current.length === nodes.length ? "both" : `only ${current.join()}`;
 }
 
-/** Says what DRBD does with the copies, such as `copying, 42 %, 3min left`; empty if nothing. */
+/**
+ * Describes what DRBD is doing with the copies, such as `copying, 42 %, 3min left`; empty if it is
+ * idle.
+ */
 export function workText({ work }: Pick<DiskStatus, "work">): string {
   if (work === null) return "";
   const left = work.left_ms === null ? "" : `, ${formatMillis(work.left_ms)} left`;
   return `${work.doing}, ${Math.floor(work.percent)} %${left}`;
 }
 
-/** Returns the warnings about all disks, the worst first. */
+/** Returns the warnings about all disks, most severe first. */
 export function warningsOfDisks(
   { node, disks = [] }: Pick<StatusDocument, "node" | "disks">,
 ): Warning[] {
@@ -31,16 +34,17 @@ function ofStandstill({ name, waits, current }: DiskStatus, self: string): Warni
     const only = current.join();
     return [{
       ...{ grade: "bad", code: "storage.writer-replaced" },
-      what: `disk ${name}: writes on ${self} stand still, because ${only} has gone on without it`,
-      fix:
-        `end what uses the disk on ${self}, or start ${self} again; only writes that were never ` +
+      what: `disk ${name}: writes on ${self} are blocked, because ${only} has continued without it`,
+      fix: `stop everything that uses the disk on ${self}, or restart ${self}; only writes that ` +
+        `were never ` +
         "acknowledged are lost",
     }];
   }
-  const what = `disk ${name}: writes stand still, because the other copy does not answer, and no ` +
+  const what =
+    `disk ${name}: writes are blocked, because the other copy is not responding and no ` +
     "majority has recorded that it is old";
   const fix =
-    "bring the other node or another vote back: the writes then continue, and none is lost";
+    "bring the other node or another vote back: the writes then resume, and none are lost";
   return waits ? [{ grade: "bad", code: "storage.disk-waits", what, fix }] : [];
 }
 
@@ -51,10 +55,10 @@ function ofOldCopy(disk: DiskStatus): Warning[] {
   const work = workText(disk);
   const only = current.join();
   const what = `disk ${name}: only ${only} has all data${work === "" ? "" : ` (${work})`}; if ` +
-    `${only} dies now, the disk cannot be used until ${only} is back`;
+    `${only} fails now, the disk cannot be used until ${only} is back`;
   const fix = work === ""
-    ? `bring ${old} back: its copy is then brought up to date by itself`
-    : `leave ${only} on until the copying has ended`;
+    ? `bring ${old} back; its copy then resynchronizes automatically`
+    : `keep ${only} running until the resync has finished`;
   return [{ grade: "warn", code: "storage.copy-old", what, fix }];
 }
 
@@ -63,21 +67,23 @@ function ofFaults({ name, faults }: DiskStatus): Warning[] {
     grade: "warn",
     code: "storage.no-copy",
     what: `disk ${name}: ${node} has no usable copy: ${why}`,
-    fix: `remove the cause on ${node}, which tries again by itself`,
+    fix: `fix the problem on ${node}; it retries automatically`,
   }));
 }
 
-/** Returns the warnings about copies from which a virtual machine did not start. */
+/** Returns the warnings about copies of virtual machines that failed their boot test. */
 export function warningsOfBootTests(
   { failed_boot_tests = [] }: Pick<StatusDocument, "failed_boot_tests">,
 ): Warning[] {
   return failed_boot_tests.map(({ id, node, at, said }): Warning => ({
     ...{ grade: "warn", code: "ha.boot-test", what: `${id} ${said} (copy on ${node}, ${at})` },
-    fix: `remove the cause, and test again: pentad drill boot ${id}`,
+    fix: `fix the problem, then test again with pentad drill boot ${id}`,
   }));
 }
 
-/** Returns the warnings about scheduled copies with which a takeover would be refused, or soon will be. */
+/**
+ * Returns the warnings about scheduled copies that are, or soon will be, too old for a takeover.
+ */
 export function warningsOfScheduled(
   { at, scheduled_copies = [] }: Pick<StatusDocument, "at" | "scheduled_copies">,
 ): Warning[] {
@@ -95,13 +101,13 @@ function ofScheduledCopy(
   const has = as_of === null ? "no copy" : `a copy that is ${formatMillis(Math.max(0, ageMs))} old`;
   const cost = ageMs <= max_loss_ms
     ? ""
-    : `; if ${source} dies now, it cannot take over, because ` +
-      `a loss of ${formatMillis(max_loss_ms)} is permitted`;
+    : `; if ${source} fails now, ${node} cannot take over: the permitted loss is ` +
+      `${formatMillis(max_loss_ms)}`;
   return [{
     ...{ grade: "warn", code: "storage.copy-fault" },
     what: `disk ${name}: ${node} has ${has}${fault === null ? "" : ` (${fault})`}${cost}`,
     fix: fault === null
-      ? `bring ${source} back; if it is up, pentad events on ${source} shows why it sends nothing`
-      : "remove the cause; pentad tries again every 30 seconds",
+      ? `bring ${source} back; if it is up, pentad events on ${source} shows why it is not sending`
+      : "fix the problem; pentad retries every 30 seconds",
   }];
 }

@@ -2,9 +2,9 @@
 import type { GroupMembers, ResourceStatus } from "../node/view.ts";
 
 /**
- * Returns the state of a group, in the form of a resource; `members` are in the order in which they
- * start. While a member is not in its wanted state, the group has the state of the first such
- * member: what comes after it waits for it.
+ * Returns the state of a group, in the form of a resource; `members` are in start order. The group
+ * takes the state of the first member that is not in its wanted state, because all later members
+ * wait for that member.
  */
 export function groupStatus(
   { id }: Pick<GroupMembers, "id">,
@@ -28,11 +28,11 @@ export function groupStatus(
     return { ...common, state: cause.state, reason, detail: cause.detail };
   }
   if (nodes.length > 1) {
-    const reason = `its members run on ${nodes.join(" and ")}`;
+    const reason = `its members are running on ${nodes.join(" and ")}`;
     return { ...common, state: "relocate", reason, detail: "" };
   }
-  const count = `${runs.length} of ${members.length} members run`;
-  const reason = runs.length === members.length ? `all ${members.length} members run` : count;
+  const count = `${runs.length} of ${members.length} members running`;
+  const reason = runs.length === members.length ? `all ${members.length} members running` : count;
   return { ...common, state: wanted === "started" ? "started" : "stopped", reason, detail: "" };
 }
 

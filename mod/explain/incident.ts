@@ -1,7 +1,7 @@
 /**
- * Finds incidents in the events of a node: what belongs together, and which event was the cause.
- * Pure, so that it gives the same answer for a running node, a dead node's disk and a support
- * bundle.
+ * Finds incidents in the events of a node: which events belong together, and which one was the
+ * cause. Pure, so that it gives the same answer for a running node, a dead node's disk and a
+ * support bundle.
  *
  * @module
  */
@@ -9,11 +9,11 @@ import type { PastEvent } from "../node/view.ts";
 import { type Depth, depthOf, DEPTHS, isEffectOf, isTelling, preventionOf } from "./causes.ts";
 
 /**
- * Trouble within this time belongs together: with the profile `standard`, a minute passes between
- * the silence of a node and the takeover of its resources.
+ * Problems this close together belong to one incident: with the `standard` profile, a minute passes
+ * between a node going silent and the takeover of its resources.
  */
 const CALM_MS = 120_000;
-/** The cause precedes its effects by at most this time. Later trouble is another one's effect. */
+/** The cause precedes its effects by at most this time. Any later problem has a different cause. */
 const CAUSE_MS = 60_000;
 
 /** A takeover follows its cause within this time, with any profile. */
@@ -26,18 +26,18 @@ export interface TimedEvent extends PastEvent {
 
 /** Events that belong together. */
 export interface Incident {
-  /** Lowest number of its events in the record of the node: identifies the incident there. */
+  /** The lowest sequence number among its events, which identifies the incident on this node. */
   readonly id: number;
-  /** The events that tell what happened, the oldest first. */
+  /** The events that describe what happened, oldest first. */
   readonly events: readonly TimedEvent[];
   readonly cause: TimedEvent;
-  /** What would prevent it, or shorten it. */
+  /** Advice on how to prevent or shorten such an incident. */
   readonly prevention: readonly string[];
 }
 
-/** Returns all incidents, the oldest first. */
+/** Returns all incidents, oldest first. */
 export function incidentsIn(all: readonly PastEvent[]): readonly Incident[] {
-  // What other members report may arrive long after it has happened.
+  // Reports from other members may arrive long after the event.
   const events = all.map((event): TimedEvent => ({ ...event, ms: timeOf(event) }))
     .toSorted((a, b) => a.ms - b.ms);
   const groups: TimedEvent[][] = [];
@@ -53,14 +53,17 @@ export function incidentsIn(all: readonly PastEvent[]): readonly Incident[] {
 }
 
 /**
- * The depth of the trouble that an event reports; null if it reports none. A node that is back reports
- * with the code of its death also where its resources are now.
+ * The depth of the problem that an event reports; null if it reports none. A restarted node also
+ * uses `node.died` to report where its resources are now, which is not a problem.
  */
 function troubleIn({ code, text }: Pick<TimedEvent, "code" | "text">): Depth | null {
   return code === "node.died" && text.startsWith("the resources") ? null : depthOf(code);
 }
 
-/** When it happened: a node reports its own death only after its return, perhaps hours later. */
+/**
+ * When the event actually happened: a node reports its own failure only after it restarts, perhaps
+ * hours later.
+ */
 function timeOf({ at, code, text }: PastEvent): number {
   const isEnd = code === "node.died" || code === "node.power";
   const [, end = ""] = isEnd ? /last seen alive at (\S+Z)/.exec(text) ?? [] : [];
@@ -77,7 +80,7 @@ export function isAbout({ events }: Incident, name: string): boolean {
 
 /**
  * The part of an incident that explains why a resource failed: other failures may have happened at the
- * same time. If the resource itself did not fail, what happened to its node explains it.
+ * same time. If the resource itself did not fail, the explanation is whatever happened to its node.
  */
 export function focusedOn(incident: Incident, resource: string): Incident {
   const events = incident.events.filter((event) =>
@@ -89,12 +92,12 @@ export function focusedOn(incident: Incident, resource: string): Incident {
   return { ...incident, events, cause, prevention: prevention === null ? [] : [prevention] };
 }
 
-/** What shows that a node was lost to the others. */
+/** Codes of events that show that a node lost contact with the other nodes. */
 const LOSSES = ["heartbeat.silent", "heartbeat.isolated", "heartbeat.unheard", "ha.guard-lapsed"];
 
 /**
- * True if a node was held up without consequences: the others were lost before that, or this node was
- * held up for a moment while another one fell silent, and its own lease went on.
+ * True if a stall had no consequences: contact with the other nodes had already been lost, or this
+ * node stalled briefly while another node went silent, but kept its own lease.
  */
 function isAside(event: TimedEvent, early: readonly TimedEvent[]): boolean {
   if (event.code !== "node.stalled") return false;
@@ -105,7 +108,10 @@ function isAside(event: TimedEvent, early: readonly TimedEvent[]): boolean {
     !has("heartbeat.isolated");
 }
 
-/** When a delay began, which is reported at its end; -Infinity if its length is not known. */
+/**
+ * The start time of a stall, which is only reported when it ends; -Infinity if its duration is
+ * unknown.
+ */
 function stallBegan({ text, ms }: TimedEvent): number {
   const [, length, unit] = /delayed by ([\d.]+) (m?s)\b/.exec(text) ?? [];
   return length === undefined ? -Infinity : ms - Number(length) * (unit === "s" ? 1000 : 1);
@@ -131,15 +137,16 @@ function isFromLoss(
     );
 }
 
-/** The trouble in which the cause of all other trouble is. */
+/** Returns the problem events that are candidates for the root cause. */
 function firstOf(trouble: readonly TimedEvent[]): readonly TimedEvent[] {
   const begin = trouble[0]?.ms ?? 0;
   return trouble.filter(({ ms }) => ms - begin <= CAUSE_MS);
 }
 
 /**
- * The trouble that led to the last takeover, if other trouble had been going on for long: a cable that
- * loses packets all day does not explain why a node dies in the evening. Null if there is none.
+ * The problems that led to the last takeover, if other problems had existed for a long time: a
+ * cable that loses packets all day does not explain why a node dies in the evening. Null if there
+ * is none.
  */
 function beforeTakeover(
   events: readonly TimedEvent[],
@@ -162,13 +169,13 @@ function incidentOf(events: readonly TimedEvent[]): Incident {
     !isAside(event, early) && !isFromLoss(event, early, events)
   );
   const first = serious.filter((event) => !serious.some((other) => isEffectOf(event, other)));
-  // Of two events of the same depth, the one that this node saw itself explains more here.
+  // At equal depth, prefer the event that this node observed itself.
   const rank = (event: TimedEvent) =>
     2 * DEPTHS.indexOf(troubleIn(event) ?? "effect") + (event.node === null ? 0 : 1);
-  // The sort is stable: of several such events, the first one is the cause.
+  // The sort is stable: among equally ranked events, the earliest is the cause.
   const [cause] = first.toSorted((a, b) => rank(a) - rank(b));
-  if (cause === undefined) throw new Error("An incident contains trouble");
-  // What would have prevented mere side effects does not help.
+  if (cause === undefined) throw new Error("An incident contains at least one problem event");
+  // Advice on preventing mere side effects is not useful.
   const effects = trouble.filter((event) => troubleIn(event) === "effect");
   const prevention = [cause, ...effects].flatMap(({ code }) => preventionOf(code) ?? []);
   const id = Math.min(...events.map(({ seq }) => seq));

@@ -1,4 +1,4 @@
-/** Says whether it helps to wait for a silent node, in the same words everywhere. @module */
+/** Shared wording for when a silent node's resources will be taken over. @module */
 import { outlookText, type ProofAhead, takeoverText } from "../base/cluster/death_outlook.ts";
 import type { NodeStatus } from "../node/view.ts";
 
@@ -14,7 +14,7 @@ export function wordOf(name: string): string {
 }
 
 /**
- * Says when other nodes take over the resources of a node, such as `within 37 s` or
+ * Describes when other nodes will take over the resources of a node, such as `within 37 s` or
  * `only after its death is confirmed`.
  */
 export function whenTaken(node: NodeStatus): string {
@@ -22,7 +22,7 @@ export function whenTaken(node: NodeStatus): string {
 }
 
 /**
- * Says the same as {@link whenTaken}, and what an administrator can do if waiting does not help.
+ * Like {@link whenTaken}, but adds what an administrator can do if waiting does not help.
  */
 export function outlookOf(node: NodeStatus): string {
   return outlookText(proofsOf(node), wordOf(node.name));

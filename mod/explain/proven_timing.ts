@@ -1,14 +1,14 @@
 /**
- * Judges the timing profiles by the heartbeats that a node has recorded: would a profile have taken a
- * living node for dead? Pure.
+ * Evaluates the timing profiles against the heartbeats that a node has recorded: would a profile
+ * have declared a live node dead? Pure.
  *
  * A profile tolerates a pause of `deadMs − beatMs`. Heartbeats only sample the pauses: one that begins
  * just after a heartbeat delays the next one less, or not at all. So a heartbeat that is late by half of
  * the tolerance already counts as a close call. A pause of the whole tolerance causes a close call if a
  * heartbeat falls due in its first half, which has the probability `tolerance / 2 / beatMs`.
  *
- * If pauses are independent of each other, and none was seen in some time, their rate is below three
- * per that time with a confidence of 95 % (the "rule of three": e^−3 ≈ 0.05).
+ * If pauses are independent of each other, and none was seen during a period T, their rate is below
+ * 3/T with 95 % confidence (the "rule of three": e^−3 ≈ 0.05).
  *
  * @module
  */
@@ -17,29 +17,29 @@ import { PROFILE_NAMES, type ProfileName, timingOf } from "../base/timing.ts";
 
 export const CONFIDENCE = 0.95;
 
-/** The heartbeat that was most late within some time. */
+/** The most delayed heartbeat in a sampling period. */
 export interface LatenessSample {
-  /** End of that time, as in ISO 8601. */
+  /** End of the period, in ISO 8601 format. */
   readonly at: string;
   readonly spanMs: Millis;
-  /** The interval between heartbeats in that time. */
+  /** The heartbeat interval during the period. */
   readonly beatMs: Millis;
   readonly node: string;
   readonly lateMs: Millis;
 }
 
-/** How one profile would have done. */
+/** How one profile would have performed. */
 export interface ProfileVerdict {
   readonly profile: ProfileName;
   /** Time from a node's last heartbeat until waiting alone proves its death. */
   readonly takeover_ms: Millis;
-  /** The longest pause after which a living node never counts as DOWN. */
+  /** The longest pause that can never cause a live node to be considered DOWN. */
   readonly tolerance_ms: Millis;
   /** Number of samples with a heartbeat that was late by half of the tolerance or more. */
   readonly close_calls: number;
   /**
-   * False alarms are rarer than one in this time, with {@link CONFIDENCE}; null after a close call, or
-   * if nothing was recorded.
+   * Lower bound on the mean time between false alarms, at the {@link CONFIDENCE} level; null after
+   * a close call, or if nothing was recorded.
    */
   readonly alarm_interval_ms: Millis | null;
 }
@@ -47,15 +47,15 @@ export interface ProfileVerdict {
 /** What the recorded heartbeats prove. */
 export interface ProvenTiming {
   readonly recorded_ms: Millis;
-  /** The heartbeat that was most late; null if nothing was recorded. */
+  /** The most delayed heartbeat; null if nothing was recorded. */
   readonly worst: { readonly node: string; readonly late_ms: Millis; readonly at: string } | null;
-  /** The slowest first. */
+  /** Slowest profile first. */
   readonly profiles: readonly ProfileVerdict[];
   /** The fastest profile without a close call; null if there is none. */
   readonly fastest: ProfileName | null;
 }
 
-/** Judges all profiles by these samples, which it reads once. */
+/** Evaluates all profiles in a single pass over the samples. */
 export function provenTiming(samples: Iterable<LatenessSample>): ProvenTiming {
   const tallies = PROFILE_NAMES.map((profile) => {
     const { deadMs, beatMs } = timingOf(profile);

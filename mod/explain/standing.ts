@@ -1,4 +1,4 @@
-/** What follows from a status document: which nodes are there, and which votes count. @module */
+/** Facts derived from a status document: which nodes are present, and which votes count. @module */
 import { type ProfileName, profileNamed } from "../base/timing.ts";
 import type { StatusDocument } from "../node/view.ts";
 
@@ -12,14 +12,15 @@ export function witnessVotes({ votes, nodes, streams }: StatusDocument): number 
   return isWell ? Math.max(0, votes.expected - all) : 0;
 }
 
-/** True if a node in this state is heard and is not about to stop. */
+/** True if a node in this state is reachable and is not about to stop. */
 export function isThere(state: string): boolean {
   return state === "online" || state === "maintenance";
 }
 
 /**
- * The nodes that are there, but do not exchange heartbeats with the node `name` in both directions.
- * After a restart, the answering node may hear a member some heartbeats earlier than the others do.
+ * The nodes that are present but do not exchange heartbeats with the node `name` in both
+ * directions. After a restart, the answering node may hear from a member a few heartbeats earlier
+ * than the others do.
  */
 export function outOfTouch({ nodes }: Pick<StatusDocument, "nodes">, name: string): string[] {
   const heard = nodes.find((node) => node.name === name)?.touches ?? [];

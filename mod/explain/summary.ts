@@ -1,4 +1,4 @@
-/** Sums an incident up in a few lines, for the command line and for notifications. @module */
+/** Summarizes an incident in a few lines, for the command line and for notifications. @module */
 import { depthOf } from "./causes.ts";
 import type { Incident, TimedEvent } from "./incident.ts";
 
@@ -18,7 +18,7 @@ export function summaryOf({ events, cause }: Incident): Summary {
   });
   const phases = events.findLast(({ code }) => code === "ha.takeover")?.text.match(PHASE) ?? [];
   return {
-    // A fault that this node has found on its own host explains more than a guess.
+    // A failure that this node has found on its own host explains more than a guess.
     because: (depthOf(cause.code) === "host" ? null : lostAll(events)) ?? causeText(cause),
     moved: [...new Set(moved)].join(", "),
     phases: phases.join(", ").replaceAll("=", " "),
@@ -26,19 +26,20 @@ export function summaryOf({ events, cause }: Incident): Summary {
 }
 
 /**
- * Only the events of the heartbeats say in few words what happened; the others repeat their reason.
+ * Describes the cause. Only heartbeat events have a concise summary; other events just repeat their
+ * reason.
  */
 function causeText(cause: TimedEvent): string {
   const { what, why } = partsOf(cause);
   return cause.stream === "heartbeat" && why !== "" ? `${what}: ${why}` : sentenceOf(cause);
 }
 
-/** Two silences within this time began at the same moment. */
+/** Nodes that go silent within this interval are treated as having done so simultaneously. */
 const AT_ONCE_MS = 10_000;
 
 /**
- * Says so if this node lost contact with several others at once: then its own network is a more
- * likely cause than their death. Null if it did not.
+ * Returns a message if this node lost contact with several nodes simultaneously, otherwise null.
+ * Its own network is then a more likely cause than a failure of all those nodes.
  */
 function lostAll(all: readonly TimedEvent[]): string | null {
   const events = all.filter(({ node }) => node === null);
@@ -51,7 +52,9 @@ function lostAll(all: readonly TimedEvent[]): string | null {
   );
   const names = [...new Set(together.map(({ args }) => String(args.node)))].sort();
   return lapsed && names.length > 1
-    ? `this node lost contact with ${names.join(" and ")} at once: its own network, or theirs`
+    ? `this node lost contact with ${
+      names.join(" and ")
+    } at the same time: its network or theirs has failed`
     : null;
 }
 
@@ -62,8 +65,8 @@ export function sentenceOf(event: Pick<TimedEvent, "text" | "node">): string {
 }
 
 /**
- * The events of an incident without those that repeat a sentence: several parts of a node may report
- * the same.
+ * The events of an incident without duplicate sentences: several parts of a node may report the
+ * same thing.
  */
 export function timelineOf({ events }: Incident): readonly TimedEvent[] {
   const said = new Set<string>();
@@ -76,12 +79,12 @@ export function timelineOf({ events }: Incident): readonly TimedEvent[] {
 /** Splits the text of an event into what happened and the reason behind it. */
 function partsOf({ text, node }: Pick<TimedEvent, "text" | "node">) {
   const [what = "", why = ""] = text.split(/ {2}\((.*)\)$/);
-  // Who has decided a takeover does not matter.
+  // It does not matter which node decided on a takeover.
   if (what.startsWith("takeover:")) return { what, why };
   return { what: saidBy(node, what), why: saidBy(node, why) };
 }
 
-/** What another member says about itself, as this node has to say it. */
+/** Rewords another member's report about itself from this node's point of view. */
 function saidBy(node: string | null, text: string): string {
   if (node === null || text === "") return text;
   const said = text.replaceAll(/\bthis (?:node|host)\b/g, node);

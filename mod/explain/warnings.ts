@@ -1,6 +1,6 @@
 /**
- * What is wrong with a cluster and how to fix it, the worst first. `pentad status` exits with 3
- * exactly if there is a warning, so it never says "degraded" without a reason. Pure.
+ * What is wrong with a cluster and how to fix it, most severe first. `pentad status` exits with 3
+ * if and only if there is a warning, so it never reports "degraded" without a reason. Pure.
  *
  * @module
  */
@@ -23,27 +23,28 @@ import type { Warning } from "./warning.ts";
 import { FORMER, whenTaken, wordOf } from "./outlook.ts";
 
 /** The recommended fix for a cluster of two nodes that has no witness. */
-export const THIRD_VOTE = "add a third vote: pentad storage witness set PLACE, or a third node";
+export const THIRD_VOTE =
+  "add a third vote: run pentad storage witness set PLACE, or add a third node";
 
 /**
  * Difference between two clocks, in seconds, above which a warning is given. Heartbeats may arrive
- * some seconds late, and contain the time in whole seconds.
+ * a few seconds late, and contain the time in whole seconds.
  */
 const CLOCK_SECONDS = 30;
-/** A lease of which less than this part is left is worth a warning. */
+/** Warn if less than this fraction of the lease remains. */
 const MARGIN_LEAST = 1 / 3;
 
 /**
  * The note about a cluster that has two votes and no third one. Resources that are running are not
  * affected.
  */
-const PAIR_ALONE = "if one node dies, the other one cannot take over or change anything: there " +
+const PAIR_ALONE = "if one node fails, the other cannot take over or change anything: there " +
   "is no third vote";
 
 /** Why no node takes over resources in a cluster with two votes. */
-const ONE_OF_TWO = "without a third vote, one node of two cannot take over";
+const ONE_OF_TWO = "without a third vote, the remaining node cannot take over";
 
-/** Useful information although nothing is wrong; it does not affect the exit code. */
+/** Useful information that does not indicate a problem; it does not affect the exit code. */
 export type Note = Omit<Warning, "grade">;
 
 export function notesOf(status: StatusDocument): Note[] {
@@ -64,11 +65,13 @@ export function notesOf(status: StatusDocument): Note[] {
   ];
 }
 
-/** A member that was lost so often within ten minutes has a loose cable, and not bad luck. */
+/**
+ * Losing contact with a member this many times in ten minutes suggests a loose cable, not bad luck.
+ */
 const LOSSES_TOLD = 3;
 
 /**
- * Names members that come and go. In between, nothing is wrong with them, although their resources may
+ * Reports flapping members. They look healthy between outages, although their resources may
  * have been killed each time.
  */
 function ofLosses({ nodes, node }: StatusDocument): Note[] {
@@ -77,11 +80,11 @@ function ofLosses({ nodes, node }: StatusDocument): Note[] {
   const isAlone = others.length > 1 && lost.length === others.length;
   const note = (name: string, to: string, times: number): Note => ({
     code: "heartbeat.silent",
-    what:
-      `contact to ${to} was lost ${times} times in the last ten minutes; each time, the resources ` +
+    what: `contact with ${to} was lost ${times} times in the last ten minutes; each time, the ` +
+      `resources ` +
       `of ${name} may have been killed`,
-    fix:
-      `check the cables of ${name} and the switch; until then: pentad node maintenance ${name} on`,
+    fix: `check the cables of ${name} and the switch; in the meantime, run pentad node ` +
+      `maintenance ${name} on`,
   });
   if (isAlone) {
     const times = Math.max(...lost.map(({ losses = 0 }) => losses));
@@ -102,7 +105,7 @@ function ofDeath({ death, at, resources, node }: StatusDocument): Note[] {
   return [{
     code: "node.died",
     what,
-    fix: "find the cause: journalctl -u pentad, journalctl -b -1 -e",
+    fix: "find the cause with journalctl -u pentad and journalctl -b -1 -e",
   }];
 }
 
@@ -119,22 +122,22 @@ function ofRemarks({ ha: { remarks = [] }, mount }: StatusDocument): Note[] {
   });
 }
 
-/** Names files that nobody reads, because a typing error in a name is easily overlooked. */
+/** Reports files that are ignored because of their name, since such a typo is easy to overlook. */
 function ofMisnamed({ ha: { misnamed = [] } }: StatusDocument): Note[] {
   return misnamed.map(({ file, meant }) => ({
     code: "ha.misnamed-file",
-    what: `${file} has no effect: nothing reads a file of that name`,
-    fix: `if ${meant} was meant, move its contents there; then remove it`,
+    what: `${file} has no effect: nothing reads a file with that name`,
+    fix: `if you meant ${meant}, move its contents there; then remove it`,
   }));
 }
 
-/** Names running resources whose definitions were changed in a part that needs a restart. */
+/** Reports running resources whose definitions have changed in a way that requires a restart. */
 function ofOutdated({ resources }: StatusDocument): Note[] {
   return resources.filter(({ state, detail }) => state === "started" && detail.includes(OUTDATED))
     .map(({ id, node }) => ({
       code: "ha.outdated",
       what: `${id} still runs on ${node} with its old definition`,
-      fix: `to apply the new one, pentad ha stop ${id}, then pentad ha start ${id}`,
+      fix: `to apply the new one, run pentad ha stop ${id}, then pentad ha start ${id}`,
     }));
 }
 
@@ -146,8 +149,8 @@ function ofBatteries({ nodes }: StatusDocument): Warning[] {
   const what = `power failure: ${names.join(", ")} on battery; ` +
     (hasMains
       ? "if a battery gets low, its node's resources move"
-      : "if one gets low, all resources stop");
-  const fix = "nothing, or restore the power; resources start again by themselves";
+      : "if a battery gets low, all resources stop");
+  const fix = "nothing, or restore the power; resources restart automatically";
   return [{ grade: "warn", code: "ha.power-low", what, fix }];
 }
 
@@ -212,7 +215,7 @@ export function warningsOf(status: StatusDocument): Warning[] {
     .sort((a, b) => Number(b.grade === "bad") - Number(a.grade === "bad"));
 }
 
-/** Says what happens to the resources that this node killed because it failed. */
+/** Describes what happens to the resources that this node killed because it failed. */
 function whatBecomesOf({ resources, votes: { expected } }: StatusDocument): string {
   if (!resources.some(({ reason }) => reason.startsWith(ENDED_HERE))) return "";
   if (expected > 2) {
@@ -223,8 +226,8 @@ function whatBecomesOf({ resources, votes: { expected } }: StatusDocument): stri
 }
 
 /**
- * Returns a warning if other nodes report that they have removed this node, because then it waits
- * for a quorum in vain.
+ * Returns a warning if other nodes report that they have removed this node, because it will then
+ * never reach a quorum.
  */
 function saidRemoved({ quorate, streams }: StatusDocument): Warning | null {
   const now = streams.find(({ name }) => name === "config")?.now ?? "";
@@ -236,13 +239,13 @@ function saidRemoved({ quorate, streams }: StatusDocument): Warning | null {
 
 /**
  * Warns about the state of HA as a whole. These warnings come first, because nothing else takes
- * effect before they are fixed.
+ * effect until they are fixed.
  */
 function ofMode({ ha: { mode, unguarded, out = [] } }: StatusDocument): Warning[] {
   if (mode === "disarmed") {
-    const what = "HA is disarmed: nothing is started, moved, fenced or restarted, even if a " +
-      "node dies";
-    return [{ grade: "bad", code: "ha.disarmed", what, fix: "pentad ha arm" }];
+    const what =
+      "HA is disarmed: nothing is started, moved, fenced or restarted, even if a node fails";
+    return [{ grade: "bad", code: "ha.disarmed", what, fix: "run pentad ha arm" }];
   }
   const holding = out.map((name): Warning => ({
     grade: "bad",
@@ -250,15 +253,16 @@ function ofMode({ ha: { mode, unguarded, out = [] } }: StatusDocument): Warning[
     what:
       `no resource starts until the death of ${name} is confirmed, because force-single removed ` +
       "that node",
-    fix: `switch it off, then: pentad node confirm-dead ${name} --yes`,
+    fix: `switch it off, then run pentad node confirm-dead ${name} --yes`,
   }));
   const silent = unguarded.map((name): Warning => ({
     grade: "warn",
     code: "ha.arming",
     what: `${name} has not confirmed its lease since HA was disarmed`,
-    fix: `start it, or run pentad check there; if it is off for good: pentad node confirm-dead ${
-      wordOf(name)
-    }`,
+    fix:
+      `start it, or run pentad check there; if it is off for good, run pentad node confirm-dead ${
+        wordOf(name)
+      }`,
   }));
   return [...holding, ...silent];
 }
@@ -271,7 +275,7 @@ function outHere({ interfaces = [] }: StatusDocument): StatusDocument["interface
   return interfaces.filter(({ up }) => !up);
 }
 
-/** True if this node reaches no other node because all its interfaces are down. */
+/** True if this node cannot reach any other node because all its interfaces are down. */
 function isCutOff(status: StatusDocument): boolean {
   const { interfaces = [] } = status;
   return interfaces.length > 0 && outHere(status).length === interfaces.length;
@@ -303,10 +307,11 @@ function ofInterfaces(status: StatusDocument): Warning[] {
 function ofFiles({ ha: { faults = [] }, mount }: StatusDocument): Warning[] {
   return faults.map(({ file, line, why }) => {
     const fix = file === "ha/manager_status"
-      ? `upgrade this node if another one has a newer version; otherwise remove the file ` +
+      ? `upgrade this node if another node has a newer version; otherwise remove the file ` +
         `(pentad config rm ${file}); the manager then checks again which resources run on which node`
       : why.includes("pentad config undo")
-      ? `find the change that emptied or cut it (pentad config history ${file}), then pentad ` +
+      ? `find the change that emptied or truncated it (pentad config history ${file}), then ` +
+        `run pentad ` +
         "config undo TRANSACTION"
       : howToCorrect(file, mount);
     return { grade: "warn", code: "ha.bad-file", what: `${file} line ${line}: ${why}`, fix };
@@ -316,7 +321,8 @@ function ofFiles({ ha: { faults = [] }, mount }: StatusDocument): Warning[] {
 function howToCorrect(file: string, mount: StatusDocument["mount"]): string {
   return mount.state === "mounted"
     ? `correct that line of ${mount.path}/${file}`
-    : `correct that line: pentad config get ${file} > FILE, then pentad config set ${file} --file FILE`;
+    : `run pentad config get ${file} > FILE, correct that line, then run pentad config set ` +
+      `${file} --file FILE`;
 }
 
 /**
@@ -329,7 +335,7 @@ function ofFenceDevices({ ha: { fence_devices: ill = [] }, nodes }: StatusDocume
       grade: "warn",
       code: "ha.fence-device",
       what: `fence device ${name} cannot control the power of ${node}: ${why}`,
-      fix: `correct it before it is needed: pentad node fence-device set ${name}`,
+      fix: `fix it before it is needed, with pentad node fence-device set ${name}`,
     }));
 }
 
@@ -348,17 +354,17 @@ function ofQuorum(status: StatusDocument): Warning[] {
     found.push({
       grade: "bad",
       code: "ha.guard-stuck",
-      what:
-        `nothing starts on this node until everything that ran here before has ended: ${guard.left}`,
+      what: `nothing starts on this node until everything that ran here before has exited: ` +
+        `${guard.left}`,
       fix: "kill it, or correct the command that cleans up after it (pentad ha set ID --cleanup " +
-        "…); a reboot of this host helps in any case",
+        "…); rebooting this host always works",
     });
   } else if (guard.state === "lapsed") {
     found.push({
       grade: "bad",
       code: "ha.guard-lapsed",
       what:
-        "this node must not run resources: its lease has expired, because no majority hears it" +
+        "this node must not run resources: its lease has expired, because no majority hears from it" +
         (stall === undefined ? "" : `; at ${stall.at} its heartbeats were delayed: ${stall.what}`),
       fix: "check its links and its disk (pentad heartbeat show, pentad storage show)",
     });
@@ -368,9 +374,8 @@ function ofQuorum(status: StatusDocument): Warning[] {
     found.push({
       grade: "warn",
       code: "ha.guard-low",
-      what:
-        "the lease of this node is nearly over, and with it everything that runs here: no majority has " +
-        `heard it for ${formatMillis(leaseMs - guard.margin_ms)}`,
+      what: `this node's lease is about to expire, which will kill its resources: no majority ` +
+        `has heard from it for ${formatMillis(leaseMs - guard.margin_ms)}`,
       fix:
         "check its links, and whether the host is overloaded (pentad heartbeat show, pentad events)",
     });
@@ -393,7 +398,7 @@ function ofResource(
 ): Warning[] {
   const log = `see pentad ha log ${id}`;
   if ((state === "request_stop" || state === "relocate") && detail !== "") {
-    const what = `${id} does not stop on ${node}: ${detail}`;
+    const what = `${id} failed to stop on ${node}: ${detail}`;
     return [{ grade: "bad", code: "ha.stop-failed", what, fix: `stop it there manually; ${log}` }];
   }
   const host = nodes.find(({ name }) => name === node)?.state ?? "online";
@@ -404,7 +409,7 @@ function ofResource(
   }
   if (ha.mode === "disarmed" && wanted === "started" && state === "request_start") {
     const what = `${id} is not running on ${node}, and HA is disarmed`;
-    return [{ grade: "bad", code: "ha.down", what, fix: "pentad ha arm" }];
+    return [{ grade: "bad", code: "ha.down", what, fix: "run pentad ha arm" }];
   }
   if (state === "stopped" && wanted === "started") {
     const what = `${id} should be running, but is not${reason === "" ? "" : `: ${reason}`}`;
@@ -412,7 +417,8 @@ function ofResource(
   }
   const self = nodes.find((each) => each.self)?.name;
   if (state === "request_start" && !quorate && node === self && detail === "") {
-    const fix = "bring the silent nodes back; if they are off for good: pentad config force-single";
+    const fix =
+      "bring the silent nodes back; if they are off for good, run pentad config force-single";
     return [{ grade: "bad", code: "ha.waits", what: `${id} is not running: ${reason}`, fix }];
   }
   if (state === "request_start" && detail !== "") {
@@ -420,12 +426,12 @@ function ofResource(
     return [{ grade: "warn", code: "ha.restarts", what, fix: log }];
   }
   if (state === "started" && detail.includes(UNSTARTABLE)) {
-    const fix = "correct its definition before it has to move or its node dies";
+    const fix = "correct its definition before it has to move or its node fails";
     return [{ grade: "warn", code: "ha.bad-file", what: `${id}: ${detail}`, fix }];
   }
   if (state === "started" && detail.includes(UNCHECKED)) {
     const fix = id.startsWith("ip:")
-      ? `correct that on ${node}: until then pentad does not notice if the address disappears`
+      ? `fix that on ${node}; until then pentad does not notice if the address disappears`
       : `correct its monitor (pentad ha set ${id} --monitor …): until then pentad notices only ` +
         "when its main process exits";
     return [{ grade: "warn", code: "ha.unchecked", what: `${id}: ${detail}`, fix }];
@@ -439,21 +445,21 @@ function ofResource(
   const fix = ha.mode === "disarmed"
     ? `nothing happens until you run pentad ha arm; ${log}`
     : state === "error"
-    ? `pentad tries again in a few minutes; to try at once: pentad ha start ${id}; ${log}`
+    ? `pentad retries in a few minutes; to retry now, run pentad ha start ${id}; ${log}`
     : state === "fence" && node !== null && FORMER.test(node)
-    ? `that node is no longer a member; if it is off for good: pentad node confirm-dead ` +
+    ? `that node is no longer a member; if it is off for good, run pentad node confirm-dead ` +
       `${wordOf(node)}`
     : state === "recovery"
-    ? `make room for it: the reason says why no node can run it; ${log}`
+    ? `make room for it: the reason shows why no node can run it; ${log}`
     : ofDeathOf(nodes.find(({ name }) => name === node)) +
-      `if you know that ${node} is off: pentad node confirm-dead ${node}`;
+      `if you know that ${node} is off, run pentad node confirm-dead ${node}`;
   const grade = state === "error" ? "bad" : "warn";
   return [{ grade, code: `ha.${state}`, what: `${id} is in the state ${state}${why}`, fix }];
 }
 
 /**
- * Says when other nodes take over the resources of a node; empty for a node that is not a member,
- * because nothing is known about it.
+ * Describes when other nodes will take over the resources of a node; empty for a node that is not a
+ * member, because nothing is known about it.
  */
 function ofDeathOf(node: NodeStatus | undefined): string {
   return node === undefined ? "" : `takeover ${whenTaken(node)}; `;
@@ -473,17 +479,21 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
     }
     const out = links_out.length === 0 ? "" : `, not at ${links_out.join(" and ")}`;
     const fix = "check the cable and switch port of the silent link (pentad heartbeat show)";
-    return warn("heartbeat.link-down", `is heard on ${links} links${out}`, fix);
+    return warn("heartbeat.link-down", `is reachable on ${links} links${out}`, fix);
   }
   if (state === "isolated" && node.one_way === true) {
     const fix =
       `this host cannot send, or ${name} cannot receive: check the cable, the switch port and ` +
       "the firewall, on this host first";
-    return warn("heartbeat.isolated", "is heard, but does not hear this node", fix);
+    return warn(
+      "heartbeat.isolated",
+      "is sending heartbeats, but receives none from this node",
+      fix,
+    );
   }
   if (state === "isolated") {
     const what = disk_pulse_s === null
-      ? "is alive, but some members do not hear it, or it does not hear them"
+      ? "is alive, but heartbeats between it and some members are not getting through"
       : "is silent on the network, but still writes its heartbeat to the shared disk";
     return warn("heartbeat.isolated", what, "check its cables and the switch");
   }
@@ -506,14 +516,19 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
     return warn(
       "heartbeat.silent",
       `is down${what}`,
-      `start it, or run pentad check there; if it is off for good: ${word}`,
+      `start it, or run pentad check there; if it is off for good, run ${word}`,
     );
   }
-  return warn("heartbeat.unknown", `is ${state}`, "start its daemon, or wait until it is heard");
+  return warn(
+    "heartbeat.unknown",
+    `is ${state}`,
+    "start its daemon, or wait for its first heartbeat",
+  );
 }
 
 /**
- * Warns about a silent node that reported why it stopped, so that nobody has to look for the cause.
+ * Warns about a silent node that reported why it stopped, so that the user does not have to look
+ * for the cause.
  */
 function ofFailed(node: NodeStatus, { ha, quorate, votes }: StatusDocument): Warning {
   const { name, failed = "" } = node;
@@ -521,7 +536,7 @@ function ofFailed(node: NodeStatus, { ha, quorate, votes }: StatusDocument): War
   const then = quorate
     ? ha.dead?.includes(name) === true || ha.mode !== "armed" ? "" : `; takeover ${whenTaken(node)}`
     : votes.expected === 2
-    ? `; what it ran stays down until it is back: ${ONE_OF_TWO}`
+    ? `; its resources stay down until it is back: ${ONE_OF_TWO}`
     : "";
   return {
     grade: "warn",
@@ -532,7 +547,7 @@ function ofFailed(node: NodeStatus, { ha, quorate, votes }: StatusDocument): War
 }
 
 /**
- * Warns that the cluster cannot lose another vote, but only if one is missing already: two nodes
+ * Warns that the cluster cannot lose another vote, but only if one is already missing: two nodes
  * without a witness never have a vote to spare.
  */
 function ofVotes(status: StatusDocument): Warning[] {
@@ -541,7 +556,7 @@ function ofVotes(status: StatusDocument): Warning[] {
   const left = nodes.filter(({ self, state }) => self || isThere(state))
     .reduce((sum, { vote }) => sum + vote, witnessVotes(status));
   if (!quorate || present >= expected || left - 1 >= needed) return [];
-  const what = `only ${present} votes are left: if one more is lost, the cluster has no quorum`;
+  const what = `only ${present} votes are left: if one more is lost, the cluster loses its quorum`;
   const fix = "bring missing nodes back before you switch off anything else";
   return [{ grade: "warn", code: "heartbeat.no-spare", what, fix }];
 }
@@ -552,10 +567,11 @@ function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument):
   const warn = (name: string, because: string): Warning => ({
     grade: "warn",
     code: "ha.disarmed",
-    what: `${name} has no watchdog${because}: if it dies, only a fence device or a person can ` +
-      `prove its death`,
-    fix: 'on that node, load the driver of its watchdog, set "watchdog": "auto" in the ' +
-      "settings, and systemctl restart pentad; without a watchdog, run this after a death: " +
+    what: `${name} has no watchdog${because}: if it fails, only a fence device or an ` +
+      `administrator can prove its death`,
+    fix: 'on that node, load the watchdog driver, set "watchdog": "auto" in the ' +
+      "settings, and run systemctl restart pentad; without a watchdog, confirm a node " +
+      "failure with " +
       "pentad node confirm-dead NAME",
   });
   // Warn only about nodes that are in contact with this one. A node whose lease has expired and
@@ -571,26 +587,27 @@ function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument):
 }
 
 /**
- * Warns about members that this node hears, but that do not hear each other. Otherwise only these two
- * would warn, and nobody would be notified if the manager is another node.
+ * Warns about two members that can reach this node but not each other. Otherwise only those two
+ * would warn, and no notification would be sent if the manager is another node.
  */
 function ofPairs({ nodes }: StatusDocument): Warning[] {
-  // A member that has just come has not reported yet whom it hears.
+  // A member that has just come online has not yet reported which nodes it can reach.
   const others = nodes.filter(({ self, state, touches }) =>
     !self && isThere(state) && touches.length > 0
   );
   return others.flatMap((one, at) =>
     others.slice(at + 1).flatMap((other): Warning[] => {
       if (one.touches.includes(other.name) || other.touches.includes(one.name)) return [];
-      const what = `${one.name} and ${other.name} do not hear each other, but this node hears both`;
-      const fix = "check the cables and the switch between these two, and their firewalls";
+      const what =
+        `${one.name} and ${other.name} cannot reach each other, but this node can reach both`;
+      const fix = "check the cables and the switch between these two nodes, and their firewalls";
       return [{ grade: "warn", code: "heartbeat.isolated", what, fix }];
     })
   );
 }
 
 /**
- * Warns about clocks that differ. No decision depends on them, but people compare the times in
+ * Warns about clocks that differ. No decision depends on them, but users compare the times in
  * events, history and logs.
  */
 function ofClocks({ nodes }: StatusDocument): Warning[] {
@@ -600,14 +617,14 @@ function ofClocks({ nodes }: StatusDocument): Warning[] {
     const what =
       `the clock of ${name} is ${by} the clock of this node: times in events and history do not ` +
       `agree`;
-    const fix = "run NTP on both nodes: timedatectl set-ntp true";
+    const fix = "enable NTP on both nodes with timedatectl set-ntp true";
     return [{ grade: "warn", code: "node.clock", what, fix }];
   });
 }
 
 /**
  * Warns about a failed backup. It is not an error if there is no backup yet, because the first one
- * is made within a day.
+ * is created within a day.
  */
 function ofBackup({ backup }: StatusDocument): Warning[] {
   if (backup?.state !== "failed") return [];
@@ -630,7 +647,8 @@ function ofSpace({ config: { free_bytes }, low_space = [] }: StatusDocument): Wa
   const own = free_bytes !== null && free_bytes < LOW_SPACE_BYTES
     ? [
       warning(
-        `only ${Math.floor(free_bytes / 1e6)} MB are free on the disk of the state directory`,
+        `only ${Math.floor(free_bytes / 1e6)} MB are free on the disk that holds the state ` +
+          `directory`,
       ),
     ]
     : [];
@@ -651,7 +669,7 @@ function ofPaths({ narrow_paths = [] }: StatusDocument): Warning[] {
   }));
 }
 
-/** Warns about links that lose heartbeats and yet count as up. */
+/** Warns about links that lose heartbeats but are still considered up. */
 function ofLoss({ node, lossy_paths = [] }: StatusDocument): Warning[] {
   return lossy_paths.map(({ node: from, link, lost_percent }): Warning => ({
     grade: "warn",
@@ -678,7 +696,7 @@ function ofMount({ mount }: StatusDocument): Warning[] {
   if (mount.state !== "failed") return [];
   const what = `the configuration is not mounted on ${mount.path}: ${mount.why}`;
   const fix =
-    'move the content of that directory away, or set "mount" in the settings to another ' +
+    'move the contents of that directory elsewhere, or set "mount" in the settings to another ' +
     'directory or to "off"';
   return [{ grade: "warn", code: "config.not-mounted", what, fix }];
 }

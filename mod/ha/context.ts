@@ -58,9 +58,10 @@ export class HaContext {
   }
 
   /**
-   * Returns for how long both this node and a majority have known that a node was removed. Before
-   * that, members that did not know it may have renewed the node's lease. If the node was removed
-   * before this incarnation began, the time counts from the beginning of the incarnation.
+   * Returns how long both this node and a majority have known that a node was removed. Before
+   * that, members that were unaware of the removal may have renewed the node's lease. If the node
+   * was removed before this incarnation began, the time counts from the beginning of the
+   * incarnation.
    */
   goneFor(node: NodeId): Millis {
     return this.now - latest(this.#goneAt.get(node) ?? this.#startedAt, this.#agreedAt);

@@ -47,8 +47,8 @@ import { encodeFailure, type Report } from "./wire.ts";
  */
 const REVIEWED_AT_ONCE_MAX = 256;
 /**
- * With more than {@link REVIEWED_AT_ONCE_MAX} resources, the minimum pause between two reviews is
- * this long for each resource.
+ * With more than {@link REVIEWED_AT_ONCE_MAX} resources, this is the minimum pause between two
+ * reviews, per resource.
  */
 const REST_MS_PER_RESOURCE: Millis = 0.02;
 /**
@@ -82,7 +82,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   readonly #ejected = new Ejections();
   readonly #usages: Usages;
   readonly #recent = (node: NodeId) => this.#valid(this.#reports.recent(node));
-  /** Only some readers of the view need the sizes, and those of thousands of resources take time. */
+  /**
+   * Computed lazily: few readers of the view need resource sizes, and computing thousands is slow.
+   */
   readonly #sizes = () => this.#known ??= currentSizes(this.#files, this.#knowledge);
   #known: Sizes | null = null;
   readonly #fencing: Fencing;
@@ -92,7 +94,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   /** The paths of misnamed files when they were last logged. */
   #misnamed: ReadonlySet<string> = new Set();
   #quorate = false;
-  /** True if the nodes that hear this node have more than half of the votes. */
+  /** True if the nodes that hear from this node have more than half of the votes. */
   #heardByMajority = false;
   #roundAt: Instant;
   /** Earliest time of the next review of all resources; see {@link HaCore.#review}. */
@@ -202,15 +204,15 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (now >= this.#roundAt) this.#round();
     if (event.kind === "tick") this.#manager.proceed(this.#manages);
     this.#review(event.kind === "tick");
-    // Do not continue fencing when a decision is applied, but when its outcome arrives just after
-    // that, which logs the decision: the log must say that a node is dead before it says that the
-    // node is switched on again.
+    // Fencing does not advance when a decision is applied. It waits for the transaction's outcome,
+    // which arrives just afterwards and logs the decision: the log must show that a node is dead
+    // before it shows that the node is powered on again.
     if (event.kind !== "fact" || event.fact.fact !== "config.applied") this.#fencing.tend();
     this.#arming.pet(this.#lease.held);
     return this.#context.take();
   }
 
-  /** True if there are so many resources that reviewing all of them takes long. */
+  /** True if there are so many resources that reviewing all of them is slow. */
   get isLarge(): boolean {
     return reviewRestMs(this.#files) > 0;
   }
@@ -226,9 +228,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   /**
-   * Compares the actual state of every resource with the desired one. With many resources this
-   * takes long, so it then runs only on ticks, covers everything since the last review, and is
-   * followed by a pause in which heartbeats, the lease and the API get their turns.
+   * Compares the actual state of every resource with the desired one. With many resources this is
+   * slow, so it runs only on ticks, covers everything since the last review, and is followed by a
+   * pause in which heartbeats, the lease and the API get their turns.
    */
   #review(isTick: boolean): void {
     const { now } = this.#context;
@@ -256,8 +258,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
 
   /**
    * True if this node may act as the manager. A node that is shutting down remains the manager
-   * until it runs nothing: its resources may take long to stop, and failovers on other nodes must
-   * not wait for that.
+   * until it runs nothing: its resources may take a long time to stop, and failovers on other nodes
+   * must not wait for that.
    */
   get #manages(): boolean {
     return this.#quorate && !this.#reports.leaving;
@@ -278,8 +280,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
 
   /**
    * Returns the last frames for the other members after this node has failed, when no further step
-   * follows. The first frame says why it failed, for users. If no resource runs here any more
-   * (`isEmpty`), a second frame reports that.
+   * follows. The first frame gives the cause of the failure, for display. If no resource runs here
+   * any more (`isEmpty`), a second frame reports that.
    */
   lastWords(code: ProblemCode, isEmpty: boolean): readonly Uint8Array[] {
     const failure = encodeFailure({ boot: this.#context.boot, code });
@@ -337,7 +339,10 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     }
   }
 
-  /** Drops the report of a node that may start something which it does not report yet. */
+  /**
+   * Discards a report that is based on a deleted `ha/manager_status`: its sender may still start
+   * resources that the report does not list.
+   */
   #valid(report: Report | null): Report | null {
     return report !== null && this.#files.wasRemoved(report.status) ? null : report;
   }
@@ -414,21 +419,21 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #tellFaults(): void {
     if (!this.#isUpToDate) return;
     const { faults } = this.#files;
-    // Leave out the line number, which changes when somebody edits the lines above.
+    // Leave out the line number, which changes when the lines above are edited.
     const known = (each: FileFault) => `${each.file}: ${each.why}`;
     const isNew = faults.filter((each) => !this.#faults.has(known(each)));
     for (const { file, line, why } of isNew.slice(0, FAULTS_TOLD_MAX)) {
       this.#context.say(`${file} has an error`, reason("ha.file-fault", { file, line, why }));
     }
     const more = isNew.length - FAULTS_TOLD_MAX;
-    if (more > 0) this.#context.say(`${more} more errors; to list them: pentad ha list`, null);
+    if (more > 0) this.#context.say(`${more} more errors; to list them, run pentad ha list`, null);
     if (faults.length === 0 && this.#faults.size > 0) {
       this.#context.say("the HA files are valid again", reason("ha.files-sound"));
     }
     this.#faults = new Set(faults.map(known));
   }
 
-  /** Logs once for each misnamed file that nobody reads it. */
+  /** Logs once for each misnamed file that it is ignored. */
   #tellMisnamed(): void {
     if (!this.#isUpToDate) return;
     const { misnamed } = this.#files;
@@ -622,8 +627,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   /**
-   * Transfers the Raft leadership once this node is in maintenance and runs nothing, because
-   * somebody is about to work on its host.
+   * Transfers the Raft leadership once this node is in maintenance and runs nothing, because an
+   * administrator is about to work on its host.
    */
   #handOver(): void {
     const { self } = this.#context;

@@ -20,14 +20,17 @@ export type HaEvent =
   /** A decrypted frame from another node's HA core, received over the peer channel. */
   | { readonly kind: "frame"; readonly from: NodeId; readonly bytes: Uint8Array }
   | ({ readonly kind: "sampled" } & HostSample)
-  /** An action on a resource has ended. `scope`: where a retry makes sense if the action failed. */
+  /**
+   * An action on a resource has finished. If it failed, `scope` indicates where a retry could
+   * succeed.
+   */
   | {
     readonly kind: "done";
     readonly tag: number;
     readonly failure: string | null;
     readonly scope?: FailureScope;
     /**
-     * Where the new virtual machine waits for the memory of the migrating one; only after a
+     * Where the new virtual machine listens for the incoming migration; set only after a
      * `receive`.
      */
     readonly arrival?: Arrival;
@@ -36,7 +39,9 @@ export type HaEvent =
   | {
     readonly kind: "listed";
     readonly running: readonly ResourceId[];
-    /** Checksums of the definitions with which they were started (`startSum`), if known. */
+    /**
+     * Checksums of the definitions that these resources were started with (`startSum`), if known.
+     */
     readonly sums?: ReadonlyMap<ResourceId, string>;
   }
   /** A resource's main process has exited without being stopped. */
@@ -45,7 +50,7 @@ export type HaEvent =
    * The watchdog was opened; or there is none (`identity` is null), with the reason if it is known.
    */
   | { readonly kind: "watchdog"; readonly identity: string | null; readonly why?: string }
-  /** A run of a fence agent has ended. */
+  /** A fence agent has exited. */
   | { readonly kind: "fence-device"; readonly tag: number; readonly result: OperationResult };
 
 export type HaEffect =
@@ -65,7 +70,7 @@ export type HaEffect =
      */
     readonly defined?: Action | undefined;
   }
-  /** Creates a halted virtual machine that waits for the memory of a migrating one. */
+  /** Creates a halted virtual machine that waits for an incoming migration. */
   | {
     readonly kind: "receive";
     readonly tag: number;
@@ -74,7 +79,7 @@ export type HaEffect =
   }
   /**
    * Sends the memory of a migrating virtual machine to the target node. `done` without a failure
-   * means that the virtual machine on this node has halted for good.
+   * means that the virtual machine on this node has halted permanently.
    */
   | {
     readonly kind: "hand-over";
@@ -87,12 +92,12 @@ export type HaEffect =
    * Cancels the `hand-over` of this resource; the `done` event of the `hand-over` still follows.
    */
   | { readonly kind: "call-off"; readonly id: ResourceId }
-  /** Lets a virtual machine run that this node has received by live migration. */
+  /** Resumes a virtual machine that this node has received by live migration. */
   | { readonly kind: "resume"; readonly tag: number; readonly spec: StartSpec }
   | { readonly kind: "monitor"; readonly tag: number; readonly spec: MonitorSpec }
   /**
-   * Looks for a resource that somebody else started here; if it is running, `done` reports no
-   * failure.
+   * Probes for a resource that was started on this node outside of pentad; if it is running, `done`
+   * reports no failure.
    */
   | { readonly kind: "look"; readonly tag: number; readonly spec: StartSpec }
   | { readonly kind: "list" }
@@ -109,11 +114,11 @@ export type HaEffect =
   /** Runs a fence agent; answered by a `fence-device` event with this tag. */
   | { readonly kind: "fence-device"; readonly tag: number; readonly call: FenceCall };
 
-/** The parameters with which the HA core is created. */
+/** Options for creating the HA core. */
 export interface HaOptions {
   readonly self: NodeId;
   readonly boot: BootId;
   readonly spec: ClusterSpec;
-  /** Supplies the timestamps of transactions, for people to read. */
+  /** Supplies the timestamps of transactions, for display only. */
   readonly wall: Wall;
 }

@@ -1,7 +1,7 @@
 /**
- * What a node reports about live migrations to every member, over the peer channel. This is a frame
- * of its own: a node whose version does not know the frame ignores it, and moves virtual machines
- * by a stop and a start.
+ * What a node reports about live migrations to every member, over the peer channel. This is a
+ * separate frame: versions that do not support it ignore it, and move virtual machines by stopping
+ * and starting them.
  *
  * @module
  */
@@ -41,7 +41,7 @@ export const NEWS = struct({
    * virtual machine stayed here.
    */
   machines: list(struct({ id: text(ID_MAX), stayed: bool }), RESOURCES_MAX),
-  /** Virtual machines that wait here for the memory of a migrating one, each at a TCP port. */
+  /** Virtual machines that are waiting here for an incoming migration, each on a TCP port. */
   arrivals: list(
     struct({ id: text(ID_MAX), live: u64, port: u16, build: u32 }),
     MIGRATIONS_MAX,
@@ -73,7 +73,7 @@ export function decodeNews(input: Uint8Array): MigrationNews | null {
   return all.every(({ id }) => isResourceId(id)) ? news : null;
 }
 
-/** Returns the entry of a list that is about this migration; undefined if there is none. */
+/** Returns the list entry for this migration; undefined if there is none. */
 export function about<T extends { readonly id: string; readonly live: number }>(
   list: readonly T[] | undefined,
   { id, live }: { readonly id: ResourceId; readonly live: number },

@@ -1,10 +1,10 @@
-/** The members and their incarnations, for what they reported about their power supplies. @module */
+/** Lists the members and their incarnations, for matching against power supply reports. @module */
 import type { NodeId } from "../base/id.ts";
 import type { MemberHealth } from "../streams.ts";
 import type { HaContext } from "./context.ts";
 import type { PoweredMember } from "./files/power_supply.ts";
 
-/** Returns all members as this node hears them. */
+/** Returns all members with their state as seen from this node. */
 export function poweredMembers(
   { spec, self, boot }: Pick<HaContext, "spec" | "self" | "boot">,
   health: (node: NodeId) => MemberHealth | null,

@@ -1,7 +1,7 @@
 /**
- * Builds the history of a resource: what happened to it, and why. The history follows from the
+ * Builds the history of a resource: what happened to it, and why. The history is derived from the
  * transactions that wrote `ha/manager_status`, from users' commands and from the definitions. Every
- * member has these, even if the node that was the manager then is dead now.
+ * member has these, even if the manager at the time has since failed.
  *
  * @module
  */
@@ -141,7 +141,7 @@ export function storyOf(
 class Teller {
   readonly #lines: StoryLine[] = [];
   /**
-   * Indexes of the lines that belong to the history by themselves; others only appear as their
+   * Indexes of the lines that belong to the history in their own right; others only appear as their
    * causes.
    */
   readonly #own = new Set<number>();
@@ -235,8 +235,8 @@ class Teller {
     };
     if (old.state !== now.state) {
       const proof = now.state === "dead" ? `, proof=${now.proof ?? "wait"}` : "";
-      // Only a death has a cause within the history. Why a node fell silent or came back is not
-      // recorded there.
+      // Only a node's transition to `dead` has a cause within the history. Why a node fell silent
+      // or came back is not recorded there.
       const cause = now.state !== "dead"
         ? null
         : now.proof === "confirmed"
@@ -285,7 +285,8 @@ class Teller {
       case "ha.home":
         return this.#nodes.get(String(why.args.node)) ?? null;
       default:
-        // The resource was taken over or placed, because of a death, a move or its definition.
+        // The resource was taken over or placed, because of a node failure, a move or its
+        // definition.
         if (waited === "fence" || waited === "recovery") return node ?? this.#resource;
         return waited === undefined || waited === "stopped" ? this.#definition : this.#resource;
     }
@@ -336,5 +337,5 @@ function definitionIn(bytes: Uint8Array | null, id: ResourceId): string {
     .find((each) => `${each.type}:${each.id}` === id);
   if (section === undefined) return "";
   const all = [...propertiesOf(section)].map(([key, value]) => `${key} ${value}`);
-  return all.length === 0 ? "without properties" : all.join(", ");
+  return all.length === 0 ? "no properties" : all.join(", ");
 }

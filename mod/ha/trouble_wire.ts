@@ -1,7 +1,7 @@
 /**
- * What a node tells the other members about its own trouble, so that each of them can say what
- * happened. This frame on the peer channel is only for people: no core reads it, and versions that do
- * not know it ignore it.
+ * The frame in which a node reports its own problems to the other members, so that any of them can
+ * show what happened. This frame on the peer channel is informational only: no core reads it, and
+ * versions that do not know it ignore it.
  *
  * @module
  */
@@ -52,15 +52,15 @@ export const TROUBLE = struct({
   ),
 });
 
-/** The newest trouble of one node, the oldest first. */
+/** A node's most recent problem events, oldest first. */
 export type Trouble = Infer<typeof TROUBLE>;
 
-/** Encodes what a node tells about its trouble. */
+/** Encodes a node's problem report. */
 export function encodeTrouble(trouble: Omit<Trouble, "version">): Uint8Array {
   return encode(TROUBLE, { version: VERSION, ...trouble });
 }
 
-/** Decodes what another node tells, from untrusted bytes; returns null if it is something else. */
+/** Decodes another node's problem report from untrusted bytes; returns null for any other frame. */
 export function decodeTrouble(input: Uint8Array): Trouble | null {
   return input[0] === VERSION ? decode(TROUBLE, input) : null;
 }

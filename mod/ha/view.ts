@@ -27,8 +27,8 @@ export interface HaView {
     readonly suspended: boolean;
     readonly until: Instant;
     /**
-     * What ran here and cannot be killed; until it is gone, this node gets no new lease. Null if
-     * there is nothing.
+     * Describes processes here that could not be killed; null if there are none. This node gets no
+     * new lease until they are gone.
      */
     readonly left: string | null;
   };
@@ -41,7 +41,7 @@ export interface HaView {
   readonly watchdogWhy: string | null;
   readonly resources: readonly Shown[];
   /**
-   * Resources that should run, but about which nothing is decided yet: a silent node may be running
+   * Resources that should run, but have no decision yet: a silent node may be running
    * them.
    */
   readonly undecided: readonly ResourceId[];
@@ -59,7 +59,7 @@ export interface HaView {
   readonly sizes: () => Sizes | null;
   /** The nodes that run on battery. */
   readonly batteries: ReadonlyMap<NodeId, Battery>;
-  /** Nodes that reported a failure and have not been back since. */
+  /** Nodes that reported a failure and have not come back since. */
   readonly failures: readonly { readonly node: NodeId; readonly code: ProblemCode }[];
 }
 

@@ -76,23 +76,23 @@ const FAILURE_VERSION = 3;
 export const FAILURE = struct({
   version: u8,
   boot: hex(8),
-  /** Code of the problem because of which the node has failed. */
+  /** Code of the problem that caused the node to fail. */
   code: text(64),
 });
 
 /**
- * A node's last message about itself: it has failed, and does nothing until a person has removed
- * the cause. The message is only for people, and versions that do not know it ignore it.
+ * A node's last message about itself: it has failed, and does nothing until an administrator has
+ * removed the cause. The message is informational only, and versions that do not know it ignore it.
  */
 export type Failure = Infer<typeof FAILURE>;
 
-/** Encodes a node's message that it has failed. */
+/** Encodes a node's failure message. */
 export function encodeFailure(failure: Omit<Failure, "version">): Uint8Array {
   return encode(FAILURE, { version: FAILURE_VERSION, ...failure });
 }
 
 /**
- * Decodes a node's message that it has failed, from untrusted bytes; returns null if it is invalid.
+ * Decodes a node's failure message from untrusted bytes; returns null if it is invalid.
  */
 export function decodeFailure(input: Uint8Array): Failure | null {
   return input[0] === FAILURE_VERSION ? decode(FAILURE, input) : null;
@@ -108,7 +108,7 @@ export function stateIn(report: Pick<Report, "services">, id: ResourceId): Told 
 }
 
 /**
- * Does the same as {@link stateIn}, but returns undefined if the report does not name the resource.
+ * Like {@link stateIn}, but returns undefined if the report does not name the resource.
  */
 export function toldIn(report: Pick<Report, "services">, id: ResourceId): Told | undefined {
   let told = BY_ID.get(report);

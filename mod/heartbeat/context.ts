@@ -37,15 +37,15 @@ export class HeartbeatContext {
     return this.#descriptions.newest;
   }
 
-  /** The specs that votes are counted by; a majority of each is needed. */
+  /** The specs used to count votes; a majority of each is needed. */
   get specs(): readonly ClusterSpec[] {
     return this.#descriptions.inForce;
   }
 
   /**
    * The instant since which votes have been counted by the specs in force: the start of this
-   * incarnation, or the last time that a spec was dropped. A node that kept its lease by a dropped
-   * spec was heard by other voters, so silence from before this instant does not count.
+   * incarnation, or the last time that a spec was dropped. A node that kept its lease under a
+   * dropped spec was heard by other voters, so silence from before this instant does not count.
    */
   get countedSince(): Instant {
     return this.#countedSince;

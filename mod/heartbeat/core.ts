@@ -118,7 +118,10 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     return { received, sent: this.#sent, refused: this.#gate.refused(), peers };
   }
 
-  /** The heartbeat that was most late after this instant; null if none has arrived since then. */
+  /**
+   * The longest heartbeat delay after this instant, and its node; null if no heartbeat has arrived
+   * since then.
+   */
   mostLateAfter(since: Instant): { readonly node: NodeId; readonly ms: Millis } | null {
     const all = [...this.#roster.peers].flatMap(([node, { lateness }]) => {
       const ms = lateness.worstAfter(since);
@@ -226,7 +229,7 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     // Ignore the payload of an out-of-order heartbeat: a newer one has already been processed.
     if (newest) {
       peer.storeBeat(beat);
-      // How long the peer has held our heartbeat shows a gap in the other direction.
+      // The time that the peer has held our heartbeat reveals gaps in the other direction.
       this.#recordLateness(peer, Math.max(gapMs, echo?.heldMs ?? 0));
       const there = wallSecondsIn(beat, peer.member.id);
       const here = this.#options.wall?.at(now);
@@ -284,7 +287,7 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   }
 
   /**
-   * Records the signs of life that the peer itself received from third nodes, each at the time when
+   * Records the signs of life that the peer itself received from other nodes, each at the time when
    * the peer received it.
    */
   #gossip(from: Peer, beat: Beat): void {
@@ -391,10 +394,10 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   }
 
   /**
-   * True if all other voters are known to run a later version than 0.1.0. A leader that runs 0.1.0
-   * can commit a new voter without a majority of the present voters. The version of a voter that
-   * this incarnation has never heard is unknown. That is safe while our log has no learner, because
-   * every new voter was a learner first.
+   * True if all other voters are known to run a version later than 0.1.0. A leader that runs 0.1.0
+   * can commit a new voter without a majority of the current voters. The version of a voter that
+   * this incarnation has never heard from is unknown. That is safe while our log has no learner,
+   * because every new voter was a learner first.
    */
   #speaksForAll(spec: ClusterSpec): boolean {
     const hasLearner = spec.members.some(({ role }) => role === "learner");

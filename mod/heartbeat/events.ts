@@ -21,7 +21,7 @@ export type HeartbeatEffect =
     readonly bytes: Uint8Array;
   };
 
-/** The reasons for which packets are dropped; each has a counter. */
+/** The reasons why packets are dropped; each has a counter. */
 export const REFUSALS = [
   "short",
   "oversized",
@@ -58,7 +58,7 @@ export interface HeartbeatView {
     /** When any member last received a sign of life from the node. */
     readonly lastHeard: Instant;
     /**
-     * A second incarnation that is running beside the accepted one, because two hosts use this
+     * A second incarnation that is running alongside the accepted one, because two hosts use this
      * node's identity; null if there is none.
      */
     readonly twin: BootId | null;
@@ -69,9 +69,9 @@ export interface HeartbeatView {
      * heartbeat.
      */
     readonly online: readonly NodeId[];
-    /** True if the node's heartbeats show that it runs a later version than 0.1.0. */
+    /** True if the node's heartbeats show that it runs a version later than 0.1.0. */
     readonly isUpgraded: boolean;
-    /** How often contact to the node was lost in the last ten minutes. */
+    /** How often contact with the node was lost in the last ten minutes. */
     readonly losses: number;
     readonly links: readonly {
       readonly link: number;

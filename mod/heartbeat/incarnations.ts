@@ -1,10 +1,10 @@
 /**
  * The incarnations (boots) of one peer: the accepted one, candidates, and replaced ones.
  *
- * An authenticated packet may still be a recording that somebody replays. Within an incarnation,
+ * An authenticated packet may still be a recording that an attacker replays. Within an incarnation,
  * the replay window rejects recordings. An unknown incarnation is a *candidate*: its heartbeats are
  * echoed, and have no other effect. It is accepted once it echoes a heartbeat that this node sent
- * recently, in its present incarnation, and after it accepted the incarnation to be replaced. No
+ * recently, in its current incarnation, and after it accepted the incarnation to be replaced. No
  * recording can do that, nor can a delayed packet of an incarnation that ran between the two. A
  * replaced incarnation is never accepted again.
  *
@@ -20,7 +20,7 @@ import { ReplayWindow } from "./replay_window.ts";
  */
 export const RETIRED_MAX = 32;
 /**
- * Maximum number of candidates; a further one displaces the one that has been silent for longest.
+ * Maximum number of candidates; a new candidate evicts the one that has been silent the longest.
  * To keep a genuine candidate out, an attacker needs recordings of this many other incarnations,
  * and must replay them with every heartbeat.
  */
@@ -32,7 +32,7 @@ export const CANDIDATES_MAX = 16;
  */
 const BEATS_MIN = 5;
 
-/** What is known of one incarnation. */
+/** What is known about one incarnation. */
 export interface Incarnation {
   readonly boot: BootId;
   /** Sequence number of the newest heartbeat of this incarnation. */
@@ -133,7 +133,7 @@ export class Incarnations {
   }
 
   /**
-   * A second incarnation that sends heartbeats beside the accepted one, as happens if two hosts
+   * A second incarnation that sends heartbeats alongside the accepted one, as happens if two hosts
    * have the same identity; null if there is none. Both must have run side by side for longer than
    * packets of a replaced incarnation can still arrive. An incarnation that echoes another
    * incarnation of this node may be a recording, and does not count.
@@ -149,7 +149,7 @@ export class Incarnations {
   }
 
   /**
-   * Marks an incarnation whose heartbeats echo another incarnation of this node, so that they may
+   * Marks an incarnation whose heartbeats echo another incarnation of this node and may therefore
    * be recordings.
    */
   strays(boot: BootId): void {
@@ -173,7 +173,7 @@ export class Incarnations {
     return incarnation;
   }
 
-  /** Drops the candidate that has been silent for longest, except `spared`. */
+  /** Drops the candidate that has been silent the longest, except `spared`. */
   #drop(spared: BootId): void {
     const [silent] = [...this.#candidates.values()].filter(({ boot }) => boot !== spared)
       .sort((a, b) => a.at - b.at);

@@ -6,11 +6,11 @@
  */
 import type { Instant, Millis } from "../base/time.ts";
 
-/** How long a measurement is kept; the event record asks much more often. */
+/** How long a measurement is kept; the event record polls much more often. */
 export const LATENESS_KEPT_MS: Millis = 60_000;
 
 export class Lateness {
-  /** The measurements that no later one has reached, so the oldest is the largest. */
+  /** The measurements that are larger than all later ones, so the oldest is the largest. */
   readonly #peaks: { readonly at: Instant; readonly ms: Millis }[] = [];
 
   record(ms: Millis, now: Instant): void {

@@ -1,6 +1,6 @@
 /**
  * One path to one peer. It is up only while it works in both directions: we hear the peer on it,
- * and the peer's heartbeats say that it hears us on it.
+ * and the peer's heartbeats report that it hears us on it.
  *
  * @module
  */
@@ -48,12 +48,12 @@ export class Link {
     return this.#loss.lossy;
   }
 
-  /** Called when the peer reports that it recently heard us on this link. */
+  /** Called when the peer reports that it recently heard from us on this link. */
   heardBack(now: Instant): void {
     this.#heardBackAt = now;
   }
 
-  /** Called when the peer reports that it has not heard us on this link for `deadMs`. */
+  /** Called when the peer reports that it has not heard from us on this link for `deadMs`. */
   notHeardBack(): void {
     this.#heardBackAt = EPOCH;
   }
@@ -69,7 +69,7 @@ export class Link {
     this.#loss.restart();
   }
 
-  /** True if this node heard the peer on this link within `deadMs`. */
+  /** True if this node heard from the peer on this link within `deadMs`. */
   hears(now: Instant, deadMs: Millis): boolean {
     return now - this.#heardAt < deadMs;
   }

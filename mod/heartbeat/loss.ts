@@ -1,22 +1,22 @@
 /**
- * Counts the heartbeats of a peer that a link loses, and judges their share. A bad cable, a faulty
- * switch port or an overloaded path loses some of them all the time, while the link still counts as
- * up.
+ * Counts a peer's heartbeats that are lost on a link, and evaluates the loss rate. A bad cable, a
+ * faulty switch port or an overloaded path loses some of them all the time, while the link still
+ * counts as up.
  *
  * @module
  */
 import { BEAT_LOSS_MAX } from "../base/timing.ts";
 
 /**
- * Number of heartbeats that are judged together; in the profile `standard`, those of about a
- * minute.
+ * Number of heartbeats that are evaluated together; about a minute's worth in the `standard`
+ * profile.
  */
 export const LOSS_WINDOW = 64;
-/** Share of lost heartbeats from which a link counts as lossy. */
+/** Loss rate at which a link counts as lossy. */
 const LOSSY_FROM = 0.2;
 /**
- * A lossy link counts as good again once the share is below this. A share between the two limits
- * changes nothing, so the verdict does not alternate.
+ * A lossy link counts as good again once the loss rate is below this. A rate between the two limits
+ * changes nothing, so the verdict does not flap.
  */
 const LOSSY_BELOW = 0.05;
 
@@ -37,7 +37,7 @@ export class LossWindow {
   }
 
   /**
-   * Called when a heartbeat has arrived that is newer than all earlier ones. `missing` is the
+   * Called when a heartbeat arrives with the highest sequence number so far. `missing` is the
    * number of heartbeats between it and the previous newest one; none of them has arrived.
    */
   add(missing: number): void {

@@ -93,7 +93,7 @@ export class Gate {
   }
 
   /**
-   * Decrypts a packet, also one that this node sent or dropped, and changes nothing; null if it was
+   * Decrypts a packet, even one that this node sent or dropped, and changes nothing; null if it was
    * not sealed with a key of this cluster.
    */
   plain(packet: Uint8Array): PlainPacket | null {
@@ -121,8 +121,8 @@ export class Gate {
     if (sender === this.#options.self) return "self";
     const peer = peers.get(sender);
     if (peer === undefined) return "stranger";
-    // All nodes number their links alike, so the header must name the link on which the packet
-    // arrived.
+    // All nodes number their links the same way, so the header must name the link on which the
+    // packet arrived.
     if (header.link !== link || link >= peer.links.length) return "malformed";
     if (peer.incarnations.isRetired(boot)) return "old";
     const { key, beat } = this.#unseal(header, bytes);

@@ -1,5 +1,6 @@
 /**
- * One peer: its incarnations, its links, its newest heartbeat, and when any member last heard it.
+ * One peer: its incarnations, its links, its newest heartbeat, and when any member last heard from
+ * it.
  *
  * @module
  */
@@ -21,7 +22,10 @@ import {
   SEQ_ECHO_MAX,
 } from "./wire.ts";
 
-/** The echo of a peer that was never heard: an incarnation and a heartbeat that no node has. */
+/**
+ * The echo for a peer that this node has never heard from: it names an incarnation and a heartbeat
+ * that cannot exist.
+ */
 export const NEVER_HEARD = {
   boot: "00000000",
   seq: 0,
@@ -50,9 +54,11 @@ export class Peer {
   /** When this node began to watch for the peer. */
   readonly since: Instant;
   state: MemberState = "unknown";
-  /** When contact to the peer was lost, the newest last. */
+  /** The times when contact with the peer was lost, newest last. */
   readonly lostAt: Instant[] = [];
-  /** A second incarnation that sends heartbeats beside the accepted one; null if there is none. */
+  /**
+   * A second incarnation that sends heartbeats alongside the accepted one; null if there is none.
+   */
   twin: BootId | null = null;
   /**
    * True once the peer's accepted incarnation has reported that it hears us. A peer that has just
@@ -68,7 +74,7 @@ export class Peer {
   lastHeard: Instant;
   /** When we last read the peer's disk pulse. */
   lastPulse: Instant = EPOCH;
-  /** The instant of our clock up to which the peer's reports about other nodes hold. */
+  /** The peer's reports about other nodes are valid up to this instant, by our clock. */
   reportedAt: Instant = EPOCH;
   /** The peer's newest heartbeat. */
   beat: Beat | null = null;
@@ -225,7 +231,7 @@ export class Peer {
         accepted: proves && incarnation === this.incarnations.current,
       },
       sign: this.#firstHand > EPOCH,
-      // Rounded down: a sign of life dated too late only makes the others wait longer.
+      // Round down: dating a sign of life too late only makes the others wait longer.
       aliveMs: Math.min(ALIVE_MS_MAX, Math.floor(quiet)),
     };
   }

@@ -4,7 +4,7 @@
  * {@link Proof.unmissedAt}, the newest that no majority can have missed. For the second, half of an
  * even number of votes is enough.
  *
- * An echo proves that its sender received our heartbeat, and we sent that at a known instant of our
+ * An echo proves that its sender received our heartbeat, and we sent that at a known time by our
  * own clock, so no other clock is involved. An echo names our incarnation by the first bytes of its
  * boot ID: what a peer heard from an earlier incarnation proves nothing about this one.
  *
@@ -23,8 +23,8 @@ import {
 } from "./quorum.ts";
 
 /**
- * Maximum number of own heartbeats whose send time is remembered; an echo of an older one proves
- * nothing.
+ * Maximum number of this node's heartbeats whose send time is remembered; an echo of an older one
+ * proves nothing.
  */
 export const SENT_MAX = 256;
 
@@ -107,8 +107,9 @@ export class Proof {
   /**
    * Send time of our newest heartbeat that half of an even number of votes is known to have heard:
    * every majority contains one of those voters. A voter counts only if its log ends in the same
-   * spec as ours, at index `description`. A newer spec commits only once a majority of the present
-   * voters holds it, so any half of them contains one that does (DESIGN.md, "Half of the votes").
+   * spec as ours, at index `description`. A newer spec commits only once a majority of the current
+   * voters has it, so any half of them contains a voter that has it (DESIGN.md, "Half of the
+   * votes").
    */
   unmissedAt(spec: ClusterSpec, self: NodeId, description: number): Instant {
     if (expectedVotes(spec) % 2 === 1 || votesOf(spec, self) === 0) return EPOCH;

@@ -15,8 +15,8 @@ export function neededVotes(spec: ClusterSpec): number {
 }
 
 /**
- * The smallest number of votes without which the others have no majority: half of an even number of
- * votes, a majority of an odd one.
+ * The smallest number of votes that can deny the others a majority: half of an even total, or a
+ * majority of an odd total.
  */
 export function blockingVotes(spec: ClusterSpec): number {
   return expectedVotes(spec) - neededVotes(spec) + 1;

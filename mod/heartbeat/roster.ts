@@ -1,5 +1,5 @@
 /**
- * All peers, their states, and the view that results. States are re-evaluated whenever this node
+ * All peers, their states, and the resulting view. States are re-evaluated whenever this node
  * sends or receives a heartbeat, and changes are reported.
  *
  * @module
@@ -19,7 +19,7 @@ import { neededVotes, votesOf } from "./quorum.ts";
 import { bootTag } from "./wire.ts";
 import { NO_SILENCE, type Silence, silenceOf, type Watch } from "./silence.ts";
 
-/** For how long the view counts how often a peer was lost. */
+/** The period over which the view counts losses of contact with a peer. */
 const LOSSES_MS = 600_000;
 const LOSSES_MAX = 99;
 
@@ -75,9 +75,9 @@ export class Roster {
   }
 
   /**
-   * Called when the witness has received a newer write of this node, so the silence of other nodes
-   * is known to have lasted longer. Reports silent peers again, so that a takeover that waits for a
-   * certain length of silence need not wait for our next heartbeat too.
+   * Called when the witness has received a newer write from this node, so the silence of other
+   * nodes is known to have lasted longer. Reports silent peers again, so that a takeover that waits
+   * for a certain length of silence need not wait for our next heartbeat too.
    */
   tellSilences(): void {
     const { now, timing: { deadMs, fenceWaitMs, beatMs } } = this.#context;
@@ -102,7 +102,7 @@ export class Roster {
     });
     const before = peer.state;
     peer.state = this.#stateOf(peer);
-    // A peer that has just restarted is "unknown", which is no loss.
+    // A peer that has just restarted is "unknown", which does not count as a loss.
     if (before === "online" && peer.state !== "online" && peer.state !== "unknown") {
       peer.lostAt.splice(0, peer.lostAt.length - LOSSES_MAX + 1);
       peer.lostAt.push(now);
@@ -245,8 +245,8 @@ export class Roster {
     const begun = latest(peer.since, peer.incarnations.adoptedAt);
     if (!peer.greeted && now - begun < deadMs) return "unknown";
     // The peer is alive (by its disk pulse, one direction of a link, or a member's report), but no
-    // link works both ways. If this node itself has received no sign of life, the members that have
-    // received one may be too few for the peer to keep its lease.
+    // link works both ways. If this node itself has received no sign of life, too few members may
+    // have received one for the peer to keep its lease.
     const missed = now - peer.missedSince >= deadMs;
     return missed && this.#silence(peer).ms >= deadMs ? "unheard" : "isolated";
   }
@@ -299,9 +299,9 @@ export class Roster {
   }
 
   /**
-   * True if the incarnation of the peer that we accepted last is its latest one. A later one that
-   * we never heard could have run resources only with a majority, and one voter of that majority
-   * would report it here.
+   * True if the peer has had no incarnation after the one that we accepted last. A later
+   * incarnation that we never heard from could have run resources only with a majority, and at
+   * least one voter in that majority would report it to this node.
    */
   #isLast({ member: { id }, boot }: Peer): boolean {
     if (boot === null) return false;
@@ -317,11 +317,11 @@ export class Roster {
   }
 
   /**
-   * For how long a majority that does not include this peer is known to have received no sign of
-   * life from it. This node has watched for one until now, every other member until it sent its
-   * newest report, and the witness, while this node holds its vote, until our last write there. The
+   * Returns how long a majority, excluding this peer, is known to have received no sign of life
+   * from it. This node has been watching until now, every other member until it sent its newest
+   * report, and the witness, while this node holds its vote, until our last write there. The
    * members that still hear the peer are then too few to keep its lease. A report is never dated by
-   * its arrival, because a delayed report says nothing about the time of its delay.
+   * its arrival, because a delayed report says nothing about the time that it spent in transit.
    */
   #silence(peer: Peer): Silence {
     const { specs, now } = this.#context;
@@ -345,7 +345,7 @@ export class Roster {
       const since = lastPulse === EPOCH ? latest(missedSince, this.witnessSince) : missedSince;
       watches.push({ votes: 1, since, until });
     }
-    // Silence from before the present specs were in force does not count.
+    // Silence from before the current specs were in force does not count.
     const counted = watches.map((each) => ({ ...each, since: latest(each.since, countedSince) }));
     return silenceOf(counted, neededVotes(spec));
   }

@@ -1,4 +1,4 @@
-/** Computes for how long a majority has heard nothing from a node. Pure functions. @module */
+/** Computes how long a majority has heard nothing from a node. Pure functions. @module */
 import { EPOCH, type Instant, type Millis } from "../base/time.ts";
 import { majorityInstant } from "./quorum.ts";
 
@@ -20,7 +20,8 @@ export const NO_SILENCE: Silence = { ms: -Infinity, until: EPOCH };
 
 /**
  * The longest interval throughout which voters with at least `needed` votes received no sign of
- * life; {@link NO_SILENCE} if there is none. Of two watches, only the time that both cover counts.
+ * life; {@link NO_SILENCE} if there is none. Only the time during which their watches overlap
+ * counts.
  */
 export function silenceOf(watches: readonly Watch[], needed: number): Silence {
   let longest = NO_SILENCE;

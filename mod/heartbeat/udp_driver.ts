@@ -5,7 +5,7 @@ import type { HeartbeatEffect, HeartbeatEvent } from "./events.ts";
 
 type Send = Extract<HeartbeatEffect, { readonly kind: "datagram" }>;
 
-/** Options of the driver. */
+/** Options for the driver. */
 export interface UdpDriverOptions extends Pick<OpeningOptions<UdpSocket>, "clock" | "onMissing"> {
   readonly udp: UdpPort;
   /** One local address per link. */

@@ -1,5 +1,6 @@
 /**
- * Membership views: the numbered set of online members, installed once all of them report the same.
+ * Membership views: the numbered set of online members, installed once all of them report the same
+ * set.
  *
  * @module
  */
@@ -32,7 +33,7 @@ export class ViewTracker {
   }
 
   /**
-   * Recomputes the view. The view is quorate if it has a majority by each spec in `specs`.
+   * Recomputes the view. The view is quorate if it has a majority under each spec in `specs`.
    * `reports` are the views of the other online members. True if anything but the epoch has
    * changed.
    */

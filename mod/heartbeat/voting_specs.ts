@@ -1,7 +1,7 @@
 /**
- * Decides by which cluster specs ("descriptions") votes are counted: by the newest one known to be
- * committed, and by each earlier one with which a node that has not heard of the newest may still
- * reach a majority.
+ * Decides which cluster specs ("descriptions") are used to count votes: the newest spec known to be
+ * committed, and each earlier spec that could still give a majority to a node that has not heard of
+ * the newest.
  *
  * Nodes learn of a commit one after another. A node that is cut off in the meantime counts by the
  * old spec, and a majority of the old one need not share a node with a majority of the new one.
@@ -42,7 +42,7 @@ export interface Turn {
   readonly witnessHeld: boolean;
 }
 
-/** Tracks the specs that votes are counted by. */
+/** Tracks the specs that are used to count votes. */
 export class Descriptions {
   readonly #self: NodeId;
   #newest: ClusterSpec;
@@ -57,8 +57,8 @@ export class Descriptions {
   /** Nodes that are known to have committed the newest spec. */
   #know = new Set<NodeId>();
   /**
-   * False until the first committed spec arrives. That spec replaces the one with which this
-   * incarnation started, which then no longer counts.
+   * False until the first committed spec arrives. That spec replaces the one that this incarnation
+   * started with, which then no longer counts.
    */
   #begun = false;
 
@@ -71,7 +71,7 @@ export class Descriptions {
     return this.#newest;
   }
 
-  /** The specs of which a majority is needed, the newest committed one first. */
+  /** The specs that each require a majority, the newest committed one first. */
   get inForce(): readonly ClusterSpec[] {
     return [this.#newest, ...this.#before.map(({ spec }) => spec), ...this.#open];
   }

@@ -102,7 +102,7 @@ const BEAT_FIELDS = {
 };
 const BEAT = struct(BEAT_FIELDS);
 
-/** A whole packet whose body is decrypted, without its tag. */
+/** A complete packet with its body decrypted and its tag removed. */
 export const PLAIN_PACKET = struct({
   ...{ magic: hex(4), version: u8, type: u8, sender: u16, boot: hex(8), link: u8, seq: u64 },
   ...BEAT_FIELDS,
@@ -146,7 +146,7 @@ export function descriptionIn(beat: Beat, sender: NodeId): number | null {
   return beat.echoes.find(({ node }) => node === sender)?.seq ?? null;
 }
 
-/** Whether the sender said that little space is left on its disk. */
+/** Whether the sender reported that little space is left on its disk. */
 export function lowSpaceIn(beat: Beat, sender: NodeId): boolean {
   const { links = 0 } = beat.echoes.find(({ node }) => node === sender) ?? {};
   return (links & LOW_SPACE) !== 0;
@@ -180,7 +180,7 @@ export function encodePacket(key: Uint8Array, header: Header, beat: Beat): Uint8
   const clear = encodeHeader(header);
   const packet = seal({ key, nonce: nonceOf(header), clear }, encode(BEAT, beat), clear.length);
   packet.set(clear);
-  assert(packet.length <= PACKET_BYTES_MAX, "A beat fits one datagram");
+  assert(packet.length <= PACKET_BYTES_MAX, "A heartbeat fits in one datagram");
   return packet;
 }
 
@@ -212,7 +212,9 @@ export function openPacket(
   return plain === null ? "seal" : decode(BEAT, plain) ?? "malformed";
 }
 
-/** Returns a packet as {@link PLAIN_PACKET} describes it; null if this is not its key. */
+/**
+ * Decrypts a packet into the {@link PLAIN_PACKET} layout; null if it was sealed with another key.
+ */
 export function plainPacket(
   key: Uint8Array,
   header: Header,
@@ -229,7 +231,7 @@ function openBody(key: Uint8Array, header: Header, packet: Uint8Array): Uint8Arr
 
 function encodeHeader({ sender, boot, link, seq }: Header): Uint8Array {
   const writer = new Writer(HEADER_BYTES).bytes(MAGIC).u8(VERSION).u8(TYPE_BEAT).u16(sender);
-  assert(writer.hex(boot), "A boot id is hex");
+  assert(writer.hex(boot), "A boot id is hexadecimal");
   return writer.u8(link).u64(seq).finish();
 }
 

@@ -9,7 +9,7 @@ export interface AddressSpec {
   readonly interface: string;
 }
 
-/** Adds, checks, announces and removes addresses. All calls except `probe` return at once. */
+/** Adds, checks, announces and removes addresses. All calls except `probe` return immediately. */
 export interface AddressPort {
   /**
    * Finds an interface that has an address in the same network as `address`, and returns its name

@@ -1,5 +1,5 @@
 /**
- * The port of the config core's database, and the data that passes through it; see `ports.ts`.
+ * The interface to the config core's database, and the data that passes through it; see `ports.ts`.
  *
  * @module
  */
@@ -179,13 +179,13 @@ export interface SealedSpec {
   readonly alone: boolean;
 }
 
-/** Describes a loss of data. The replica has no vote until its peers have restored everything. */
+/** Describes a data loss. The replica has no vote until its peers have restored everything. */
 export interface StoredRecovery {
   /** A random number, not 0, that distinguishes this loss from the next one. */
   readonly nonce: number;
   /**
    * True if the replica still knows its last term and vote. Otherwise it may have cast a vote that
-   * it does not know of.
+   * it has no record of.
    */
   readonly known: boolean;
   /** What was lost, for display. */
@@ -212,7 +212,7 @@ export interface DatabaseDamage {
 export interface Rescued {
   readonly term: number;
   readonly vote: number;
-  /** True if term and vote are the newest ones that the lost database stored. */
+  /** True if the term and vote are the newest ones that the lost database stored. */
   readonly known: boolean;
   readonly sealed: SealedSpec | null;
 }
@@ -274,7 +274,7 @@ export interface DatabasePort {
    */
   open(done: DatabaseOpened): Database;
   /**
-   * Moves the existing files aside, complete and under a new name, and opens an empty database that
+   * Moves the existing files aside intact, under a new name, and opens an empty database that
    * starts with `beginning`. A few lost databases are kept; if there is no room for another one,
    * nothing is changed and the result reports that.
    */
@@ -298,8 +298,8 @@ export type VerifyDone = (report: VerifyReport | { readonly failure: string }) =
 /** An open database. */
 export interface Database {
   /**
-   * True if a batch with nothing but new log entries can be committed while one with only `applied`
-   * or `compact` is, and may be durable first.
+   * True if a batch that only appends log entries can be committed concurrently with a batch that
+   * contains only `applied` or `compact`, and may become durable first.
    */
   readonly appendsBeside?: boolean;
   /**
@@ -316,8 +316,8 @@ export interface Database {
     done: (page: HistoryPage | { readonly failure: string }) => void,
   ): void;
   /**
-   * Reads and checks every row as of now, in slices between which commits continue. On failure,
-   * returns the reason. Only one verification may run at a time.
+   * Reads and checks every row as of now. Works in slices, so that commits can run in between. On
+   * failure, returns the reason. Only one verification may run at a time.
    */
   verify(done: VerifyDone): void;
   close(): void;

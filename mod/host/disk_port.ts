@@ -1,5 +1,5 @@
 /**
- * The port of shared disks: blocks and persistent reservations. See `ports.ts`.
+ * The interface to shared disks: blocks and persistent reservations. See `ports.ts`.
  *
  * @module
  */
@@ -104,7 +104,7 @@ export interface ReservationCapabilities {
   readonly types: readonly ReservationType[] | null;
 }
 
-/** One registration, with the port that made it. */
+/** One registration, with the port that created it. */
 export interface Registration {
   readonly key: string;
   readonly allTargetPorts: boolean;
@@ -127,7 +127,7 @@ export interface DiskReport {
   readonly model: string;
   /** The interface that is used for reservations. */
   readonly through: "SG_IO" | "NVMe" | "pr.h" | "file";
-  /** The devices that lead to the disk; each is a nexus of its own. */
+  /** The paths to the disk, as devices; each is a separate nexus. */
   readonly paths: readonly string[];
   readonly state: ReservationState;
   /** The reservation features of the target; null if it does not report them. */
@@ -136,7 +136,7 @@ export interface DiskReport {
   readonly registrations: readonly Registration[] | null;
   /** MAXIMUM COMPARE AND WRITE LENGTH in blocks; 0 if the disk lacks the command. */
   readonly compareBlocks: number;
-  /** The target's unmodified answers; null if there was none. */
+  /** The target's raw responses; null where it gave none. */
   readonly raw: {
     readonly keys: Uint8Array | null;
     readonly reservation: Uint8Array | null;
@@ -160,25 +160,25 @@ export interface Disk {
   write(offset: number, bytes: Uint8Array, done: (failure: DiskFailure | null) => void): void;
   /**
    * COMPARE AND WRITE (SBC-4): replaces `expect` with `bytes` in a single command. Both have the
-   * same length. Missing, or answered with `unsupported`, if the disk lacks the command.
+   * same length. The method is absent, or fails with `unsupported`, if the disk lacks the command.
    */
   compareAndWrite?(
     ask: { readonly offset: number; readonly expect: Uint8Array; readonly bytes: Uint8Array },
     done: (failure: DiskFailure | null) => void,
   ): void;
   /**
-   * Ensures that no earlier write of this host reaches the disk later: its kernel sends the writes
-   * that it still holds back. If this host is not registered, the target rejects them. Fails while
-   * an earlier disk process is still waiting for a write or a command. Missing if no kernel holds
-   * back writes.
+   * Ensures that no earlier write of this host reaches the disk later: the kernel flushes any
+   * writes that are still queued. If this host is not registered, the target rejects them. Fails
+   * while an earlier disk process is still waiting for a write or a command. Absent if the kernel
+   * never queues writes for this disk.
    */
   drain?(done: (failure: DiskFailure | null) => void): void;
   /** REGISTER AND IGNORE EXISTING KEY, with APTPL if the target supports it. */
   register(key: string, done: (failure: DiskFailure | null) => void): void;
   /**
-   * REGISTER of `key` by a host that is registered as `old`, which may be the same key. Answers
-   * with a conflict if this host's own nexus is not registered, even if others are. On success the
-   * key is registered on all paths of this host.
+   * REGISTER of `key` by a host that is registered as `old`, which may be the same key. Fails with
+   * a conflict if this host's own nexus is not registered, even if others are. On success the key
+   * is registered on all paths of this host.
    */
   replace(
     ask: { readonly old: string; readonly key: string },
@@ -198,8 +198,8 @@ export interface Disk {
    */
   command(command: ReservationCommand, done: (failure: DiskFailure | null) => void): void;
   /**
-   * Requests everything that the disk can report. It is not a failure if the target lacks some of
-   * it.
+   * Requests everything that the disk can report. Does not fail if the target supports only some of
+   * the queries.
    */
   inspect(done: (result: DiskReport | DiskFailure) => void): void;
   /**

@@ -1,5 +1,5 @@
-/** The port of mounts; see `ports.ts`. @module */
-/** Mounts file systems whose requests this process answers (FUSE). */
+/** The interface to FUSE mounts; see `ports.ts`. @module */
+/** Mounts file systems that this process serves (FUSE). */
 export interface FusePort {
   /**
    * Mounts on a directory, which is created if needed. Replaces the mount of a daemon that has
@@ -26,7 +26,7 @@ export interface FuseMountOptions {
    */
   readonly allowNonEmpty?: boolean;
   /**
-   * Make the directory below the mount immutable, so that no files can be created there while
+   * Make the directory underneath the mount immutable, so that no files can be created there while
    * nothing is mounted. It stays immutable until `freeMountPoint` is called. Default false.
    */
   readonly guardFolder?: boolean;
@@ -66,7 +66,8 @@ export interface FuseSession {
    */
   notify(bytes: Uint8Array): void;
   /**
-   * Unmounts even if files are open; programs that use them get errors. `onClosed` reports the end.
+   * Unmounts even if files are open; programs that use them get errors. `onClosed` is called on
+   * completion.
    */
   unmount(): void;
 }

@@ -3,7 +3,8 @@ import type { ResourceId } from "../base/id.ts";
 import type { TcpConnection, TcpEvents } from "./tcp_port.ts";
 
 /**
- * What drivers of virtual machines need from the host. All calls except `connect` return at once.
+ * What drivers of virtual machines need from the host. All calls except `connect` return
+ * immediately.
  */
 export interface GuestPort {
   /**
@@ -12,7 +13,7 @@ export interface GuestPort {
   kvm(): boolean;
   /**
    * Describes the processor that a virtual machine sees with host passthrough: its model and
-   * features. The texts of two hosts are equal only if their processors are.
+   * features. Two hosts return the same text only if their processors are identical.
    */
   processor(): string;
   /** The path prefix of a virtual machine's sockets, which only root can access. */
@@ -24,7 +25,7 @@ export interface GuestPort {
    * of the directory that contains it as `keys.psk`, or why it could not be stored, as a clause.
    */
   keepKey(id: ResourceId, text: string): string;
-  /** Deletes the key of a migration, which QEMU has read or which is no longer needed. */
+  /** Deletes a migration key after QEMU has read it, or when it is no longer needed. */
   forgetKey(id: ResourceId): void;
   /** Returns why interfaces cannot be attached to this bridge; null if they can. */
   bridgeFault(bridge: string): string | null;

@@ -87,7 +87,7 @@ export interface ClockPort {
   timer(fire: () => void): TimerHandle;
 }
 
-/** A timer, which fires once for each time that is set. */
+/** A timer, which fires once each time it is set. */
 export interface TimerHandle {
   /** Sets the time; `NEVER` disables the timer. */
   set(at: Instant): void;
@@ -143,9 +143,9 @@ export interface ResourceUsage {
   readonly cores: number;
 }
 
-/** What the host has, and what uses it. */
+/** The host's capacity and its current usage. */
 export interface HostSizes {
-  /** All memory and all processors of the host. */
+  /** The host's total memory and number of processors. */
   readonly memory: number;
   readonly cores: number;
   /** Memory that is not available to a new program, in bytes. */

@@ -32,7 +32,7 @@ export interface Operation {
   /**
    * `start`: processes that the command leaves running belong to the resource; allowed only after
    * {@link ProcessPort.hold}. `look`: a check, which leaves no process running. `undo`: a cleanup,
-   * which leaves no process running, and goes on when the resources are killed.
+   * which leaves no process running, and continues when the resources are killed.
    */
   readonly role: "start" | "look" | "undo";
   /** `stdout` omits the error output, for results that are parsed. */
@@ -41,7 +41,7 @@ export interface Operation {
 
 /** The result of an operation. */
 export interface OperationResult {
-  /** The command's exit status; null if it did not exit by itself. */
+  /** The command's exit status; null if it did not exit normally. */
   readonly status: number | null;
   /**
    * Why there is no exit status. `absent`: this host does not have the program. `unstarted`: the
@@ -56,7 +56,7 @@ export interface OperationResult {
   readonly output: string;
 }
 
-/** Maximum number of characters that are kept of an operation's output. */
+/** Maximum number of characters that are kept from an operation's output. */
 export const OPERATION_OUTPUT_MAX = 256 * 1024;
 
 /**
@@ -90,7 +90,7 @@ export interface AgentPlaces {
   /** The value of OCF_ROOT. */
   readonly ocf: string;
   /**
-   * PATH for the programs that agents run. First in it are pentad's replacements for cluster tools.
+   * PATH for the programs that agents run. It begins with pentad's replacements for cluster tools.
    */
   readonly path: string;
 }
@@ -102,12 +102,12 @@ export interface AgentPlaces {
  */
 export interface ProcessPort {
   readonly places: AgentPlaces;
-  /** Starts the resource in a session of its own; on failure, returns the reason. */
+  /** Starts the resource in its own session; on failure, returns the reason. */
   start(spec: ProcessSpec, done: (failure: string | null) => void): void;
   /**
    * Stops a resource: sends SIGTERM, then SIGKILL after `graceMs`. Calls `done` once all its
-   * processes are gone, or with the reason for a failure. `killed`: SIGTERM did not end all of
-   * them.
+   * processes are gone, or with the reason for a failure. `killed`: SIGTERM did not terminate all
+   * of them.
    */
   stop(
     id: ResourceId,
@@ -139,7 +139,7 @@ export interface ProcessPort {
    * or everything is killed.
    */
   hold(held: Held, done: (failure: string | null) => void): void;
-  /** Replaces the record that {@link hold} made for a resource. */
+  /** Replaces the record that {@link hold} created for a resource. */
   amend(held: Held): void;
   /**
    * Called before a resource creates something other than a process, such as an address. Returns
@@ -158,16 +158,16 @@ export interface ProcessPort {
    * record.
    */
   undo(id: ResourceId, done: (failure: string | null) => void): void;
-  /** Deletes the record of a resource of which nothing is left on this host. */
+  /** Deletes the record of a resource that has nothing left on this host. */
   free(id: ResourceId): void;
   /**
-   * Kills all processes of all resources at once and removes whatever else the resources created;
-   * calls `done` when everything is gone.
+   * Kills all processes of all resources immediately and removes whatever else the resources
+   * created; calls `done` when everything is gone.
    */
   killAll(done: (failure: string | null) => void): void;
   /**
-   * Lists the resources that run or are recorded here now, whichever process started them. There is
-   * no answer if the records cannot be read: the caller asks again.
+   * Lists the resources that run or are recorded here now, whichever process started them. If the
+   * records cannot be read, `done` is not called, and the caller retries.
    */
   list(done: (running: readonly ResourceId[]) => void): void;
   /**
@@ -175,14 +175,14 @@ export interface ProcessPort {
    * because an older version started it.
    */
   sumOf(id: ResourceId): string | null;
-  /** Registers a listener, which is called whenever a resource's main process exits by itself. */
+  /** Registers a listener, which is called whenever a resource's main process exits on its own. */
   onExit(listener: (id: ResourceId, how: string) => void): void;
   /** Tells the keeper, a separate process, when to kill all resources unless told a later time. */
   guardUntil(until: Instant): void;
 }
 
 /**
- * How far a failure reaches. `once`: the operation may be retried on this node. `node`: only on
+ * The scope of a failure. `once`: the operation may be retried on this node. `node`: only on
  * other nodes. `everywhere`: on no node.
  */
 export type FailureScope = "once" | "node" | "everywhere";

@@ -1,4 +1,4 @@
-/** The port of TCP connections; see `ports.ts`. @module */
+/** The interface to TCP connections; see `ports.ts`. @module */
 
 /** Accepts and opens TCP connections. Addresses are `HOST:PORT`. */
 export interface TcpPort {

@@ -13,10 +13,10 @@ export const AUTHORIZED_KEYS = "priv/authorized_keys";
 export const AUTHORIZED_KEYS_BYTES_MAX = 256 * 1024;
 /**
  * A node's key may log in to other nodes and run programs, which `deploy` and copying files need.
- * These options forbid it to forward ports, agents or X11.
+ * These options disable port, agent and X11 forwarding.
  */
 const OPTIONS = "no-agent-forwarding,no-port-forwarding,no-X11-forwarding,no-user-rc";
-/** Marks the lines that pentad wrote, as opposed to those of administrators. */
+/** Marks the lines that pentad wrote, as opposed to those that administrators added. */
 const MARK = "pentad:";
 
 /**
@@ -37,7 +37,8 @@ export function withNodeKey(text: string, node: string, key: PublicKey): string 
 }
 
 /**
- * Returns the file without the node's line; null if it has none. Lines of administrators are kept.
+ * Returns the file without the node's line; null if it has none. Lines that administrators added
+ * are kept.
  */
 export function withoutNodeKey(text: string, node: string): string | null {
   const lines = text.split("\n");
@@ -47,7 +48,7 @@ export function withoutNodeKey(text: string, node: string): string | null {
 
 /**
  * Returns the file without pentad's lines for nodes that are not in `nodes`; null if nothing would
- * change. Lines of administrators are kept.
+ * change. Lines that administrators added are kept.
  */
 export function withOnlyNodes(text: string, nodes: readonly string[]): string | null {
   const lines = text.split("\n");
@@ -59,7 +60,7 @@ export function withOnlyNodes(text: string, nodes: readonly string[]): string | 
 }
 
 /**
- * Returns the file with the new name of a node in the line of its key; null if the node has no
+ * Returns the file with the node renamed in its key's line; null if the node has no
  * line.
  */
 export function withRenamedNode(text: string, from: string, to: string): string | null {
@@ -77,7 +78,7 @@ export function ownerOf(line: string): string | null {
   return !line.startsWith("#") && isNodeName(name) && keyIn(line) !== null ? name : null;
 }
 
-/** The key in a line, after any options, which may contain quoted blanks. */
+/** The key in a line, after any options, which may contain quoted spaces. */
 export function keyIn(line: string): PublicKey | null {
   if (line.trimStart().startsWith("#")) return null;
   const words = line.trim().split(/\s+/);

@@ -26,7 +26,8 @@ import { decodeHello, encodeAnswer, type Hello, JOIN_VERSION } from "./wire.ts";
 /** Maximum number of joins in progress. */
 const PENDING_MAX = 16;
 /**
- * Length of a ticket's ID, which is the first part of the random bytes from which a ticket is made.
+ * Length of a ticket's ID, which is the first part of the random bytes that a ticket is generated
+ * from.
  */
 const ID_BYTES = 16;
 
@@ -112,8 +113,8 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
 
   /**
    * Called when the node's keys have been stored, or storing them has failed. Revokes all tickets
-   * if the cluster key has changed: a key is renewed because a stranger may have it, and a stranger
-   * who also has a ticket could get the new key with it.
+   * if the cluster key has changed: a key is renewed because an attacker may have it, and an
+   * attacker who also has a ticket could use it to get the new key.
    */
   #onStored(ok: boolean, now: Instant): JoinEffect[] {
     const before = this.keys.clusterKey;
@@ -134,9 +135,9 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
   }
 
   /**
-   * Revokes the tickets whose ID begins with `start`. A host that waits for its admission with such
-   * a ticket is refused now and gets no key, even if the change that makes it a member is committed
-   * later. A host that is already a member stays one.
+   * Revokes the tickets whose ID begins with `start`. A host that is waiting for admission with
+   * such a ticket is refused now and gets no key, even if the change that makes it a member is
+   * committed later. A host that is already a member stays one.
    */
   #end(start: string): JoinEffect[] {
     const effects: JoinEffect[] = [];
@@ -240,9 +241,9 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
       return this.#welcome(session, known);
     }
     if (known !== undefined) {
-      const why =
-        `"${hello.name}" has already joined with another ticket: if that join never finished, repeat ` +
-        `it with the old ticket; otherwise, run pentad config member remove ${hello.name} first`;
+      const why = `"${hello.name}" has already joined with another ticket: if that join never ` +
+        `finished, retry it with the old ticket; otherwise, run pentad config member remove ` +
+        `${hello.name} first`;
       return this.#refuse(session, hello, problem("join.refused", why));
     }
     // The host repeated its hello while its membership change is in progress: the answer goes to
@@ -306,7 +307,10 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
     return null;
   }
 
-  /** Answers a host that may not join, and reports it once, however often the host asks. */
+  /**
+   * Refuses a host that may not join, and reports the refusal only once, however often the host
+   * retries.
+   */
   #refuse(session: number | null, hello: Hello | null, refused: Problem): JoinEffect[] {
     if (session === null) return [];
     const effects: JoinEffect[] = [];

@@ -41,7 +41,7 @@ export interface JoinOptions extends KeyRing {
   readonly self: NodeId;
   readonly boot: BootId;
   readonly spec: ClusterSpec;
-  /** The wall clock that dates transactions; the dates are only displayed. */
+  /** The wall clock used to timestamp transactions; the timestamps are for display only. */
   readonly wall: Wall;
   readonly startedAt: Instant;
 }

@@ -10,7 +10,7 @@ import { sha256 } from "../base/codec/seal.ts";
 /** The cluster's known_hosts file in the replicated tree. */
 export const KNOWN_HOSTS = "priv/known_hosts";
 /**
- * Maximum size of a known_hosts file in bytes; that of a cluster of 64 nodes has about 200 lines.
+ * Maximum size of a known_hosts file in bytes; the file for a 64-node cluster has about 200 lines.
  */
 export const KNOWN_HOSTS_BYTES_MAX = 256 * 1024;
 /** Maximum length of a key in base64: enough for an RSA key of 16,384 bits. */
@@ -80,7 +80,7 @@ export function isKnownKey(text: string, name: string, { type, blob }: PublicKey
 }
 
 /**
- * Returns a known_hosts file in which these names have exactly these keys. Lines of other hosts,
+ * Returns a known_hosts file in which these names have exactly these keys. Lines for other hosts,
  * hashed names and comments are kept. Null if nothing would change.
  */
 export function withHost(

@@ -1,6 +1,6 @@
 /**
  * Progress of a renewal of the cluster key, as stored in a file of the replicated tree. Each node
- * acknowledges every stage in a file of its own beside it. Pure.
+ * acknowledges every stage in its own file next to that one. Pure.
  *
  * `offer`: the next key is in the file; every node stores it and also accepts packets sealed with
  * it. `use`: every node has the next key, and now seals with it. `done`: every node seals with it,
@@ -14,7 +14,7 @@ import { type KeyRing, keysOf } from "../base/cluster/key_ring.ts";
 import { deriveKey, KEY_BYTES, NONCE_BYTES, open, seal, TAG_BYTES } from "../base/codec/seal.ts";
 
 /**
- * The file that holds the key note, which says how far the renewal has got. Only root can read it,
+ * The file that holds the key note, which records the renewal's progress. Only root can read it,
  * like everything below `priv`.
  */
 export const KEY_FILE = "priv/cluster-key";
@@ -24,7 +24,7 @@ const SEALED_DIGITS = 2 * (NONCE_BYTES + KEY_BYTES + TAG_BYTES);
 const ID_BYTES = 8;
 const FORM = 1;
 
-/** How far a renewal has got. */
+/** The stage that a renewal has reached. */
 export type KeyStage = "offer" | "use" | "done";
 
 /** Content of the key file. */
@@ -32,7 +32,7 @@ export interface KeyNote {
   readonly stage: KeyStage;
   /** The {@link keyId} of the key that the note offers, or that is in use. */
   readonly id: string;
-  /** Nonce and encrypted key in hex; empty in the stage `done`. */
+  /** Nonce and encrypted key in hex; empty in the `done` stage. */
   readonly sealed: string;
 }
 

@@ -1,12 +1,12 @@
 /**
  * The tickets that this node has issued: which are valid, and which host uses each. Pure.
  *
- * A member admits a host by a message, the welcome; the first one uses up the ticket. A host that
- * did not receive its welcome (it crashed, or the network failed) repeats its join request with the
- * same ticket, name and addresses, and is welcomed again as the same member; any other host with
- * that ticket is refused. The ticket becomes invalid once the new member is heard, which proves
- * that it has the cluster key, or is removed. Otherwise anybody who reads the ticket later could
- * repeat the join request, because name and addresses are not secret.
+ * A member admits a host by sending it a welcome message; the first welcome uses up the ticket. A
+ * host that did not receive its welcome (it crashed, or the network failed) repeats its join
+ * request with the same ticket, name and addresses, and is welcomed again as the same member; any
+ * other host with that ticket is refused. The ticket becomes invalid once the new member is heard
+ * from, which proves that it has the cluster key, or is removed. Otherwise anybody who reads the
+ * ticket later could repeat the join request, because name and addresses are not secret.
  *
  * @module
  */
@@ -74,7 +74,7 @@ export class OpenTickets {
       });
   }
 
-  /** Why a ticket admits nobody any more; null if it is valid. */
+  /** Why a ticket no longer admits any host; null if it is valid. */
   refusalOf(id: string): Problem | null {
     const ticket = this.#tickets.get(id);
     if (ticket === undefined) {
@@ -108,7 +108,7 @@ export class OpenTickets {
     if (ticket !== undefined) ticket.usedBy = null;
   }
 
-  /** Invalidates the tickets with which these members joined. */
+  /** Invalidates the tickets that these members joined with. */
   spend(members: readonly Member[]): void {
     if (members.length === 0) return;
     for (const ticket of this.#tickets.values()) {

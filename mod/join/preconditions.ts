@@ -99,7 +99,7 @@ export function findings(here: Description, there: Description, tookMs: number):
 
 /**
  * The problems that prevent the cluster of `there` from removing this host. If this host is not a
- * member, a member with its name is another host, whose keys must be kept.
+ * member, a member with its name is a different host, whose keys must be kept.
  */
 export function undoFindings(here: Description, there: Description): Finding[] {
   if (here.cluster === null) return taken(here, there);

@@ -41,7 +41,7 @@ export class Renewal {
   #tries = 0;
   #retryAt: Instant = NEVER;
   /**
-   * The key ID in the last key note that fitted none of this node's keys. The same note is not
+   * The key ID in the last key note that matched none of this node's keys. The same note is not
    * logged again.
    */
   #strange = "";
@@ -104,7 +104,7 @@ export class Renewal {
   }
 
   /**
-   * Handles the outcome of this node's acknowledgement; false if the outcome is of another
+   * Handles the outcome of this node's acknowledgement; false if the outcome belongs to another
    * proposal.
    */
   onOutcome(tag: Tag, outcome: Outcome, now: Instant): boolean {

@@ -1,9 +1,9 @@
 /**
  * A one-time ticket: everything that the invited host must know, in one line of text.
  *
- * The secret is the pre-shared key of one encrypted session; the ID, sent in clear, tells which
- * ticket it is. The cluster ID lets the joiner name the cluster. Apart from that, the ticket
- * reveals only addresses of members.
+ * The secret is the pre-shared key of one encrypted session; the ID, sent in the clear, identifies
+ * the ticket. The cluster ID lets the joiner name the cluster. Apart from that, the ticket reveals
+ * only addresses of members.
  *
  * @module
  */

@@ -50,8 +50,8 @@ export type NodeEvent =
 type Own<Effect> = Exclude<Effect, CommonEffect>;
 
 /**
- * All effects of a node, to be carried out in order. Facts and sayings (lines of the event log) are
- * only for observers.
+ * All effects of a node, to be carried out in order. Facts and `say` effects (lines of the event
+ * log) are only for observers.
  */
 export type NodeEffect =
   & (
@@ -142,7 +142,7 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
   start(now: Instant): NodeEffect[] {
     const tick = (stream: StreamName): StreamEvent => ({ stream, event: { kind: "tick" } });
     // The config core starts first, and the other cores receive all its facts before they start:
-    // otherwise they would count votes by a cluster spec that may be long outdated.
+    // otherwise they would count votes using a cluster spec that may be badly out of date.
     const effects = this.#run([tick("config")], now);
     const others = STREAMS.filter((stream) => stream !== "config");
     return [...effects, ...this.#run(others.map(tick), now)];
@@ -151,8 +151,8 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
   step(event: NodeEvent, now: Instant): NodeEffect[] {
     if (event.stream !== "node") return this.#run([event], now);
     if (event.event.kind === "request") return this.#run(served(event.event.request), now);
-    // With many resources a step takes long: a heartbeat that is due goes out first, and the other
-    // cores run in the next step, which follows at once.
+    // With many resources a step is slow, so a heartbeat that is due goes out first, and the other
+    // cores run in the next step, which follows immediately.
     const beats = this.ha.isLarge && this.heartbeat.deadline() <= now;
     const due = beats
       ? ["heartbeat"] as const
@@ -206,7 +206,7 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
     const queue = [...events];
     const effects: NodeEffect[] = [];
     for (let at = 0; at < queue.length; at++) {
-      assert(at < FOLLOW_MAX, "Streams come to rest after each event");
+      assert(at < FOLLOW_MAX, "The cores settle after each event");
       const { stream, event } = queue[at] as StreamEvent;
       const core = this[stream] as unknown as AnyCore;
       this.#stepping = stream;

@@ -1,4 +1,4 @@
-/** What each member has for resources. @module */
+/** The capacity that each member has available for resources. @module */
 import type { NodeId } from "../base/id.ts";
 import type { StatusSource } from "./status_source.ts";
 import type { NodeSizeStatus } from "./view.ts";

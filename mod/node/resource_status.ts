@@ -17,14 +17,16 @@ type Shown = HaView["resources"][number];
 /** States of a resource that is assigned to a node but not known to run there. */
 const COMES: ReadonlySet<string> = new Set(["request_start", "relocate", "fence"]);
 const KILLED =
-  "no majority hears this node, so no resource may run here: this one was killed if it was running, " +
+  "no majority hears from this node, so nothing may run here: this resource was killed if it " +
+  "was running, " +
   "and will start once there is a quorum";
 
 /**
- * A node that has just started keeps its lease without a quorum, but cannot know whether it was
- * removed meanwhile, and its resources were started elsewhere.
+ * A node that has just started keeps its lease without a quorum, but cannot know whether it has
+ * been removed in the meantime and its resources started elsewhere.
  */
-const UNSURE = "without a quorum, this node cannot know whether another one runs it now; it will " +
+const UNSURE =
+  "without a quorum, this node cannot know whether another node is running it; it will " +
   "start once there is a quorum";
 
 /** The status of all resources at this moment, in no particular order. */
@@ -127,9 +129,9 @@ function undescribed(source: StatusSource): (id: ResourceId) => ResourceStatus {
     unguarded && state !== "dead" && node !== self && isSilent(source, node)
   ).map(({ node }) => nameOf(spec, node));
   const reason = first === undefined
-    ? "the manager has not decided about it yet"
+    ? "the manager has not made a decision about it yet"
     : `${first} fell silent while HA was disarmed, and may still be running this resource: bring ` +
-      `${first} back or, if it is off for good, pentad node confirm-dead ${first}`;
+      `${first} back or, if it is off for good, run pentad node confirm-dead ${first}`;
   return (id) => ({ id, state: "unknown", wanted: "started", node: null, reason, detail: "" });
 }
 

@@ -228,13 +228,13 @@ function fenceFaults(devices: HaView["fenceDevices"]): Pick<HaModeStatus, "fence
   return ill.length === 0 ? {} : { fence_devices: ill.slice(0, FAULTS_MAX) };
 }
 
-/** Returns the first errors, followed by one entry that tells how many more there are. */
+/** Returns the first errors, followed by one entry that states how many more there are. */
 function someOf(faults: readonly FileFault[]): readonly FileFault[] {
   const last = faults[FAULTS_MAX];
   if (last === undefined) return faults;
   const why = `${
     faults.length - FAULTS_MAX
-  } more errors from this line on; to list them: pentad ha list`;
+  } more errors from this line on; run pentad ha list to see them`;
   return [...faults.slice(0, FAULTS_MAX), { ...last, why }];
 }
 
@@ -324,7 +324,7 @@ function nodeStatus(
   const vitals: Vitals | null = isSelf ? board.vitals : health?.vitals ?? null;
   const peer = source.node.heartbeat.view().peers.find((each) => each.node === member.id);
   const up = peer?.links.filter((link) => link.up).length ?? 0;
-  // A link works only if both nodes have it, so the member's further links do not count.
+  // A link works only if both nodes have it, so the member's additional links do not count.
   const links = Math.min(member.links.length, memberOf(source.spec, self)?.links.length ?? 0);
   const rtts = peer?.links.flatMap((link) => link.rttMs ?? []) ?? [];
   const out = peer?.links.slice(0, links).filter((link) => !link.up) ?? [];
@@ -366,7 +366,7 @@ function nodeStatus(
   };
 }
 
-/** True if no majority hears the member; the same as `isLost` of the HA core. */
+/** True if no majority hears from the member; the same as `isLost` of the HA core. */
 function isLost({ board }: StatusSource, member: NodeId): boolean {
   const state = board.members.get(member)?.state;
   return state === "down" || state === "unheard";
@@ -374,7 +374,7 @@ function isLost({ board }: StatusSource, member: NodeId): boolean {
 
 /**
  * The value of `NodeStatus.proofs`. `armed`: the member's newest heartbeat says that a watchdog
- * guards it. If the member is silent, what the manager recorded counts instead.
+ * guards it. If the member is silent, the value that the manager recorded is used instead.
  */
 function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonly ProofAhead[] {
   const { spec, board, node, self } = source;
@@ -387,7 +387,7 @@ function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonl
   // Storage proves a death only if every disk with data can reject the dead node. A remote witness
   // holds no data.
   const data = disks.filter(({ kind }) => kind !== "witness");
-  // The manager does not fence a node from the disks while some member still hears it.
+  // The manager does not fence a node from the disks while some member still hears from it.
   const isHeard = board.members.get(member)?.state === "unheard";
   return proofsAhead({
     silentMs: isSilent ? Math.max(0, board.members.get(member)?.silentMs ?? 0) : 0,
@@ -396,7 +396,7 @@ function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonl
     disks: disks.some(({ state }) => state === "ready"),
     fences: !isHeard && data.length > 0 &&
       data.every(({ state, reservation }) => state === "ready" && reservation !== null),
-    // A node in maintenance is not switched off: somebody may be working on it.
+    // A node in maintenance is not switched off: an administrator may be working on it.
     fenceAgentMs: entry?.maintenance === true
       ? null
       : fenceProofMs(fenceDevices, nameOf(spec, member)),

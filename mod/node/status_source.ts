@@ -17,7 +17,7 @@ export interface StatusSource {
   now(): Instant;
 }
 
-/** True if this node does not hear the member. */
+/** True if this node is not receiving heartbeats from the member. */
 export function isSilent({ board }: Pick<StatusSource, "board">, member: NodeId): boolean {
   const state = board.members.get(member)?.state ?? "unknown";
   return state === "down" || state === "unknown";

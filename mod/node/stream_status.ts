@@ -90,7 +90,7 @@ function storageOf({ spec, node }: StatusSource): StreamStatus {
       `${ready}/${disks.length} disks ready${witnessHeld ? ", witness vote held" : ""}`,
       ...tested === "" ? [] : [tested],
       ...degraded,
-      // The verdict tells in advance which node would win the tie-break.
+      // The verdict predicts which node would win the tie-break.
       ...spec.witness === null ? [] : [verdict],
     ].join("; "),
   };

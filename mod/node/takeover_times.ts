@@ -39,7 +39,7 @@ function timesOf(
   const has = (proof: string) => proofs.find((each) => each.proof === proof);
   const agent = has("fence-agent");
   // How long the fence agent takes is known only for a node that is not silent: for a silent one,
-  // `in_ms` is only the rest of that time.
+  // `in_ms` is only the remaining time.
   const isWhole = self || deadIn === null;
   return proofTimes({
     armed: has("wait") !== undefined,

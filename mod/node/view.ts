@@ -21,7 +21,7 @@ export interface StatusDocument {
   readonly votes: { readonly present: number; readonly expected: number; readonly needed: number };
   readonly armed: boolean;
   /**
-   * The name that the watchdog in use gives itself, for example `Software Watchdog`; `no watchdog`
+   * The name that the active watchdog reports, for example `Software Watchdog`; `no watchdog`
    * if there is none.
    */
   readonly watchdog: string;
@@ -29,10 +29,13 @@ export interface StatusDocument {
   readonly watchdog_why?: string | undefined;
   /** This node's lease. */
   readonly guard: {
-    /** `suspended`: HA is disarmed, and resources here run on without a lease. */
+    /** `suspended`: HA is disarmed, and resources here keep running without a lease. */
     readonly state: "held" | "lapsed" | "suspended";
     readonly margin_ms: number;
-    /** What ran here and cannot be killed. Until it is gone, there is no new lease. */
+    /**
+     * Leftover processes on this node that cannot be killed. No new lease is granted until they
+     * exit.
+     */
     readonly left?: string | undefined;
   };
   /** Name of the node that holds the manager lock. */
@@ -69,17 +72,19 @@ export interface StatusDocument {
   /** The newest incident since this node's daemon started; absent if there was none. */
   readonly incident?: IncidentStatus | undefined;
   /**
-   * Network paths to other members that drop the longest packets that this host sends; absent if
+   * Network paths to other members that drop the largest packets that this host sends; absent if
    * there are none.
    */
   readonly narrow_paths?: readonly NarrowPathStatus[] | undefined;
-  /** Links on which this node misses many heartbeats of other members; absent if there are none. */
+  /**
+   * Links on which this node misses many heartbeats from other members; absent if there are none.
+   */
   readonly lossy_paths?: readonly LossyPathStatus[] | undefined;
   /** Other members with little space left for their state directory; absent if there are none. */
   readonly low_space?: readonly string[] | undefined;
-  /** Disks of which two nodes have a copy each; absent if there are none. */
+  /** Disks that are mirrored on two nodes; absent if there are none. */
   readonly disks?: readonly DiskStatus[] | undefined;
-  /** Directories of which other nodes receive snapshots; absent if there are none. */
+  /** Directories whose snapshots are sent to other nodes; absent if there are none. */
   readonly scheduled_copies?: readonly ScheduledStatus[] | undefined;
   /** Databases that one node writes to while others follow; absent if there are none. */
   readonly databases?: readonly DatabaseStatus[] | undefined;
@@ -100,10 +105,10 @@ export interface StatusDocument {
   readonly interfaces: readonly InterfaceStatus[];
 }
 
-/** A disk of which two nodes have a copy each. */
+/** A disk that is mirrored on two nodes. */
 export interface DiskStatus {
   readonly name: string;
-  /** The device that people use: /dev/drbdN. */
+  /** The device that applications use: /dev/drbdN. */
   readonly device: string;
   readonly nodes: readonly string[];
   /** The nodes whose copies contain all data, and since when (RFC 3339, UTC). */
@@ -111,31 +116,37 @@ export interface DiskStatus {
   readonly since: string;
   /** Size of the device; null on a node without a copy. */
   readonly size_bytes: number | null;
-  /** True while writes on this node stand still, until a majority has recorded that the other copy is old. */
+  /**
+   * True while writes on this node are blocked, waiting until a majority has recorded that the
+   * other copy is old.
+   */
   readonly waits: boolean;
-  /** What this node's DRBD does with all blocks; null if nothing is under way, or this node has no copy. */
+  /**
+   * Progress of a whole-disk DRBD operation on this node; null if nothing is under way, or this
+   * node has no copy.
+   */
   readonly work: {
     readonly doing: "copying" | "comparing";
     readonly percent: number;
     readonly left_ms: number | null;
   } | null;
-  /** Why nodes have no usable copy, if something is wrong there. */
+  /** Errors that leave nodes without a usable copy. */
   readonly faults: readonly { readonly node: string; readonly why: string }[];
 }
 
-/** A directory of one node, of which other nodes receive a snapshot at intervals. */
+/** A directory on one node whose snapshots are periodically sent to other nodes. */
 export interface ScheduledStatus {
   readonly name: string;
   readonly path: string;
   /** The node whose data is current. */
   readonly source: string;
   readonly max_loss_ms: number;
-  /** What the other nodes have. */
+  /** The copies on the other nodes. */
   readonly copies: readonly {
     readonly node: string;
     /** Everything that was written before this time is in the copy (RFC 3339, UTC); null without a copy. */
     readonly as_of: string | null;
-    /** What keeps the node from receiving newer copies; null if nothing does. */
+    /** The error that prevents the node from receiving newer copies; null if there is none. */
     readonly fault: string | null;
   }[];
 }
@@ -143,15 +154,18 @@ export interface ScheduledStatus {
 /** A database that one node writes to while others follow. */
 export interface DatabaseStatus {
   readonly name: string;
-  /** The node that became the writer last; null if none has. Whether it writes, its resource shows. */
+  /**
+   * The most recent writer; null if there has been none. The state of its resource shows whether it
+   * is still writing.
+   */
   readonly writer: string | null;
   readonly nodes: readonly string[];
   /** The nodes that have every confirmed transaction, and since when (RFC 3339, UTC). */
   readonly current: readonly string[];
   readonly since: string;
-  /** The nodes whose data is kept as it is, because a person has given it up. */
+  /** The nodes whose data is left untouched, because an administrator has abandoned it. */
   readonly kept_apart: readonly string[];
-  /** What keeps nodes from their part. */
+  /** Errors that prevent nodes from running their instances. */
   readonly faults: readonly { readonly node: string; readonly why: string }[];
 }
 
@@ -190,7 +204,7 @@ export interface HaModeStatus {
    * names differ only in letter case; absent if there are none.
    */
   readonly remarks?: readonly FileFault[] | undefined;
-  /** Files without effect, each with the path that was probably meant; absent if there are none. */
+  /** Ignored files, each with the path that was probably intended; absent if there are none. */
   readonly misnamed?: readonly MisnamedStatus[] | undefined;
   /** Fence devices that this node found unable to fence; absent if there are none. */
   readonly fence_devices?: readonly FenceFault[] | undefined;
@@ -203,7 +217,7 @@ export interface FenceFault {
   readonly why: string;
 }
 
-/** A file of the replicated tree that nobody reads because of its name. */
+/** A file of the replicated tree that is ignored because of its name. */
 export interface MisnamedStatus {
   readonly file: string;
   readonly meant: string;
@@ -237,7 +251,7 @@ export interface NarrowPathStatus {
   readonly takes: number;
 }
 
-/** A link that loses many heartbeats of a member, but not all. */
+/** A link that loses many heartbeats from a member, but not all. */
 export interface LossyPathStatus {
   readonly node: string;
   /** The member's `HOST:PORT`, as in the cluster spec. */
@@ -254,7 +268,7 @@ export interface StallStatus {
   readonly what: string;
 }
 
-/** An unexpected end of this node's daemon. */
+/** An unexpected exit of this node's daemon. */
 export interface DeathStatus {
   /** When the daemon was last known to be alive: RFC 3339, UTC. */
   readonly at: string;
@@ -263,7 +277,7 @@ export interface DeathStatus {
   readonly ran: readonly string[];
 }
 
-/** An incident in a few words; `pentad explain` tells the rest. */
+/** An incident in a few words; `pentad explain` shows the details. */
 export interface IncidentStatus {
   /** Times of its first and its last event: RFC 3339, UTC. */
   readonly from: string;
@@ -285,7 +299,7 @@ export interface MountStatus {
 export interface BackupStatus {
   /** `none`: no backup yet. `failed`: the last attempt failed. */
   readonly state: "none" | "ok" | "failed";
-  /** When the newest backup was made: RFC 3339, UTC. */
+  /** When the newest backup was created: RFC 3339, UTC. */
   readonly at: string | null;
   readonly file: string | null;
   /** Why the last attempt failed. */
@@ -300,8 +314,8 @@ export interface NodeStatus {
   readonly id: number;
   readonly self: boolean;
   /**
-   * Boot ID of the member's current incarnation; null if the answering node has never heard the
-   * member.
+   * Boot ID of the member's current incarnation; null if the answering node has never heard from
+   * the member.
    */
   readonly boot: string | null;
   readonly role: "voter" | "learner";
@@ -312,8 +326,8 @@ export interface NodeStatus {
    */
   readonly failed?: string | undefined;
   /**
-   * `self` for the answering node. Otherwise, for example, `1/2`: one link works, of the two that
-   * both nodes have.
+   * `self` for the answering node. Otherwise, for example, `1/2`: one of the two links that both
+   * nodes have is working.
    */
   readonly links: string;
   /**
@@ -322,12 +336,13 @@ export interface NodeStatus {
    */
   readonly links_out: readonly string[];
   /**
-   * True if the answering node hears the member, but the member does not hear the answering node;
+   * True if the answering node receives heartbeats from the member, but not vice versa;
    * otherwise absent.
    */
   readonly one_way?: true | undefined;
   /**
-   * How often the answering node lost contact to the member in the last ten minutes; absent if never.
+   * How often the answering node lost contact with the member in the last ten minutes; absent if
+   * never.
    */
   readonly losses?: number | undefined;
   /**
@@ -346,7 +361,7 @@ export interface NodeStatus {
    * proven. Missing from daemons of older versions.
    */
   readonly proofs?: readonly ProofAhead[] | undefined;
-  /** Names of the members that this member reports to be in touch with, itself included. */
+  /** Names of the members that this member reports being in contact with, including itself. */
   readonly touches: readonly string[];
   readonly rtt_ms: number | null;
   /** Time since the member's last sign of life; null for the answering node. */
@@ -356,7 +371,7 @@ export interface NodeStatus {
   readonly load: number | null;
   readonly memory: number | null;
   readonly io_delay: number | null;
-  /** Missing if the member has not reported it, as versions before this one never do. */
+  /** Missing if the member has not reported its size; older versions never do. */
   readonly size?: NodeSizeStatus | undefined;
   /** Missing if the member has mains power, or no power supply that reports to pentad. */
   readonly battery?: "battery" | "low" | undefined;
@@ -372,13 +387,16 @@ export interface BootTestStatus {
   readonly said: string;
 }
 
-/** What a member has for resources. */
+/** The capacity that a member has available for resources. */
 export interface NodeSizeStatus {
   readonly cores: number;
   readonly memory_bytes: number;
-  /** Memory that other programs than the resources leave. */
+  /** Memory available to resources, after subtracting what other programs use. */
   readonly usable_bytes: number;
-  /** Usable memory that no resource on the member needs; negative if it needs more. */
+  /**
+   * Usable memory that no resource on the member needs; negative if the resources need more than is
+   * usable.
+   */
   readonly free_bytes: number;
 }
 
@@ -408,7 +426,9 @@ export interface ResourceStatus {
   readonly running_s?: number | null | undefined;
   /** The error that the resource's node reported at the last failure; empty if there was none. */
   readonly detail: string;
-  /** What the resource needs; missing if that is unknown, zero where it is. */
+  /**
+   * The resource's requirements; missing if both are unknown. If only one is unknown, it is zero.
+   */
   readonly size?: { readonly memory_bytes: number; readonly cores: number } | undefined;
   /**
    * The nodes that could not take the resource over now, with the reasons, such as an image that is still
@@ -421,7 +441,7 @@ export interface ResourceStatus {
 export interface GroupMembers {
   /** For example `group:shop`. */
   readonly id: string;
-  /** IDs of its resources, in the order in which they start. */
+  /** IDs of its resources, in start order. */
   readonly members: readonly string[];
 }
 
@@ -436,7 +456,7 @@ export interface StatusFailure {
   readonly mayRun: boolean;
 }
 
-/** The status document without its resources, of which a cluster may have ten thousand. */
+/** The status document without the resource list, which may have ten thousand entries. */
 export type Overview = Omit<StatusDocument, "resources">;
 
 /** One line of `pentad events` and of `GET /v1/events`. */
@@ -451,9 +471,9 @@ export interface EventLine {
   readonly code: string | null;
 }
 
-/** An event from the record that outlasts the daemon. */
+/** An event from the persistent event log, which survives daemon restarts. */
 export interface PastEvent extends Pick<EventLine, "at" | "stream" | "text" | "code"> {
-  /** Number in the record of this node. */
+  /** Sequence number in this node's event log. */
   readonly seq: number;
   /** The member that reported this about itself; null if this node did. */
   readonly node: string | null;
@@ -461,7 +481,7 @@ export interface PastEvent extends Pick<EventLine, "at" | "stream" | "text" | "c
   readonly args: Readonly<Record<string, string | number>>;
 }
 
-/** A regular sample of the state of a node, as its event record contains it. */
+/** A periodic sample of a node's state, as stored in its event log. */
 export interface SampleLine {
   readonly quorate: boolean;
   readonly margin_ms: number;
@@ -469,11 +489,14 @@ export interface SampleLine {
   readonly memory: number | null;
   readonly io_delay: number | null;
   readonly free_bytes: number | null;
-  /** For each other node: its name, its silence and the round trip time, in milliseconds. */
+  /**
+   * For each other node: its name, how long it has been silent, and the round trip time, in
+   * milliseconds.
+   */
   readonly peers: readonly (readonly [string, number | null, number | null])[];
   /**
-   * The heartbeat that was most late since the sample before: its node, its lateness and the interval
-   * of the profile, in milliseconds. Absent if none has arrived.
+   * The most delayed heartbeat since the previous sample: its sender, its delay and the profile's
+   * heartbeat interval, in milliseconds. Absent if none has arrived.
    */
   readonly late?: readonly [string, number, number];
 }

@@ -68,7 +68,7 @@ export const SERVED_BY: Readonly<Record<Request["request"], readonly StreamName[
   "storage.fence": ["storage"],
   "storage.distress": ["storage"],
   // Once the HA core reports that nothing runs here, the storage core writes the shutdown marker,
-  // and the config core hands over the leadership and no longer campaigns.
+  // and the config core hands over leadership and no longer campaigns.
   "ha.shutdown": ["storage", "config", "ha"],
   "ha.confirm-dead": ["ha"],
   "join.invite": ["join"],

@@ -1,12 +1,12 @@
 /**
- * Writes any plain data as a line of JSON and reads it again: also bytes, bigints, Maps, Sets and
- * numbers that JSON lacks, which events and effects contain. Pure.
+ * Serializes plain data to and from one line of JSON, including the values in events and effects
+ * that JSON cannot represent: bytes, bigints, Maps, Sets and special numbers. Pure.
  *
  * @module
  */
 import { fromHex, toHex } from "../base/codec/bytes.ts";
 
-/** The key of an object that stands for a value that JSON lacks. */
+/** The key that marks an object as the encoding of a value that JSON cannot represent. */
 const MARK = "$";
 
 /** Returns `value` as one line. */
@@ -33,7 +33,9 @@ export function parseData(line: string): unknown {
     if (kind === "bigint") return BigInt(String(of));
     if (kind === "number") return Number(of);
     const bytes = fromHex(String(of));
-    if (kind !== "bytes" || bytes === null) throw new SyntaxError(`"${kind}" is no kind of data`);
+    if (kind !== "bytes" || bytes === null) {
+      throw new SyntaxError(`"${kind}" is not a known data type`);
+    }
     return bytes;
   });
 }

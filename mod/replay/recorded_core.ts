@@ -24,7 +24,7 @@ export interface Beginning {
   readonly ahead: number;
 }
 
-/** What a node took in, and a checksum of what it decided. */
+/** The input of one step, and a checksum of the resulting effects. */
 export interface Entry {
   readonly now: Instant;
   readonly ahead: number;
@@ -35,7 +35,7 @@ export interface Entry {
   readonly crc: number;
 }
 
-/** When the effects of a step had been carried out. */
+/** Records when a step's effects finished executing. */
 export interface Settled {
   readonly settled: readonly [began: Instant, now: Instant];
 }

@@ -1,4 +1,8 @@
-/** Takes a node through a recording again, and checks that it decides the same. @module */
+/**
+ * Replays a recording through a node, and checks that the node makes the same decisions.
+ *
+ * @module
+ */
 import { withPauses } from "../base/slices.ts";
 import type { Instant } from "../base/time.ts";
 import { Wall } from "../base/wall.ts";
@@ -6,7 +10,7 @@ import { NodeCore, type NodeEffect } from "../node/mod.ts";
 import { parseData } from "./plain_data.ts";
 import { type Beginning, crcOf, type Entry, FORMAT, type Settled } from "./recorded_core.ts";
 
-/** The wall clock as it was. */
+/** The wall clock at the time of the recording. */
 class FormerWall extends Wall {
   #ahead: number;
 
@@ -30,7 +34,7 @@ export interface Replayed {
   readonly step: number;
   readonly now: Instant;
   readonly effects: readonly NodeEffect[];
-  /** False if the node decides differently now than it did then. */
+  /** False if the node decides differently now than it did in the recording. */
   readonly same: boolean;
 }
 
@@ -42,7 +46,9 @@ export class Replay {
   readonly version: string;
   #steps = 0;
 
-  /** `line` is the first line of the recording. Throws a SyntaxError if it is none. */
+  /**
+   * `line` is the first line of the recording. Throws a SyntaxError if it is not a valid header.
+   */
   constructor(line: string) {
     const beginning = parseData(line) as Beginning;
     if (beginning?.format !== FORMAT) throw new SyntaxError(`the first line is not "${FORMAT}"`);
@@ -52,7 +58,7 @@ export class Replay {
     this.#core = new NodeCore({ ...options, wall: this.#wall }, now);
   }
 
-  /** Takes the next line; null if it contains no step. */
+  /** Processes the next line; null if it contains no step. */
   next(line: string): Replayed | null {
     const entry = parseData(line) as Entry | Settled;
     if ("settled" in entry) {

@@ -22,7 +22,7 @@ import type { NodeEvent } from "../node/mod.ts";
 import { DiskDriver } from "../storage/block_driver.ts";
 import type { RuntimeOptions } from "./runtime_options.ts";
 
-/** Numbers that tell which core a frame on the peer channel belongs to. */
+/** Numbers that identify which core a frame on the peer channel belongs to. */
 export const PEER_STREAM = { config: 2, ha: 3 } as const;
 
 /** The drivers, which carry out a node's effects through its ports. */
@@ -137,7 +137,7 @@ export function closeDrivers({ udp, peer, persist, disk }: Drivers, speaks: bool
 /**
  * Stops all resources of a node that no longer takes part in the cluster, and only then disarms the
  * watchdog. Nothing feeds the watchdog in the meantime: if the resources do not stop in time, it
- * resets the host, which the other nodes rely on. Calls `done` when nothing runs any more.
+ * resets the host, which the other nodes rely on. Calls `done` once nothing is left running.
  */
 export function standDown(
   { action, watchdog }: Drivers,

@@ -1,6 +1,6 @@
 /**
- * What a failed node still tells the other members. These messages are repeated, because a member
- * may be out of reach at the time, and a later manager must receive them, too.
+ * The final messages that a failed node sends to the other members. They are resent, because a
+ * member may be unreachable at the time, and a later manager must receive them, too.
  *
  * @module
  */
@@ -16,7 +16,7 @@ export interface FarewellParts {
   readonly send: (to: NodeId, bytes: Uint8Array) => void;
 }
 
-/** Sends the last messages of one incarnation, again and again. */
+/** Repeatedly sends the final messages of one incarnation. */
 export class Farewell {
   readonly #parts: FarewellParts;
   readonly #timer: TimerHandle;

@@ -2,9 +2,9 @@
  * Runs one node: its state machine without I/O (`NodeCore`), its drivers and its ports. The daemon
  * and the simulator run this same class; they differ only in the ports that they pass to it.
  *
- * Events are processed one at a time: what a port reports while effects are being carried out waits
- * in the inbox. The effects of each event run in order. When the inbox is empty, the node's only
- * timer is set to the deadline of its state machine.
+ * Events are processed one at a time: anything that a port reports while effects are being carried
+ * out waits in the inbox. The effects of each event run in order. When the inbox is empty, the
+ * node's only timer is set to the deadline of its state machine.
  *
  * @module
  */
@@ -88,7 +88,7 @@ export class NodeRuntime {
   #farewell: Farewell | null = null;
   /** True if the resources of this node may still be running after it failed. */
   mayRun = false;
-  /** Sees what this node exchanges with others; null while nobody captures it. */
+  /** Observes this node's traffic; null while no capture is running. */
   tap: Tap | null = null;
 
   constructor(ports: Ports, options: RuntimeOptions) {
@@ -120,7 +120,7 @@ export class NodeRuntime {
     if (!("beginning" in verdict)) return this.#failDatabase(verdict.why, verdict.code);
     this.#database = database.renew(verdict.beginning, (content) => {
       if (this.#stopped) return;
-      // Do not try again: if a new database is damaged at once, the disk is at fault.
+      // Do not try again: if a new database is damaged immediately, the disk is at fault.
       if ("damaged" in content) this.#failDatabase(content.damaged);
       else this.#begin(content);
     });
@@ -164,7 +164,7 @@ export class NodeRuntime {
     { fuse, options, onLost }: MountOptions,
     done: (failure: FuseFailure | null) => void,
   ): void {
-    assert(this.#mount === null, "One mount at a time");
+    assert(this.#mount === null, "There is only one mount at a time");
     const mount = new FuseDriver({
       fuse,
       feed: (event) => this.#feed({ stream: "config", event }),
@@ -202,8 +202,8 @@ export class NodeRuntime {
   }
 
   /**
-   * Reads one page of the history of changes, including everything applied so far; `failure` tells
-   * why that is not possible.
+   * Reads one page of the history of changes, including everything applied so far; `failure`
+   * explains why that is not possible.
    */
   history(
     ask: HistoryRequest,
@@ -231,14 +231,14 @@ export class NodeRuntime {
 
   /**
    * After the node has stopped because of a {@link LASTING} problem: calls `done` once none of its
-   * resources runs any more; at once if none is being stopped.
+   * resources is still running, or immediately if none is being stopped.
    */
   onStoodDown(done: () => void): void {
     if (this.#standing === null) done();
     else this.#standing.push(done);
   }
 
-  /** Stops the node at once, as a crash would, without telling any other node. */
+  /** Stops the node immediately, as a crash would, without notifying any other node. */
   stop(): void {
     if (!this.#stopped) this.#mount?.close(nothing);
     this.#abandon();
@@ -248,8 +248,8 @@ export class NodeRuntime {
   }
 
   /**
-   * Stops taking part in the cluster, without telling the other nodes. The mount, if there is one,
-   * stays.
+   * Stops taking part in the cluster, without notifying the other nodes. The mount, if there is
+   * one, stays.
    */
   #abandon(): void {
     if (this.#stopped) return;
@@ -277,7 +277,7 @@ export class NodeRuntime {
     const core = this.#options.makeCore?.(options, now) ?? new NodeCore(options, now);
     this.#core = core;
     try {
-      assert(this.#database !== null, "An opened database is known");
+      assert(this.#database !== null, "The database has been opened");
       this.#drivers = this.#makeDrivers(this.#database);
     } catch (error) {
       return this.#fail(error instanceof Error ? error.message : String(error), "settings.invalid");
@@ -334,7 +334,7 @@ export class NodeRuntime {
 
   /**
    * Lets programs still read the tree after a {@link LASTING} problem. The node stays in this state
-   * until somebody repairs its disk. Without the mount, programs would write to the bare directory,
+   * until its disk is repaired. Without the mount, programs would write to the bare directory,
    * and other nodes would never receive those files.
    */
   #serveEnded({ stream, event }: NodeEvent): void {
@@ -366,7 +366,9 @@ export class NodeRuntime {
     if (!this.#stopped) this.#timer.set(this.#core.deadline());
   }
 
-  /** Runs one step. If it takes long, a heartbeat that falls due goes out in one of its pauses. */
+  /**
+   * Runs one step. If the step is slow, a heartbeat that falls due goes out in one of its pauses.
+   */
   #step(event: NodeEvent, began: Instant): NodeEffect[] {
     const core = this.node;
     const { clock } = this.#ports;
@@ -443,7 +445,7 @@ export class NodeRuntime {
   }
 
   /**
-   * Ends this node's lease at once: the host was restored to an earlier state of its memory, and
+   * Ends this node's lease immediately: the host was restored from an earlier memory snapshot, and
    * another node may have taken over the resources long ago.
    */
   #endRewound(why: string): void {
@@ -517,5 +519,5 @@ function nameOf({ stream, event }: NodeEvent): string {
 }
 
 function nothing(): void {
-  // Nothing waits for the end of the unmount.
+  // Nothing waits for the unmount to finish.
 }

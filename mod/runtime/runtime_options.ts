@@ -10,7 +10,7 @@ import type { NodeCore, NodeOptions } from "../node/mod.ts";
 import type { Fact, Saying } from "../streams.ts";
 
 /**
- * Problems that do not go away by themselves. A node that stops because of one also stops its
+ * Problems that do not go away on their own. A node that stops because of one also stops its
  * resources, and its process may keep running so that its state can be read: an immediate restart
  * would not help.
  */
@@ -29,7 +29,7 @@ export interface RuntimeOptions extends KeyRing {
   readonly home?: string | null;
   /**
    * Results of disk self-tests from earlier runs of this node's daemon. Their times are on the
-   * node's monotonic clock, which shows `now` at the moment.
+   * node's monotonic clock, whose current value is `now`.
    */
   readonly tests?: (now: Instant) => readonly PastTest[];
   /**
@@ -47,12 +47,15 @@ export interface RuntimeOptions extends KeyRing {
    * stored.
    */
   readonly storeKeys?: (keys: KeyRing, done: (ok: boolean) => void) => void;
-  /** Makes the node's state machine; by default, a {@link NodeCore}. */
+  /** Creates the node's state machine; by default, a {@link NodeCore}. */
   readonly makeCore?: (options: NodeOptions, now: Instant) => NodeCore;
   readonly onFact?: (fact: Fact) => void;
-  /** Receives what the HA cores of other members send, also what this node's HA core ignores. */
+  /**
+   * Receives all frames from the HA cores of other members, including those that this node's HA
+   * core ignores.
+   */
   readonly onHaFrame?: (from: NodeId, bytes: Uint8Array) => void;
-  /** Called when messages can reach another member again. */
+  /** Called when another member becomes reachable again. */
   readonly onConnected?: (node: NodeId) => void;
   readonly onSaying?: (saying: Saying) => void;
   /** Reports how long a step of the cores took, its effects included. */

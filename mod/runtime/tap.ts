@@ -2,7 +2,7 @@
 import type { NodeId } from "../base/id.ts";
 import type { NodeEffect, NodeEvent } from "../node/mod.ts";
 
-/** Gets everything that a node receives and sends, while somebody captures it. */
+/** Observes everything that a node receives and sends while a capture is running. */
 export interface Tap {
   /** Called after the node has processed the event. */
   received(event: NodeEvent): void;
@@ -10,7 +10,7 @@ export interface Tap {
   sent(effect: NodeEffect): void;
   /**
    * Called when a frame leaves on the peer channel, which may be later than its effect; `dropped`
-   * says why it does not, or is null.
+   * is the reason if the frame was dropped instead, or null.
    */
   sentFrame(
     to: NodeId,

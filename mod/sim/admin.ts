@@ -1,5 +1,5 @@
 /**
- * An administrator of a simulated cluster, who changes its configuration files and gives commands
+ * An administrator of a simulated cluster, who changes its configuration files and issues commands
  * through any node that accepts writes.
  *
  * @module
@@ -15,11 +15,11 @@ import { Happening } from "./world.ts";
 
 /** How long to wait if no node can accept a change. */
 const AGAIN_MS = 500;
-/** How long to wait for the answer to a change before it is requested again. */
+/** How long to wait for the answer to a change before retrying it. */
 const PATIENCE_MS = 1000;
 /** After these problems, the same request may still succeed, or may have succeeded. */
 const PASSING: readonly string[] = ["config.no-quorum", "config.unknown-outcome", "api.busy"];
-/** After these problems, the change must be made anew for the present configuration tree. */
+/** After these problems, the change must be rebuilt for the current configuration tree. */
 const OUTDATED: readonly string[] = [
   "config.exists",
   "config.not-found",
@@ -53,7 +53,7 @@ export function runResources(
 }
 
 type ConfigTree = NodeRuntime["node"]["config"];
-/** Makes a change for the present configuration tree. */
+/** Builds a change for the current configuration tree. */
 type Make = (config: ConfigTree) => Pick<Transaction, "expect" | "operations">;
 
 /** Changes the cluster's files as an administrator would. */
@@ -103,7 +103,7 @@ export class Admin {
       const unread = decodeText(config.read(COMMANDS_FILE) ?? new Uint8Array()) ?? "";
       const version = config.stat(COMMANDS_FILE)?.version ?? 0;
       return {
-        // Never write commands again that the manager has read in the meantime.
+        // Never rewrite commands that the manager has read in the meantime.
         expect: unread === "" ? [] : [{ path: COMMANDS_FILE, version }],
         operations: wholeFile(config, COMMANDS_FILE, encodeText(`${unread}${line}\n`)),
       };
@@ -154,17 +154,17 @@ class Signer {
 }
 
 /**
- * The changes of one file. Each is requested until a node gives a final answer, and only then the
- * next one: otherwise a request that was delayed could undo a later one.
+ * The changes of one file. Each is retried until a node gives a final answer, and only then is the
+ * next one sent: otherwise a delayed request could undo a later one.
  */
 class Changes {
   readonly #cluster: SimCluster;
   readonly #signer: Signer;
   readonly #waiting: Make[] = [];
   readonly #again = new Happening(() => this.#ask());
-  /** The request for the first change; null if there is none, or if it must be made anew. */
+  /** The request for the first change; null if there is none, or if it must be rebuilt. */
   #transaction: Transaction | null = null;
-  /** How often the first change has been tried; each time, another node is asked. */
+  /** Number of attempts at the first change; each attempt goes to a different node. */
   #tries = 0;
 
   constructor(cluster: SimCluster, signer: Signer) {

@@ -50,7 +50,7 @@ export class Checks {
   readonly #got = new Map<string, Millis>();
   readonly #leaseAt = new Map<NodeId, Instant>();
   /**
-   * The node that an administrator made continue alone; null if there is none. Nodes that are
+   * The node that an administrator forced to continue alone; null if there is none. Nodes that are
    * missing from its cluster spec belong to another cluster, so they are not compared with it.
    */
   #era: SimNode | null = null;
@@ -140,7 +140,7 @@ export class Checks {
     if (until <= provenAt + leaseMs + ROUNDING_MS) return;
     this.fail(
       "a lease ends soon enough after the heartbeat that proved it",
-      `${node.name} holds it longer`,
+      `${node.name} holds its lease for too long`,
     );
   }
 

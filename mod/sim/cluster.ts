@@ -70,7 +70,7 @@ export interface ClusterShape {
 export interface ClusterEvents {
   onFact(node: SimNode, fact: Fact): void;
   onSaying(node: SimNode, saying: Saying): void;
-  /** Called when a daemon has started or ended. */
+  /** Called when a daemon has started or exited. */
   onLife(node: SimNode, what: string): void;
 }
 
@@ -94,7 +94,7 @@ export class SimNode {
   runtime: NodeRuntime | null = null;
   /** The runtime of the current daemon, ready or not; null if no daemon is running. */
   incarnation: NodeRuntime | null = null;
-  /** What to do with the answer to a configuration request of this tag, if the daemon gives one. */
+  /** Callbacks for the outcomes of configuration requests, by tag. The daemon may never respond. */
   readonly answers = new Map<Tag, (outcome: Outcome) => void>();
 
   constructor(id: NodeId, name: string, host: SimHost) {
@@ -140,7 +140,7 @@ export class SimCluster {
       readonly spares?: number;
       /** Whether the members mount the configuration tree on {@link TARGET}; default false. */
       readonly mounts?: boolean;
-      /** Makes the state machine of each daemon. */
+      /** Creates the state machine of each daemon. */
       readonly makeCore?: RuntimeOptions["makeCore"];
       readonly events: ClusterEvents;
     },
@@ -234,11 +234,11 @@ export class SimCluster {
   /** The node with this index. */
   node(at: number): SimNode {
     const node = this.all[at];
-    assert(node !== undefined, `There is a node ${at}`);
+    assert(node !== undefined, `Node ${at} exists`);
     return node;
   }
 
-  /** Starts a daemon if none runs. */
+  /** Starts a daemon if none is running. */
   boot(node: SimNode): void {
     if (node.host.alive || !node.host.powered) return;
     const { spec } = node;
@@ -286,8 +286,8 @@ export class SimCluster {
   }
 
   /**
-   * Ends a daemon that reported a fatal error: at once or, if its disk is full or read-only, after
-   * a while.
+   * Stops a daemon that reported a fatal error: immediately or, if its disk is full or read-only,
+   * after a while.
    */
   #onFatal(node: SimNode, stands: NodeRuntime | null): void {
     if (stands === null) return node.host.crashDaemon();

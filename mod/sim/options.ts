@@ -13,7 +13,7 @@ export type Range = readonly [low: number, high: number];
 
 /**
  * The parameters of a simulated world. With them and the seed, which callers print, a run can be
- * repeated.
+ * reproduced.
  */
 export interface WorldOptions {
   /**
@@ -29,9 +29,9 @@ export interface WorldOptions {
   readonly netDelayMs: Range;
   readonly netLoss: number;
   readonly netDuplicate: number;
-  /** Probability that a datagram arrives once more, long after the first time. */
+  /** Probability that a datagram is delivered again, long after its first delivery. */
   readonly netReplay: number;
-  /** Time from sending a datagram until it arrives once more. */
+  /** Time from sending a datagram until it is delivered again. */
   readonly netReplayMs: Range;
   /** Probability that one bit of a datagram is flipped without the UDP checksum detecting it. */
   readonly netCorrupt: number;
@@ -68,7 +68,7 @@ export interface WorldOptions {
    */
   readonly diskOwnNexuses: boolean;
   /**
-   * By how much a target's generation counter rises with each registration that it lists. Some
+   * How much a target's generation counter increases with each registration that it lists. Some
    * arrays keep one registration for two ports, so a host with several paths makes registrations
    * that are counted but not listed.
    */
@@ -201,7 +201,7 @@ export function drawSlow(
   return draw(prng, prng.chance(slow.chance) ? slow.range : usual);
 }
 
-/** Options with which nothing goes wrong unless a test asks for it. */
+/** Options for a fault-free world: nothing fails unless a test injects a fault. */
 export const CALM: Partial<WorldOptions> = {
   netLoss: 0,
   netDuplicate: 0,

@@ -1,6 +1,6 @@
 /**
- * Checks that resources under strict `ordering` rules start and stop in order, by where they really
- * run and not by what the nodes report.
+ * Checks that resources under strict `ordering` rules start and stop in order, based on where they
+ * actually run rather than on what the nodes report.
  *
  * @module
  */
@@ -12,12 +12,12 @@ import type { Checks } from "./checks.ts";
 import type { SimCluster, SimNode } from "./cluster.ts";
 import { PAUSED_HOW, STOPPED_HOW } from "./plant.ts";
 
-/** How long the other nodes may take to learn that a resource has ended. */
+/** How long the other nodes may take to learn that a resource has stopped. */
 const NEWS_MS: Millis = 300;
 /** How long the start of a resource may take. */
 const START_MS: Millis = 1000;
 
-/** When, where and how a resource ended last. */
+/** When, where and how a resource last stopped. */
 interface Ended {
   readonly at: Millis;
   readonly host: number;
@@ -28,7 +28,7 @@ export class OrderChecks {
   readonly #cluster: SimCluster;
   readonly #checks: Checks;
   readonly #ended = new Map<ResourceId, Ended>();
-  /** Since when each node holds its lease, and the daemon that holds it. */
+  /** When each node acquired its lease, and the daemon that holds it. */
   readonly #leases = new Map<
     SimNode,
     { readonly runtime: SimNode["runtime"]; readonly since: Millis }
@@ -55,7 +55,7 @@ export class OrderChecks {
     this.#book = new RuleBook(readRules(text));
   }
 
-  /** Records since when each node holds its lease. */
+  /** Records when each node acquired its lease. */
   onFact(node: SimNode, fact: Fact): void {
     if (fact.fact !== "ha.guard") return;
     const { runtime } = node;
@@ -85,31 +85,40 @@ export class OrderChecks {
       if (
         strict && !isBeside && !this.#isNews(other, host) && this.#book.together(id).includes(other)
       ) {
-        this.#fail(`${id} started, but ${other}, which it needs beside it, runs elsewhere`);
+        this.#fail(
+          `${id} started, but ${other}, which it needs on the same node, is running elsewhere`,
+        );
       }
     }
   }
 
-  /** Checks that nothing on this host has kept running without the resource that now starts. */
+  /**
+   * When a resource starts, checks that none of its strict dependents is still running on this
+   * host.
+   */
   #onStartBefore(id: ResourceId, host: number): void {
     const hostsOf = (each: ResourceId) => this.#cluster.site.plant.running().get(each);
     const late = this.#book.after(id).find((each) => each.strict && hostsOf(each.id)?.has(host));
-    if (late !== undefined) this.#fail(`${id} started, but ${late.id}, which needs it, still ran`);
+    if (late !== undefined) {
+      this.#fail(`${id} started, but ${late.id}, which needs it, was still running`);
+    }
   }
 
   /**
-   * True if the node `starter` cannot know yet that the resource has ended, or if the resource's host
-   * cannot tell. A start that is under way by then is completed, and the node stops what it started.
+   * True if the node `starter` cannot know yet that the resource has stopped, or if the resource's
+   * host cannot report that. A start that is already in progress completes, and the node then stops
+   * the resource that it started.
    */
   #isNews(id: ResourceId, starter: number): boolean {
     const { at, host } = this.#ended.get(id) ?? { at: -Infinity, host: -1 };
-    // A daemon learns only after a pause what has happened in it.
+    // A paused daemon learns what happened during the pause only when it resumes.
     const { from, to } = this.#cluster.node(starter).host.lastPause;
     const toldFrom = at > from - NEWS_MS ? Math.max(at, to) : at;
     if (this.#cluster.world.now - toldFrom < NEWS_MS) return true;
     if (host < 0) return false;
     const node = this.#cluster.node(host);
-    // A start that began while nothing was known about this host may end after its return.
+    // A start that began while nothing was known about this host may complete after the host is
+    // back.
     const since = this.#leases.get(node)?.since ?? -Infinity;
     return node.runtime?.node.ha.view().guard.held !== true ||
       this.#cluster.world.now - since < START_MS;

@@ -1,5 +1,5 @@
 /**
- * The physical truth about resources: which of them runs on which hosts now. Checks read it;
+ * The ground truth about resources: which of them runs on which hosts now. Checks read it;
  * daemons cannot.
  *
  * @module
@@ -16,20 +16,20 @@ import type { World } from "./world.ts";
  * `host/linux/process/process_tracker.ts`.
  */
 const KILL_LIMIT_MS: Millis = 10_000;
-/** The port at which the first virtual machine waits for its memory from a live migration. */
+/** The port on which the first virtual machine waits for an incoming live migration. */
 const FIRST_PORT = 40_000;
 
-/** `how`: how a process ended; null if it runs, or if its host lost power. */
+/** `how`: how a process exited; null if it is running, or if its host lost power. */
 type OnChange = (id: ResourceId, host: number, runs: boolean, how: string | null) => void;
 
 type Command = Pick<ProcessSpec, "id" | "command" | "sum">;
 
-/** Records that a process begins to run, or no longer runs. */
+/** Records that a process has started or stopped running. */
 type Note = (proc: Proc, runs: boolean, how?: string) => void;
 
-/** How a virtual machine ends that is paused, because it continues on another host. */
+/** The exit reason of a virtual machine that is paused because it continues on another host. */
 export const PAUSED_HOW = "paused";
-/** How a process ends if its node stops it on purpose. */
+/** The exit reasons of a process that its node stopped on purpose. */
 export const STOPPED_HOW: ReadonlySet<string | null> = new Set(["SIGTERM", "undone"]);
 
 /** All resources of a simulation. */
@@ -42,7 +42,7 @@ export class SimPlant {
   readonly #ages = new Map<ResourceId, number>();
   /** Virtual machines that wait for their memory from a live migration, by port. */
   readonly #awaited = new Map<number, { readonly proc: Proc; readonly processes: HostProcesses }>();
-  /** False once everything was repaired: then no live migration fails by chance. */
+  /** False once everything has been repaired; live migrations then no longer fail at random. */
   migrationsFail = true;
   /**
    * Called when a virtual machine is resumed with outdated memory, because it has run elsewhere
@@ -62,7 +62,7 @@ export class SimPlant {
     return this.#running;
   }
 
-  /** Calls `listener` after each start and end of a resource. */
+  /** Calls `listener` after each start and stop of a resource. */
   onChange(listener: OnChange): void {
     this.#listeners.push(listener);
   }
@@ -144,8 +144,8 @@ export class SimPlant {
 }
 
 /**
- * A program that a daemon runs on its host. Reports its exit status (null: a signal ended it) and its
- * output, now or later; returns a function that kills it.
+ * A program that a daemon runs on its host. Reports its exit status (null: killed by a signal) and
+ * its output, now or later; returns a function that kills it.
  */
 export type Program = (
   args: readonly string[],
@@ -159,9 +159,9 @@ export class HostProcesses {
   readonly #note: Note;
   readonly #procs = new Map<ResourceId, Proc>();
   readonly #refused = new Set<ResourceId>();
-  /** Programs that do more than `agent.ts` knows, by name. */
+  /** Programs whose behaviour is not covered by `agent.ts`, by name. */
   readonly programs = new Map<string, Program>();
-  /** Tells the current daemon that a process has ended. */
+  /** Tells the current daemon that a process has exited. */
   #onExit: ((proc: Proc, how: string) => void) | null = null;
 
   constructor(world: World, name: string, note: Note) {
@@ -216,8 +216,8 @@ export class HostProcesses {
   }
 
   /**
-   * Makes the resource ignore all signals until {@link free}; or no longer, and then it ends if it was
-   * killed meanwhile.
+   * Makes the resource ignore all signals until {@link free} is called. With `jammed` false,
+   * signals work again, and the resource exits if it was killed in the meantime.
    */
   jam(id: ResourceId, jammed = true): void {
     const proc = this.#procs.get(id);
@@ -236,7 +236,7 @@ export class HostProcesses {
     this.#end(proc, "undone");
   }
 
-  /** Sends SIGTERM: most processes end after a while, whether or not the daemon waits for that. */
+  /** Sends SIGTERM: most processes exit after a while, whether or not the daemon waits for that. */
   terminate(proc: Proc): void {
     const { processStopHangs, processStopMs } = this.world.options;
     if (this.#prng.chance(processStopHangs) || proc.deaf) return;
@@ -264,7 +264,7 @@ export class HostProcesses {
     if (this.all().some(({ jammed }) => jammed)) {
       this.world.after(KILL_LIMIT_MS, () => {
         if (left <= 0) return;
-        done(`${left} processes do not end`);
+        done(`${left} processes did not exit`);
         left = 0;
       });
     }

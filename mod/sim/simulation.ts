@@ -27,7 +27,7 @@ export interface SimulatedNode {
   readonly load: number;
   readonly memory: number;
   readonly ioDelay: number;
-  /** What the host has, memory in bytes; if it is missing, the size of resources does not count. */
+  /** The host's capacity, with memory in bytes. If absent, resource sizes are ignored. */
   readonly size?: { readonly memory: number; readonly cores: number } | undefined;
   /** Whether the host has a watchdog; default true. */
   readonly watchdog?: boolean;
@@ -86,7 +86,7 @@ export interface SimulationOptions {
   readonly rules: string;
   /** The whole text of `datacenter.cfg`. */
   readonly datacenter: string;
-  /** The events. Their times count from the moment at which the cluster has settled. */
+  /** The events. Their times count from the moment when the cluster has settled. */
   readonly events: readonly { readonly at: Millis; readonly what: SimulatedEvent }[];
   /** How long to continue after the last event. */
   readonly restMs: Millis;
@@ -229,7 +229,7 @@ class Stage {
     };
     const ha = () => nodes.find(({ runtime }) => runtime !== null)?.runtime?.node.ha.view();
     until(() => ha()?.nodes.length === nodes.length);
-    // A node that knows its leader but does not hear a majority yet refuses writes.
+    // A node that knows its leader but does not hear from a majority yet refuses writes.
     until(() => nodes.every(({ runtime }) => runtime?.board.view?.quorate === true));
     if (rules !== "") this.#write("ha/rules.cfg", rules);
     if (datacenter !== "") this.#write("datacenter.cfg", datacenter);
@@ -450,8 +450,8 @@ function maintainedIn({ nodes }: SimulationOptions): readonly string[] {
 }
 
 /**
- * The properties with which a resource is simulated. What its command does or its agent accepts is
- * not known here, so every resource starts and keeps running.
+ * The properties with which a resource is simulated. The simulator does not know what its command
+ * does or what its agent accepts, so every resource starts and keeps running.
  */
 function playable(properties: Readonly<Record<string, string>>): Record<string, string> {
   const { params: _, adopt: __, ...rest } = properties;

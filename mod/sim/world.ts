@@ -23,8 +23,8 @@ export class Happening {
   /** Virtual time for which the event was last scheduled; Infinity if it never was. */
   at = Infinity;
   /**
-   * Number of the insertion into the schedule: of two events at the same time, the one with the
-   * lower number runs first.
+   * Sequence number that is assigned when the event is scheduled: of two events at the same time,
+   * the one with the lower number runs first.
    */
   order = 0;
   /** Index in the heap of scheduled events; −1 while the event is not scheduled. */
@@ -104,9 +104,9 @@ export class World {
     return this.at(this.#now + delay, run);
   }
 
-  /** Schedules or reschedules an event, behind all others at the same time. */
+  /** Schedules or reschedules an event, after all others at the same time. */
   move(happening: Happening, time: Millis): void {
-    assert(!Number.isNaN(time), "A time is a number");
+    assert(!Number.isNaN(time), "The time is not NaN");
     if (happening.place >= 0) this.#remove(happening);
     if (time === Infinity) return;
     happening.at = Math.max(time, this.#now);

@@ -32,7 +32,7 @@ export class StorageContext implements CallSink {
   readonly self: NodeId;
   readonly boot: BootId;
   readonly standing = new Standing();
-  /** Results of the self-tests that earlier incarnations of this node made, by the disk's UUID. */
+  /** Results of the self-tests that earlier incarnations of this node ran, by the disk's UUID. */
   readonly tests: ReadonlyMap<string, PastTest>;
   /**
    * True while the other voter of a pair is silent, so that the witness disks decide which of the

@@ -25,7 +25,8 @@ import { GENERATION_MAX } from "./reservation_keys.ts";
 import { Witness } from "./tie_break/witness.ts";
 
 /**
- * Maximum number of queued requests to swap the witness register; further ones are refused at once.
+ * Maximum number of queued requests to swap the witness register; further ones are refused
+ * immediately.
  */
 export const SWAPS_MAX = 16;
 
@@ -163,7 +164,7 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
     this.#context.say(`scsi_res: key of this node removed from ${lun.path}`, because);
     // Between two voters, losing the registration on one of several witness disks does not decide
     // the tie-break, unless this node was competing for that disk and another node won it. With
-    // more voters, what runs here may be moved after an ejection from a single disk.
+    // more voters, this node's resources may be moved after an ejection from a single disk.
     const votes = opponent(this.#context) !== null && this.#witness.isSeat(lun);
     if (votes && !this.#witness.beaten && !raced) return;
     this.#lose(because);

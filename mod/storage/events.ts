@@ -86,7 +86,7 @@ export interface StorageOptions {
   readonly home?: string | null;
   /** Seed for the first generation of this node's reservation keys, which is random. */
   readonly seed: number;
-  /** Results of the self-tests that earlier incarnations of this node made. */
+  /** Results of the self-tests that earlier incarnations of this node ran. */
   readonly tests?: readonly PastTest[];
 }
 
@@ -104,7 +104,7 @@ export interface StorageView {
     readonly state: "opening" | "ready" | "lost" | "unregistered";
     readonly detail: string;
     /**
-     * Uuids of the disks that decide the tie-break together with this one, and its own; empty if it
+     * Uuids of the disks that decide the tie-break together, including this one; empty if it
      * decides alone.
      */
     readonly group: readonly string[];
@@ -115,7 +115,7 @@ export interface StorageView {
     readonly heard: readonly { readonly node: NodeId; readonly ageMs: number }[];
     readonly reservation: ReservationState | null;
     /**
-     * The latest of the daily self-tests. `former`: an earlier incarnation of this node made it.
+     * The latest of the daily self-tests. `former`: an earlier incarnation of this node ran it.
      */
     readonly test: (DiskTest & { readonly ageMs: number; readonly former: boolean }) | null;
   }[];

@@ -58,12 +58,12 @@ export class Fences {
   }
 
   /**
-   * Called when `node` is heard again. Its removals in progress fail, because it may have
+   * Called when `node` is heard from again. Its removals in progress fail, because it may have
    * registered again on a disk from which it was removed earlier.
    */
   heard(node: NodeId): void {
     for (const fence of this.#fencing.values()) {
-      if (fence.node === node) fence.why = "this node hears that node again";
+      if (fence.node === node) fence.why = "this node has heard from that node again";
     }
   }
 

@@ -31,7 +31,7 @@ export class Mailbox {
     this.#context = context;
   }
 
-  /** Withdraws the letters to a node that is heard again. */
+  /** Withdraws the letters to a node that is heard from again. */
   onMember({ node, state, boot }: MemberHealth): void {
     if (boot !== null) this.#lives.set(node, boot);
     if (isHeard(state)) this.#keep((letter) => letter.to !== node);
@@ -45,7 +45,7 @@ export class Mailbox {
     if (mail.some((letter) => letter.to === node && letter.boot === boot)) return;
     this.#keep((letter) => letter.to !== node);
     if (this.#context.content.mail.length >= MAIL_MAX) {
-      // A former member is never heard again, so its letter would take up room for ever.
+      // A former member is never heard from again, so its letter would take up space forever.
       const former = mail.find(({ to }) => !this.#isMember(to));
       this.#keep((letter) => letter !== former);
     }

@@ -94,7 +94,7 @@ export function* on<T>(disk: number, procedure: Procedure<T>): Procedure<T> {
 export function failureText(result: DiskResult): string {
   return result.result === "failed"
     ? `${result.failure.failure}: ${result.failure.detail}`
-    : `the answer was "${result.result}"`;
+    : `the response was "${result.result}"`;
 }
 
 /** True if the disk does not support the command. */

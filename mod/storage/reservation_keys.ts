@@ -28,11 +28,14 @@ export interface KeyParts {
 
 /** Builds a reservation key. */
 export function makeKey(cluster: ClusterId, node: NodeId, generation: number): string {
-  assert(generation >= 1 && generation <= GENERATION_MAX, `Generation ${generation} is 1..65535`);
+  assert(
+    generation >= 1 && generation <= GENERATION_MAX,
+    `Generation ${generation} is between 1 and 65535`,
+  );
   return cluster.slice(0, 8) + hex4(node) + hex4(generation);
 }
 
-/** Parses a key; returns null if it cannot be a key of pentad. */
+/** Parses a key; returns null if it cannot be a pentad key. */
 export function parseKey(key: string): KeyParts | null {
   if (!/^[0-9a-f]{16}$/.test(key)) return null;
   const node = parseInt(key.slice(8, 12), 16);
@@ -116,7 +119,7 @@ export function isForgotten(state: ReservationState): boolean {
 }
 
 /**
- * Tells how our key disappeared since the state `before` was read. True: the target lost all
+ * Determines how our key disappeared since the state `before` was read. True: the target lost all
  * registrations. False: another node removed our key, or may have. `recent`: hardly any time passed
  * between the two reads.
  */
@@ -127,7 +130,7 @@ export function isLossOfAll(
 ): boolean {
   if (isForgotten(now)) return true;
   if (before === null) return false;
-  // The target's generation counter only rises, unless a target without APTPL loses power.
+  // The target's generation counter only increases, unless a target without APTPL loses power.
   const risen = (now.generation - before.generation) >>> 0;
   if (risen >= 2 ** 31) return true;
   // A preempting node's key stays registered. So if every other key of the earlier state is gone,

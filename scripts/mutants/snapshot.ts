@@ -31,7 +31,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     put: "const ask = { log: raft.log, applied: raft.log.last, needed",
     aids: [{
       file: "config/raft/state.ts",
-      find: '    assert(index <= this.applied, "What is not applied stays in the log");\n',
+      find: '    assert(index <= this.applied, "Only applied entries are compacted");\n',
       put: "",
     }],
     shape: THREE,
@@ -53,7 +53,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     aids: [{
       file: "config/raft/log.ts",
       find:
-        '      assert(this.chainAt(base.index) === base.chain, "A log that is kept holds the new base");\n',
+        '      assert(this.chainAt(base.index) === base.chain, "A retained log contains the new base");\n',
       put: "",
     }],
     shape: "tests/config/wire/install_test.ts",

@@ -330,7 +330,7 @@ Deno.test("a resource is refused as the manager would refuse it, with the kinds 
   };
   assert.match(
     await why({ id: "lxc:1" }),
-    /"lxc" is unknown; containers of Proxmox VE are named ct:NUMBER/,
+    /"lxc" is unknown; Proxmox VE containers are named ct:NUMBER/,
   );
   assert.match(
     await why({ id: "docker:1" }),
@@ -338,11 +338,11 @@ Deno.test("a resource is refused as the manager would refuse it, with the kinds 
   );
   assert.match(await why({ id: "ip:web" }), /"web" is not an IPv4 or IPv6 address/);
   assert.match(await why({ id: "ip:10.0.0.5", cidr: 64 }), /not a prefix length from 1 to 32/);
-  assert.match(await why({ id: "ocf:x", agent: "Dummy" }), /is not PROVIDER:TYPE/);
+  assert.match(await why({ id: "ocf:x", agent: "Dummy" }), /must be PROVIDER:TYPE/);
   assert.match(await why({ id: "ocf:x", agent: "a:b", params: "x" }), /is not NAME=VALUE/);
   assert.match(
     await why({ id: "exec:x", command: "a", address: "10.0.0.5" }),
-    /"address" is only for resources of the kind ip/,
+    /"address" applies only to resources of kind ip/,
   );
   assert.equal(node.text(FILE), "");
   assert.equal((await send("POST", "/v1/ha/resources", { id: "ip:10.0.0.5" })).status, 201);

@@ -68,7 +68,7 @@ Deno.test("an Accept that nothing fits is 406, and nothing is done", async () =>
   for (
     const path of ["/v1/status", "/v1/config/f", "/v1/events?follow=false", "/v1/ha/resources"]
   ) {
-    await refused(await send("GET", path, { headers }), "api.not-acceptable", /the answer is/);
+    await refused(await send("GET", path, { headers }), "api.not-acceptable", /the response is/);
   }
   await refused(await send("POST", "/v1/leave", { headers }), "api.not-acceptable");
   assert.deepEqual(node.calls, []);
@@ -111,7 +111,7 @@ Deno.test("a body that breaks off is refused", async () => {
   const broken = new ReadableStream<Uint8Array>({
     pull: (controller) => controller.error(new Error("Connection reset")),
   });
-  await refused(await send("POST", "/v1/init", { body: broken }), "api.bad-request", /too early/);
+  await refused(await send("POST", "/v1/init", { body: broken }), "api.bad-request", /prematurely/);
 });
 
 Deno.test("more changes at once than the bound are refused with Retry-After; reading goes on", async () => {

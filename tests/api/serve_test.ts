@@ -158,7 +158,7 @@ Deno.test("ownerFault() names a directory of another user, and one that others m
 
 Deno.test("a second daemon is refused; the socket of one that is gone is taken over", async () => {
   await withServer(async (_node, socket) => {
-    await failsWith("node.already-running", /answers/, { socket });
+    await failsWith("node.already-running", /is listening/, { socket });
   });
   await withDirectory(async (directory) => {
     const socket = `${directory}/s`;

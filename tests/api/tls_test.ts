@@ -69,7 +69,7 @@ Deno.test("a certificate that cannot be read does not keep the node from working
   assert.equal(server.address, null);
   assert.match(
     node.lines.at(-1)?.text ?? "",
-    /not open .* certificate ".*missing.crt": No such file/,
+    /not listening .* certificate ".*missing.crt": No such file/,
   );
   await server.close();
   Deno.removeSync(folder, { recursive: true });

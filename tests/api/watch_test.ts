@@ -163,7 +163,7 @@ Deno.test("a watcher that takes nothing is cut off, and holds no place", async (
   const response = await app.request("/v1/config-events");
   await left.promise;
   assert.equal(node.appliedListeners.size, 0);
-  await assert.rejects(new Response(response.body).text(), /accepts no data/);
+  await assert.rejects(new Response(response.body).text(), /stopped accepting data/);
 });
 
 Deno.test("a node that cannot read its history any more ends the stream", async () => {

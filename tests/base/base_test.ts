@@ -60,7 +60,10 @@ const sample = fc.record({
 Deno.test("resourceIdFault() shows what a name without its kind could be", () => {
   const table = [["web", "exec:web"], ["101", "vm:101"], ["a b", "exec:web"], ["", "exec:web"]];
   for (const [text = "", example] of table) {
-    assert.equal(resourceIdFault(text), `"${text}" is not kind:name, as in "${example}"`);
+    assert.equal(
+      resourceIdFault(text),
+      `"${text}" is not of the form kind:name, as in "${example}"`,
+    );
   }
 });
 
@@ -289,7 +292,7 @@ Deno.test("a cluster description survives the wire, and faults are named", () =>
     [{ members: [first, { ...second, name: first.name }] }, /share a name/],
     [{ members: [first, { ...second, peer: first.peer }] }, /share an address/],
     [{ members: [{ ...first, role: "learner" }] }, /no voter/],
-    [{ members: [{ ...first, name: "-x" }] }, /not a node name/],
+    [{ members: [{ ...first, name: "-x" }] }, /not a valid node name/],
   ];
   for (const [change, expected] of faults) {
     assert.match(specFault({ ...SPEC, ...change }) ?? "", expected);

@@ -81,7 +81,7 @@ Deno.test("faults of JSON name the line and what is wrong there", () => {
     [" \n\t\n", /line 1: the file is empty/],
     [edited(`"nodeA",`, `"nodeA"`), /line 2: "," or "}" is missing at the end/],
     [edited(`06"\n`, `06",,\n`), /line 4: a key in double quotes is missing/],
-    [edited(`"peer"`, `"name"`), /line 4: key "name" is given twice/],
+    [edited(`"peer"`, `"name"`), /line 4: key "name" appears twice/],
     ["// nothing else\n", /line 1: the file is empty/],
     [edited(`"nodeA",`, `"nodeA", # a`), /line 2: a comment starts with \/\/, not with #/],
     [edited(`"nodeA",`, `/* a\n b */ nodeA,`), /line 3: a value is not valid JSON/],
@@ -96,7 +96,7 @@ Deno.test("faults of JSON name the line and what is wrong there", () => {
     [edited(`: "nodeA"`, ` "nodeA"`), /line 2: ":" is missing after "name"/],
     [`${GOOD}}`, /line 6: there is text after the end/],
     ["{", /line 1: a key in double quotes is missing/],
-    [`{"name": `, /line 1: the file ends too early/],
+    [`{"name": `, /line 1: unexpected end of file/],
     ["[".repeat(10_000), /line 1: values are nested more than/],
     ["\0", /line 1: a value is not valid JSON/],
     [`${GOOD}${" ".repeat(SETTINGS_BYTES_MAX)}`, /larger than 65536/],
@@ -136,7 +136,7 @@ Deno.test("wrong types and values name the key, the line and what is wanted", ()
     [edited(`192.0.2.1:5405`, `[1::2::3]:5405`), /"links\.0" must be HOST:PORT/],
     [edited(`192.0.2.1:5405`, `[fe80::1]:5405`), /"links\.0" must not be link-local [^;]*$/],
     [edited(`192.0.2.1:5405`, `[fe80::1%eth0]:5405`), /"links\.0" must not be link-local [^;]*$/],
-    [edited(`]`, `, "192.0.2.1:5405"]`), /"links" must not repeat/],
+    [edited(`]`, `, "192.0.2.1:5405"]`), /"links" must not contain duplicate/],
     [withLines(`"watchdog": "atuo"`), /line 3: .*one of auto, process, none; did you mean "auto"/],
     [withLines(`"profile": "Fast"`), /"profile" .*did you mean "fast"/],
     [withLines(`"profile": 3`), /"profile" must be one of standard, fast$/],
@@ -199,7 +199,7 @@ Deno.test("parseJsonPlaces() takes what JSON.parse takes, and comments and trail
         return;
       }
       // Only a duplicate key is refused here, but accepted by JSON.parse.
-      if (!read.ok) assert.match(read.why, /given twice/, text);
+      if (!read.ok) assert.match(read.why, /appears twice/, text);
       else assert.deepEqual(read.value, expected.value);
     }),
     { numRuns: 2000, examples: [["[1,]"], ["{}//"]] },

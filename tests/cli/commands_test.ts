@@ -11,7 +11,7 @@ Deno.test("init, join, join ticket new and leave say what was done and what come
   await withDaemon(async ({ node, cli }) => {
     const made = done(await cli(["init", "prod", "--profile", "fast", "--disk", "/dev/sdb"]));
     assert.equal(made.out, "");
-    assert.match(made.err, /^cluster "prod" is created\nnext: pentad join ticket new/);
+    assert.match(made.err, /^cluster "prod" was created\nnext: pentad join ticket new/);
     assert.deepEqual(json(await cli(["init", "prod", "--json"])), DONE);
     const ticket = done(await cli(["join", "ticket", "new", "--minutes", "5"]));
     assert.equal(ticket.out, "pentad-ticket-abc\n");
@@ -101,7 +101,7 @@ Deno.test("join ticket list and revoke show what a ticket became, and what is le
       ...{ id: "00112233", state: "open", node: null, left_s: 90 },
     });
     const said = async (id: string) => done(await cli(["join", "ticket", "revoke", id])).err;
-    assert.equal(await said("00112233"), "ticket 00112233 is revoked\n");
+    assert.equal(await said("00112233"), "ticket 00112233 was revoked\n");
     assert.match(
       await said("44556677"),
       /nodeC.* did not receive the cluster key; .*member remove nodeC/,
@@ -127,7 +127,7 @@ Deno.test("join renew-key goes on until it is done, tells each stage, and names 
     const renewed = done(await cli(["join", "renew-key"]));
     assert.deepEqual(renewed.err.split("\n").slice(0, 4), [
       "key 00112233aabbccdd: all members are receiving the new key",
-      "key 00112233aabbccdd: all members are changing to the new key",
+      "key 00112233aabbccdd: all members are switching to the new key",
       "key 00112233aabbccdd: no member accepts the old key any longer",
       "the cluster key is now 00112233aabbccdd; the old one is no longer accepted",
     ]);
@@ -139,7 +139,7 @@ Deno.test("join renew-key goes on until it is done, tells each stage, and names 
     assert.equal(json(await cli(["join", "renew-key", "--json"])).stage, "done");
     assert.match(
       done(await cli(["join", "renew-key", "--cancel"])).err,
-      /the renewal is cancelled/,
+      /the renewal was cancelled/,
     );
     node.renewals = [{ stage: "offer", id: "00112233aabbccdd", waiting: ["nodeB", "nodeC"] }];
     const late = await cli(["join", "renew-key", "--wait", "2"]);
@@ -313,7 +313,7 @@ Deno.test("ha add takes resources of every kind, with their own options", async 
 Deno.test("ha add, set, list, remove and migrate", async () => {
   await withDaemon(async ({ node, cli }) => {
     const added = await cli(["ha", "add", "exec:web", "--command", "x y", "--max-restart", "3"]);
-    assert.match(done(added).err, /"exec:web" is added/);
+    assert.match(done(added).err, /"exec:web" was added/);
     assert.equal(
       node.text("ha/resources.cfg"),
       "exec: web\n\tstate started\n\tcommand x y\n\tmax_restart 3\n",
@@ -339,7 +339,7 @@ Deno.test("ha add, set, list, remove and migrate", async () => {
     assert.equal(json(await cli(["ha", "show", "exec:web", "--json"])).output, "hello\n");
     assert.match(
       done(await cli(["ha", "remove", "exec:web"])).err,
-      /pentad does not start it again/,
+      /pentad will not start it again/,
     );
     assert.equal(node.text("ha/resources.cfg"), NOTHING_DEFINED);
   });

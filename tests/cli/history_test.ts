@@ -20,7 +20,7 @@ const PLAIN_DIFF = "--- a/web.conf\n+++ b/web.conf\n@@ -1 +1 @@\n-old\n+\tnew\x1
 Deno.test("config history pages, and says what is there beyond the page", async () => {
   await withDaemon(async ({ node, cli }) => {
     const page = done(await cli(["config", "history", "--limit", "1", "--after", "0x8000"]));
-    assert.equal(page.err, "for older changes: --after 0x7f3e\n");
+    assert.equal(page.err, "for older changes, use --after 0x7f3e\n");
     assert.match(page.out, /^TXN_ID\t.*\n0x7f3e\t1970-01-01T00:00:01\.000Z\troot@nodeA\tapi PUT\t/);
     assert.deepEqual(node.calls, [{ history: { limit: 1, path: null, after: 0x8000 } }]);
     const last = done(await cli(["config", "history"]));
@@ -117,7 +117,7 @@ Deno.test("config undo that is refused keeps its exit code, and names its reques
     }
     assert.deepEqual(exits, [6, 6, 9, 9, 4]);
     const open = await with_("config.unknown-outcome");
-    assert.match(open.err, /without applying it twice: --request 00000000000000aa\n/);
+    assert.match(open.err, /without applying it twice, add --request 00000000000000aa\n/);
   });
 });
 
@@ -144,7 +144,7 @@ Deno.test("config watch prints what is applied, and how to go on", async () => {
     const args = ["config", "watch", "/", "--after", "11", "--json", "--content"];
     const gone = await cli(args, { heard: () => void stop() });
     assert.equal(gone.code, 5, gone.err);
-    assert.match(gone.err, /the daemon ended the stream; to continue: --after 12/);
+    assert.match(gone.err, /the daemon closed the stream; to continue, use --after 12/);
     const [gap, change] = gone.out.trimEnd().split("\n").map((line) => JSON.parse(line));
     assert.deepEqual(gap, { gap: { after: 11, complete_after: 12 } });
     assert.equal(change.txn_id, 12);
@@ -166,7 +166,10 @@ Deno.test("config backup and restore name files on the node's host, from where w
     });
     refused(await cli(["config", "restore", "/b.db"]), "config.not-alone", /nodeB/);
     assert.equal((await cli(["config", "restore", "/b.db"])).code, 7);
-    assert.match(done(await cli(["config", "restore", "/b.db", "--yes"])).err, /restored, as of/);
+    assert.match(
+      done(await cli(["config", "restore", "/b.db", "--yes"])).err,
+      /restored to its state as of/,
+    );
     const json = done(await cli(["config", "restore", "/b.db", "--yes", "--json"]));
     assert.equal(JSON.parse(json.out).schema, "pentad.restore/1");
     assert.equal(
@@ -185,7 +188,7 @@ Deno.test("a backup that failed is a warning of status, with its remedy", async 
     assert.equal(ran.code, 3);
     assert.match(
       ran.out,
-      /! config\.backup-failed {2}Cannot make a backup: "\/b": disk is full {3}/,
+      /! config\.backup-failed {2}Cannot create a backup: "\/b": disk is full {3}/,
     );
     node.document.backup = { state: "none", ...backup, why: null };
     assert.equal((await cli(["status"])).code, 0);
@@ -235,7 +238,7 @@ Deno.test("--data refuses what needs a daemon, what is not there, and what canno
       ...[["config", "backup"], ["config", "restore", "/b"], ["join", "ticket", "new"]],
     ];
     for (const command of commands) {
-      refused(await ask(...command), "node.offline", /comes from files/);
+      refused(await ask(...command), "node.offline", /is read from files/);
     }
     refused(await ask("config", "get", "none"), "config.not-found", /none/);
     refused(await ask("config", "show", "99"), "config.no-transaction", /0x63/);

@@ -74,7 +74,7 @@ Deno.test("the page changes something only if it was started for that", async ()
   assert.equal((await only.send("/do", order)).status, 403);
   const { node, send } = setUp(true);
   const done = await send("/do", order);
-  assert.equal(await done.text(), "requested: exec:web is to be stopped");
+  assert.equal(await done.text(), "requested: exec:web will be stopped");
   assert.match(node.text("ha/resources.cfg"), /state stopped/);
   const wrong = ['{"order":"remove","id":"exec:web"}', '{"order":"stop"}', '{"order":"drain"}'];
   for (const body of ["", "[]", ...wrong, '{"order":"move","id":"exec:web"}']) {
@@ -88,9 +88,9 @@ Deno.test("the page changes something only if it was started for that", async ()
 Deno.test("the page moves a resource, empties a node, and uses it again", async () => {
   const { node, send } = setUp(true);
   const orders = [
-    [{ order: "move", id: "exec:web", node: "nodeB" }, 'exec:web is to move to "nodeB"'],
-    [{ order: "drain", node: "nodeB" }, '"nodeB" is to be emptied'],
-    [{ order: "resume", node: "nodeB" }, '"nodeB" is to be used again'],
+    [{ order: "move", id: "exec:web", node: "nodeB" }, 'exec:web will move to "nodeB"'],
+    [{ order: "drain", node: "nodeB" }, '"nodeB" will be drained'],
+    [{ order: "resume", node: "nodeB" }, '"nodeB" will be used again'],
   ] as const;
   for (const [order, said] of orders) {
     // deno-lint-ignore no-await-in-loop -- one order after the other

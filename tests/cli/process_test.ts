@@ -124,7 +124,7 @@ Deno.test("events -f prints as it happens and ends with 5 when the daemon goes",
     const err = await new Response(child.stderr).text();
     const { code } = await child.status;
     refusedWith({ code, out: "", err }, "node.unreachable");
-    assert.match(err, /the daemon ended the stream; the last event was [0-9a-f]+\.2/);
+    assert.match(err, /the daemon closed the stream; the last event was [0-9a-f]+\.2/);
   });
 });
 

@@ -68,7 +68,7 @@ withLun("storage reservations asks for consent, and changes nothing without", as
     ["register --key 0", /--accept-risk=unprotect: this host loses its registration/],
     ["reserve --key a1", /--accept-risk=lock-out: Write Exclusive, registrants only/],
     ["release --key a1", /--accept-risk=unprotect: the reservation \(Write Exclusive/],
-    ["clear --key a1", /--accept-risk=unprotect: 1 registrations and the reservation end/],
+    ["clear --key a1", /--accept-risk=unprotect: 1 registrations and the reservation are removed/],
     [
       "preempt --key a1 --victim b2",
       /--accept-risk=fence: 0xb2 loses 1 of 1 registrations.*0xa1 then holds the reservation/,
@@ -133,5 +133,5 @@ Deno.test("storage commands tell a disk that does not answer, and go", async () 
     disks: silent,
   });
   assert.equal(ran.code, PROBLEMS["storage.hung"].exit);
-  assert.match(ran.err, /no answer within 1 s/);
+  assert.match(ran.err, /no response within 1 s/);
 });

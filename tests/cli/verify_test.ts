@@ -81,7 +81,7 @@ Deno.test("--data says of an older copy that it is one, whatever is asked", asyn
     assert.ok(seal !== null && typeof seal === "object");
     writeSeal(path, { ...seal, opens: seal.opens + 1 });
     const old =
-      /^warning: the data may lack the newest changes: the database is older than its seal file/;
+      /^warning: the data may be missing the latest changes: the database is older than its seal file/;
     for (const args of [["get", "f"], ["history", "--json"]]) {
       const ran = await ask(...args);
       assert.equal(ran.code, 0);

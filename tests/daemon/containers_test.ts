@@ -141,7 +141,7 @@ Deno.test("a mistake in a container is refused before anything is written", {
         [[...image, "--options", "--restart always"], wrong, /remove --restart, because pentad/],
         [["--compose", `${data}/none.yml`], unfit, /none.yml" does not exist here/],
         [["--compose", composeFile(data, "    restart: always")], unfit, /sets the restart policy/],
-        [[], wrong, /"image" is missing/],
+        [[], wrong, /"image" or "compose" is required/],
       ] as const
     ) {
       const { stderr } = await node.cli("ha", "add", ID, ...options);

@@ -18,9 +18,9 @@ Deno.test("a scheduled copy is reported once a takeover with it would be refused
     [{}, null],
     [{ as_of: "2026-11-22T11:30:00.000Z" }, null],
     [{ as_of: null }, null],
-    [{ as_of: "2026-11-22T11:29:59.000Z" }, /b has a copy that is 30 m 1 s old; if a dies now/],
+    [{ as_of: "2026-11-22T11:29:59.000Z" }, /b has a copy that is 30 m 1 s old; if a fails now/],
     [{ fault: "the file system is full" }, /5 m 0 s old \(the file system is full\)$/],
-    [{ as_of: null, fault: "no btrfs" }, /b has no copy \(no btrfs\); if a dies now/],
+    [{ as_of: null, fault: "no btrfs" }, /b has no copy \(no btrfs\); if a fails now/],
   ];
   for (const [copy, said] of cases) {
     const found = warningsOfScheduled({ at: NOW, scheduled_copies: [shop(copy)] });

@@ -23,7 +23,7 @@ Deno.test("status says what one more death would cost a database", () => {
     [name, writes, follows, current, cost],
     ["shop", "a", "b", "a b", "b takes over"],
   );
-  assert.equal(row({}).at(-1), "nobody writes until a is back");
+  assert.equal(row({}).at(-1), "no writes until a is back");
   assert.equal(row({}, [])[1], "–");
 });
 
@@ -33,6 +33,6 @@ Deno.test("a database that one more death would stop is reported, with the way o
   assert.match(said({ rejected: ["b"] }), /pentad database overwrite shop --on b$/);
   assert.match(
     said({ checks: { a: "", b: "no agent" } }),
-    /stated below\n.*: b cannot .*: no agent/,
+    /reported below\n.*: b cannot .*: no agent/,
   );
 });

@@ -158,7 +158,10 @@ Deno.test("a node that hears nobody any more suspects its own network first", ()
   );
   const [incident] = incidentsIn(lost);
   assert.ok(incident !== undefined);
-  assert.match(summaryOf(incident).because, /^this node lost contact with nodeA and nodeB at once/);
+  assert.match(
+    summaryOf(incident).because,
+    /^this node lost contact with nodeA and nodeB at the same time/,
+  );
   const [apart] = incidentsIn(events(
     [1, "heartbeat.silent", { node: "nodeA" }],
     [50, "heartbeat.silent", { node: "nodeB" }],

@@ -315,7 +315,9 @@ Deno.test("a changed check that never succeeded ends nothing, and says so until 
   assert.equal(check({ state: "running" }), "");
   for (const mistake of ["monitor pgrep wbe", "monitor_timeout 1"]) {
     desk.define(mistake);
-    for (let at = 0; at < 5; at++) assert.match(check(bad), /check was changed, .* ended with 2$/);
+    for (let at = 0; at < 5; at++) {
+      assert.match(check(bad), /check was changed and .* ended with 2$/);
+    }
     assert.equal(stops(), 0);
   }
   desk.define("monitor pgrep web");

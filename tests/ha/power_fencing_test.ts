@@ -195,7 +195,7 @@ Deno.test("a device whose node goes on in the life that it saw end is not believ
   assert.equal(device?.state, "on", "pentad queries the device after switching the node on");
   owner.joined = true;
   desk.run(60_000);
-  assert.match(manager.core.view().fenceDevices[0]?.why ?? "", /switches something else/);
+  assert.match(manager.core.view().fenceDevices[0]?.why ?? "", /controls a different host/);
   // The manager does not use this device again.
   const before = strip.orders.length;
   owner.joined = false;

@@ -84,7 +84,7 @@ Deno.test("storyOf() says why it failed over, back to the silence of its node", 
   const lines = tell(desk);
   const fence = lines.find(({ code }) => code === "ha.node-fail");
   assert.equal(lines[fence?.cause ?? -1]?.code, "heartbeat.silent");
-  assert.match(fence?.why ?? "", /is down; exec:web waits for proof/);
+  assert.match(fence?.why ?? "", /is down; exec:web is waiting for proof/);
 });
 
 Deno.test("storyOf() names the order, the maintenance, the wish that something came of", () => {

@@ -273,7 +273,7 @@ Deno.test("readResources() takes no file whose decisions would not fit, and says
   assert.equal(resources.size, 0);
   assert.match(
     faults[0]?.why ?? "",
-    /no section of the file is in force: the ids of all resources together are too long/,
+    /no section of the file is in force: the total length of all resource IDs exceeds the limit/,
   );
   assert.match(readResources(text(RESOURCES_MAX + 1)).excess ?? "", /at most 10000/);
 });

@@ -168,12 +168,12 @@ lab(
     await a.host.must(`${(await trio.lab.program(FREEZE)).join(" ")} shop 20`);
     assert.equal((await a.host.must("lvs --noheadings -o lv_name")).trim(), "pentad-shop");
     // At night, a disk that was never compared is compared by itself, and would heal what follows.
-    assert.match(await command("disk verify shop"), /both copies are equal/);
+    assert.match(await command("disk verify shop"), /the two copies are identical/);
 
     await b.host.must(`dd if=/dev/urandom of=${FILE} bs=4096 seek=1000 count=3 conv=notrunc,fsync`);
     assert.match(await command("disk verify shop"), /^12 KiB differed/);
     await current(trio, "both", "shop");
-    assert.match(await command("disk verify shop"), /both copies are equal/);
+    assert.match(await command("disk verify shop"), /the two copies are identical/);
 
     await command("disk grow shop 32M");
     assert.ok(

@@ -93,7 +93,7 @@ async function rolling(machines: Machines): Promise<void> {
     // A command that has given up reboots nobody, and only it can say why.
     const gaveUp = new AbortController();
     drain.then(({ code, err }) => {
-      if (err.includes(`"${machines.node(0).name}" is emptied`) || code === SSH_LOST) return;
+      if (err.includes(`"${machines.node(0).name}" will be drained`) || code === SSH_LOST) return;
       gaveUp.abort(new Error(`pentad node drain ended with ${code}: ${err}`));
     });
     for (const at of [1, 2, 0]) await attendance.comesBack(at, REBOOT_SECONDS, gaveUp.signal);

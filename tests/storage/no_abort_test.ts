@@ -98,7 +98,7 @@ Deno.test("who is heard again during the wait is not ejected a second time", () 
   world.run(2 * WAIT);
   assert.deepEqual(nodesOf(world), [1, 2]);
   assert.equal(a.held, false);
-  assert.ok(a.said.some((text) => text === "claim lost: the other node is heard again"));
+  assert.ok(a.said.some((text) => text === "claim lost: the other node has been heard from again"));
 });
 
 Deno.test("an ejection without ABORT is no proof of death", () => {

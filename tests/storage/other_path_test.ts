@@ -21,7 +21,7 @@ Deno.test("who is refused though its key is there registers by the paths of now,
   assert.deepEqual(nodesOf(world), [1, 2]);
   assert.ok(
     a.said.some((text) =>
-      /the disk refuses this node's writes, although its key is registered/.test(text)
+      /the disk rejects this node's writes even though its key is registered/.test(text)
     ),
   );
   assert.deepEqual(a.told("storage.lost"), [], "nobody took anything from it");

@@ -142,8 +142,8 @@ Deno.test("three disks: who is registered on one of them only claims nothing", (
   world.run(2 * SETTLE);
   assert.equal(a.held, false);
   assert.deepEqual(nodesOf(world, 2), [1, 2], "and ejects nobody from it");
-  assert.ok(a.said.includes("claim lost: 1 of 3 witness disks answer, 2 are needed"));
-  assert.match(a.core.view().verdict, /^nodeA cannot continue alone: 1 of 3 witness disks answer/);
+  assert.ok(a.said.includes("claim lost: 1 of 3 witness disks respond, but 2 are needed"));
+  assert.match(a.core.view().verdict, /^nodeA cannot continue alone: 1 of 3 witness disks respond/);
 });
 
 Deno.test("three disks: the loss of one is shown, and decides nothing", () => {

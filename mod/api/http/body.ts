@@ -27,8 +27,8 @@ export async function readBody(request: Request, limitMs = BODY_LIMIT_MS): Promi
   if (Number(stated ?? 0) > BODY_BYTES_MAX) throw tooLarge();
   const late = () =>
     new ProblemError("api.slow-request", `the body did not arrive within ${limitMs / 1000} s`);
-  // The server accepts no more bytes than the Content-Length header states, so read the body at
-  // once. Reading `request.body` instead would create a stream, which costs as much as everything
+  // The server accepts no more bytes than the Content-Length header states, so read the body in one
+  // call. Reading `request.body` instead would create a stream, which costs as much as everything
   // else the server does for a short request.
   if (stated !== null) return bounded(await PATIENCE.wait(whole(request), limitMs, late));
   if (request.body === null) return new Uint8Array(0);
@@ -36,14 +36,14 @@ export async function readBody(request: Request, limitMs = BODY_LIMIT_MS): Promi
   try {
     return await PATIENCE.wait(inParts(reader), limitMs, late);
   } catch (error) {
-    // The server discards the rest of the body, so do not wait for the end of the cancellation.
+    // The server discards the rest of the body, so do not wait for the cancellation to finish.
     reader.cancel().catch(() => {});
     throw error;
   }
 }
 
 function tooLarge(): ProblemError {
-  return new ProblemError("api.too-large", `a body can have at most ${BODY_BYTES_MAX} bytes`);
+  return new ProblemError("api.too-large", `the body must not exceed ${BODY_BYTES_MAX} bytes`);
 }
 
 function bounded(body: Uint8Array): Uint8Array {
@@ -72,7 +72,7 @@ async function inParts(reader: ReadableStreamDefaultReader<Uint8Array>): Promise
 }
 
 function cutShort(cause: unknown): ProblemError {
-  return new ProblemError("api.bad-request", "the body ended too early", { cause });
+  return new ProblemError("api.bad-request", "the body ended prematurely", { cause });
 }
 
 /** Returns the validated value of a JSON body; an empty body counts as `{}`. */

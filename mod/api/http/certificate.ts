@@ -18,7 +18,7 @@ export interface Certificate {
 export function readCertificate({ certificate, key }: CertificatePaths): Certificate {
   try {
     const pair = { cert: Deno.readTextFileSync(certificate), key: Deno.readTextFileSync(key) };
-    // Only a listening port checks that the files are valid and belong together.
+    // Opening a listener is the only way to check that the files are valid and match.
     Deno.listenTls({ hostname: "127.0.0.1", port: 0, ...pair }).close();
     return pair;
   } catch (error) {
@@ -29,7 +29,7 @@ export function readCertificate({ certificate, key }: CertificatePaths): Certifi
   }
 }
 
-/** Notices when a certificate was renewed. */
+/** Detects the renewal of a certificate. */
 export class CertificateWatch {
   readonly #paths: CertificatePaths;
   #seen = "";
@@ -40,8 +40,9 @@ export class CertificateWatch {
   }
 
   /**
-   * Returns the certificate, which is another object once its files have changed. Throws a ProblemError
-   * if they cannot be used, for example because only one of them is new yet: the next call looks again.
+   * Returns the certificate, as a new object if its files have changed. Throws a ProblemError if
+   * they cannot be used, for example because only one of them has been replaced so far; the next
+   * call checks again.
    */
   read(): Certificate {
     const seen = [this.#paths.certificate, this.#paths.key].map(stampOf).join();

@@ -34,7 +34,7 @@ export function conditionOf(headers: Headers): Condition {
     if (none.trim() === "*") return { kind: "absent" };
     throw new ProblemError(
       "api.bad-request",
-      "in a change, the only valid value of If-None-Match is *",
+      "in a write request, the only valid value of If-None-Match is *",
     );
   }
   if (match === null) return { kind: "none" };

@@ -13,7 +13,7 @@ import type { ContentRequest, RunningNode, TreeContent, TreeEntry } from "../nod
 const PIECE_ITEMS = 512;
 
 /**
- * Creates the stream of a list; items are taken from `items` only when their chunk is requested.
+ * Streams a list; items are taken from `items` only when their chunk is requested.
  */
 export function streamItems<Item>(items: Iterable<Item>): ReadableStream<Uint8Array> {
   const left = items[Symbol.iterator]();

@@ -1,7 +1,7 @@
 /**
- * Timeouts that share one timer. Almost all waits end before their deadline, and the timer is not
- * changed then. When it fires, it ends only the waits that have reached their deadline. While
- * nothing waits, the timer does not keep the process alive.
+ * Timeouts that share one timer. Almost all waits end before their deadline, which leaves the timer
+ * untouched. When it fires, it fails only the waits that have reached their deadline. While no wait
+ * is pending, the timer does not keep the process alive.
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
  * Creates the API's Unix sockets in a directory that only trusted users can write to, and checks
- * whether a daemon already answers on them.
+ * whether a daemon is already listening on them.
  *
  * @module
  */
@@ -23,7 +23,7 @@ const STICKY = 0o1000;
 /** Mode bits for any permission of the group or of other users. */
 const OTHERS_ANY = 0o077;
 
-/** Creates the socket's directory, and removes a leftover socket on which nothing answers. */
+/** Creates the socket's directory, and removes a leftover socket on which nothing is listening. */
 export async function clearPlace(socket: string): Promise<void> {
   const [directory] = splitPath(socket);
   try {
@@ -42,7 +42,7 @@ export async function clearPlace(socket: string): Promise<void> {
   }
   if (!found.isSocket) throw placeFault(`"${socket}" exists, but is not a socket`, null);
   if (await answers(socket)) {
-    throw new ProblemError("node.already-running", `a daemon answers on "${socket}"`);
+    throw new ProblemError("node.already-running", `a daemon is listening on "${socket}"`);
   }
   Deno.removeSync(socket);
 }
@@ -82,16 +82,16 @@ export function openTo(made: string, socket: string, group: number | null = null
   Deno.renameSync(made, socket);
 }
 
-/** Removes a socket on which nothing answers any more; the next check creates a new one. */
+/** Removes a socket on which nothing listens any more; the next check creates a new one. */
 export function dropSocket(socket: string): void {
   try {
     if (Deno.lstatSync(socket).isSocket) Deno.removeSync(socket);
   } catch {
-    // Somebody has already removed it.
+    // The socket has already been removed.
   }
 }
 
-/** False if somebody has removed the socket. */
+/** False if the socket has been removed. */
 export function isInPlace(socket: string): boolean {
   try {
     Deno.lstatSync(socket);
@@ -102,7 +102,7 @@ export function isInPlace(socket: string): boolean {
 }
 
 /**
- * Why a directory is unsafe for the socket; null if it is safe. Anybody who may write to the
+ * Why a directory is unsafe for the socket; null if it is safe. Any user who can write to the
  * directory could replace the socket and receive requests that are meant for the daemon.
  */
 export function ownerFault(
@@ -127,7 +127,7 @@ async function answers(socket: string): Promise<boolean> {
   } catch (error) {
     if (error instanceof Deno.errors.ConnectionRefused) return false;
     if (error instanceof Deno.errors.NotFound) return false;
-    throw placeFault(`cannot check whether a daemon answers on "${socket}"`, error);
+    throw placeFault(`cannot check whether a daemon is listening on "${socket}"`, error);
   }
 }
 

@@ -100,7 +100,7 @@ class SseReader {
     this.#stalled = setTimeout(() => {
       if (this.#closed) return;
       this.release();
-      controller.error(new Error("The reader accepts no data"));
+      controller.error(new Error("The reader has stopped accepting data"));
     }, this.#call.stallMs);
   }
 

@@ -14,8 +14,8 @@ import { problemResponse } from "./problem_json.ts";
 /** Maximum number of connections, including those that have not presented a valid token yet. */
 export const CONNECTIONS_MAX = 256;
 /**
- * Maximum number of connections that have not presented a valid token yet; a further one replaces
- * the oldest.
+ * Maximum number of connections that have not presented a valid token yet; beyond that, a new
+ * connection replaces the oldest.
  */
 export const STRANGERS_MAX = 64;
 /**
@@ -28,8 +28,8 @@ const HEAD_MS = 10_000;
 const HEAD_BYTES_MAX = 64 * 1024;
 /**
  * Size in bytes of the buffer for a request's headers, most of which are shorter. Every
- * unauthenticated connection has such a buffer, so in a flood of connections larger ones would be
- * the highest cost.
+ * unauthenticated connection has such a buffer, so larger buffers would be the main cost of a
+ * connection flood.
  */
 const HEAD_PIECE_BYTES = 2048;
 /**
@@ -44,7 +44,7 @@ const CROWDED_MS = 2;
 const IDLE_MS = 120_000;
 /**
  * Time limit for the answer to a request. It is longer than any request takes: the test of a fence
- * device waits for a whole boot, and a shutdown until the resources have moved.
+ * device waits for a whole boot, and a shutdown waits until the resources have moved.
  */
 const ANSWER_MS = 1_800_000;
 /** Delay before a wrong token is answered. */
@@ -52,7 +52,7 @@ const WRONG_TOKEN_MS = 1000;
 /** Minimum interval between two events that report wrong tokens. */
 const TELL_MS = 60_000;
 /**
- * Pause before the next attempt to accept a connection when no file descriptor was left for one.
+ * Pause before the next attempt to accept a connection after running out of file descriptors.
  */
 const SCARCE_MS = 100;
 const COPY_BYTES = 64 * 1024;
@@ -130,7 +130,7 @@ export class TcpFront {
   async #greet(connection: TcpConn): Promise<void> {
     if (this.#isFull) {
       const [oldest = connection] = this.#strangers;
-      // Remove the oldest connection from the set at once, so that each of many simultaneous
+      // Remove the oldest connection from the set immediately, so that each of many simultaneous
       // connections replaces a different one.
       this.#strangers.delete(oldest);
       close(oldest);

@@ -1,6 +1,7 @@
 /**
- * The same state under the names that `ha_cluster_exporter` gives it for Pacemaker and Corosync, so
- * that dashboards for it show a pentad cluster too. Only what has a counterpart here is served.
+ * The cluster state under the metric names that `ha_cluster_exporter` uses for Pacemaker and
+ * Corosync, so that its dashboards also work with pentad. Only metrics with a counterpart in pentad
+ * are served.
  *
  * @module
  */

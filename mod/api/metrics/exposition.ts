@@ -14,7 +14,7 @@ export interface Metric {
   readonly name: string;
   readonly help: string;
   readonly type: "gauge" | "counter";
-  /** Samples without a value are omitted: a metric must not report a number that nobody knows. */
+  /** Samples without a value are omitted: a metric must not report a number that is unknown. */
   readonly samples: readonly Sample[];
 }
 

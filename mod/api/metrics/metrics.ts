@@ -48,26 +48,26 @@ function memberMetrics(status: Overview): readonly Metric[] {
     gauge("pentad_node_state", "1 for the state of a node as this node sees it, otherwise 0", [
       ...nodes.flatMap(({ name, state }) => oneOf(NODE_STATES, state, { node: name })),
     ]),
-    gauge("pentad_node_silence_seconds", "Time since the last sign of life of a node", [
+    gauge("pentad_node_silence_seconds", "Time since a node's last sign of life", [
       ...of(nodes, ({ silent_ms }) => seconds(silent_ms)),
     ]),
     gauge("pentad_node_round_trip_seconds", "Round trip time of heartbeats", [
       ...of(nodes, ({ rtt_ms }) => seconds(rtt_ms)),
     ]),
-    gauge("pentad_node_links_down", "Links to a node that do not work while another one does", [
+    gauge("pentad_node_links_down", "Links to a node that are down while another link is up", [
       ...of(nodes, ({ links_out }) => links_out.length),
     ]),
     gauge("pentad_node_armed", "Whether a watchdog guards a node", [
       ...of(nodes, ({ armed }) => armed === null ? null : flag(armed)),
     ]),
     gauge("pentad_lease_held", "Whether this node may run resources", only(guard.state === "held")),
-    gauge("pentad_lease_margin_seconds", "Time until this node would have to end its resources", [
+    gauge("pentad_lease_margin_seconds", "Time until this node would have to stop its resources", [
       [{}, guard.state === "held" ? seconds(guard.margin_ms) : 0],
     ]),
-    gauge("pentad_lease_seconds", "Length of a lease, as the cluster's profile sets it", [
+    gauge("pentad_lease_seconds", "Lease duration, as set by the cluster's profile", [
       [{}, seconds(leaseMs(status))],
     ]),
-    gauge("pentad_ha_mode", "1 for the mode of HA in the whole cluster, otherwise 0", [
+    gauge("pentad_ha_mode", "1 for the cluster-wide HA mode, otherwise 0", [
       ...oneOf(MODES, ha.mode, {}, "mode"),
     ]),
     gauge("pentad_ha_file_faults", "Lines of the HA files that cannot be read", [
@@ -88,7 +88,7 @@ function configMetrics({ config, leader, dc, node, mount, backup }: Overview): r
     gauge("pentad_config_writable", "Whether the configuration can be changed", [
       [{}, flag(config.writable)],
     ]),
-    gauge("pentad_config_version", "Number of the newest transaction of the configuration", [
+    gauge("pentad_config_version", "Number of the latest configuration transaction", [
       [{}, config.version],
     ]),
     gauge("pentad_config_free_bytes", "Free space for the state directory", [
@@ -97,25 +97,25 @@ function configMetrics({ config, leader, dc, node, mount, backup }: Overview): r
     gauge("pentad_config_damaged", "Damaged parts of the database, at the last verification", [
       [{}, config.verified?.damaged.length],
     ]),
-    gauge("pentad_config_leader", "Whether this node leads the configuration", [
+    gauge("pentad_config_leader", "Whether this node is the configuration leader", [
       [{}, flag(leader !== null && leader === node?.name)],
     ]),
     gauge("pentad_ha_manager", "Whether this node decides what runs where", [
       [{}, flag(dc !== null && dc === node?.name)],
     ]),
-    gauge("pentad_mounted", "Whether the files of the configuration are mounted", [
+    gauge("pentad_mounted", "Whether the configuration files are mounted", [
       [{}, mount.state === "off" ? null : flag(mount.state === "mounted")],
     ]),
-    gauge("pentad_backup_time_seconds", "When the newest backup was made, as Unix time", [
+    gauge("pentad_backup_time_seconds", "Unix time of the latest backup", [
       [{}, backup === null || backup.at === null ? null : Date.parse(backup.at) / 1000],
     ]),
-    gauge("pentad_backup_failed", "Whether the last attempt to make a backup failed", [
+    gauge("pentad_backup_failed", "Whether the last backup attempt failed", [
       [{}, backup === null ? null : flag(backup.state === "failed")],
     ]),
   ];
 }
 
-/** Returns the number of warnings that `pentad status` prints, by their codes. */
+/** Returns the number of warnings that `pentad status` prints, by code. */
 export function warningMetrics(status: StatusDocument): Metric {
   const counts = new Map<string, { readonly labels: Labels; count: number }>();
   for (const { grade, code } of warningsOf(status)) {
@@ -125,7 +125,7 @@ export function warningMetrics(status: StatusDocument): Metric {
     else counts.set(key, { labels: { code, grade }, count: 1 });
   }
   const samples = [...counts.values()].map(({ labels, count }): Sample => [labels, count]);
-  return gauge("pentad_warnings", "What needs attention, as pentad status lists it", [
+  return gauge("pentad_warnings", "Number of warnings listed by pentad status", [
     ...(samples.length > 0 ? samples : [[{ code: "", grade: "" }, 0] as const]),
   ]);
 }
@@ -138,7 +138,7 @@ export function resourceMetrics(resources: readonly ResourceStatus[]): readonly 
     gauge("pentad_ha_resources", "Number of resources in each state", [
       ...RESOURCE_STATES.map((state): Sample => [{ state }, counts.get(state) ?? 0]),
     ]),
-    gauge("pentad_ha_resource_running", "Whether a resource that shall run is running", [
+    gauge("pentad_ha_resource_running", "Whether a resource that should be running is running", [
       ...resources.filter(({ wanted }) => wanted === "started").map(({ id, state }): Sample => {
         return [{ resource: id }, flag(state === "started")];
       }),
@@ -179,7 +179,10 @@ function of(
   return nodes.map((each): Sample => [{ node: each.name }, value(each)]);
 }
 
-/** One sample for each possible state: 1 for the current one. An unknown state has none with 1. */
+/**
+ * One sample for each possible state: 1 for the current one. If the state is unknown, no sample is
+ * 1.
+ */
 function oneOf(
   states: readonly string[],
   now: string,

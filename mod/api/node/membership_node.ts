@@ -75,14 +75,16 @@ export interface MembershipNode {
   promote(name: string): Promise<void>;
   /** Removes a member that runs no resources. */
   removeMember(name: string): Promise<void>;
-  /** Renames a member if nothing refers to its old name. */
+  /** Renames a member, provided that nothing refers to its old name. */
   rename(name: string, to: string): Promise<void>;
   /**
    * Tells the cluster the new addresses of a member. If `ask` is null, the member is this node, and
    * the addresses are from its settings.
    */
   readdress(ask: ReaddressRequest | null): Promise<AddressChange>;
-  /** Changes the timing profile of the cluster, which must be disarmed and complete. */
+  /**
+   * Changes the timing profile of the cluster, which must be disarmed and have all members online.
+   */
   changeProfile(profile: ProfileName): Promise<void>;
   /**
    * Transfers the leadership to the node `name`; if null, to the voter that is most up to date.

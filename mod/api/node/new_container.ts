@@ -1,4 +1,4 @@
-/** What a node is asked about a new container, and its answer. @module */
+/** The request to check a new container on a node, and the response. @module */
 
 /**
  * The image with its digest; null for a compose file. Otherwise what is wrong with the definition
@@ -13,6 +13,6 @@ export type Prepared =
 export interface NewContainer {
   readonly name: string;
   readonly properties: Readonly<Record<string, string>>;
-  /** Whether only the image changes: the container's ports may be in use by itself. */
+  /** True if only the image changes, so the existing container may already be using the ports. */
   readonly isChange: boolean;
 }

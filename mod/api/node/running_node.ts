@@ -86,7 +86,7 @@ export interface HistoryList {
 export interface HistoryBounds {
   readonly bytes: number;
   readonly seconds: number;
-  /** This number of the newest transactions is kept, whatever their age. */
+  /** How many of the newest transactions are kept regardless of their age. */
   readonly kept: number;
 }
 
@@ -152,7 +152,7 @@ export interface ResourceLog {
   readonly since: number;
 }
 
-/** Which events of the record to return: the newest in this range of time. */
+/** Which recorded events to return: the newest in this time range. */
 export interface PastEventsRequest {
   /** Milliseconds since 1970. */
   readonly from: number;
@@ -162,7 +162,7 @@ export interface PastEventsRequest {
   readonly limit: number;
 }
 
-/** Events from the record of a node, the oldest first. */
+/** Recorded events of a node, oldest first. */
 export interface PastEvents {
   readonly events: readonly PastEvent[];
   /** True if there are older events in the range, which were not returned. */
@@ -254,7 +254,7 @@ export interface InitOptions {
    * disk.
    */
   readonly disk: string | null;
-  /** Further disks, which together with `disk` form one witness. */
+  /** Additional disks, which together with `disk` form one witness. */
   readonly with: readonly string[];
 }
 
@@ -298,7 +298,7 @@ export interface RunningNode {
   resource(id: string): ResourceStatus | null;
   /**
    * The part of the status that every answer of the API contains. If the last known stamp is at
-   * most `ageMs` old, it is returned at once, without asking the node's thread.
+   * most `ageMs` old, it is returned immediately, without asking the node's thread.
    */
   stamp(ageMs?: number): Stamp;
   /** The whole state of a core as plain JSON, for example for `heartbeat show` and HA scores. */
@@ -309,7 +309,7 @@ export interface RunningNode {
    * here.
    */
   resourceOutput(id: ResourceId): Promise<string>;
-  /** Checks a new container on this node, and finds out the digest of its image. */
+  /** Checks a new container on this node, and looks up the digest of its image. */
   prepareContainer(container: NewContainer): Promise<Prepared>;
   /** Runs the fence agent of a device once, on this node. */
   switchPower(device: FenceDevice, action: FenceAction): Promise<DeviceAnswer>;
@@ -339,16 +339,19 @@ export interface RunningNode {
    * reports the same.
    */
   resourceLog(ask: ResourceLogRequest): Promise<ResourceLog>;
-  /** Events of this node, also from before its daemon started. */
+  /** Events of this node, including those from before its daemon started. */
   pastEvents(ask: PastEventsRequest): Promise<PastEvents>;
-  /** Judges the timing profiles by the heartbeats recorded since `from`, in milliseconds since 1970. */
+  /**
+   * Evaluates the timing profiles against the heartbeats recorded since `from`, in milliseconds
+   * since 1970.
+   */
   provenTiming(from: number): Promise<ProvenTiming>;
   /**
    * Streams what this node exchanges with other nodes and with disks, in chunks as
    * `capture/exchange.ts` describes them, until the stream is cancelled.
    */
   capture(): Promise<ReadableStream<Uint8Array>>;
-  /** Undoes a transaction by means of a new one. */
+  /** Undoes a transaction by committing a new one. */
   undo(ask: UndoRequest): Promise<UndoAnswer>;
   /**
    * Streams the tree as it was at a point of its history, in the format of `export.ts`. Cancelling
@@ -364,11 +367,12 @@ export interface RunningNode {
    * called.
    */
   onApplied(listener: () => void): () => void;
-  /** Verifies the whole database of this node, and says which parts of it are damaged. */
+  /** Verifies the whole database of this node, and reports which parts of it are damaged. */
   verify(): Promise<VerifyReport>;
   /**
-   * Makes a verified backup at `file`, an absolute path on the host; if null, in the state
-   * directory. Throws if anybody other than root and `sudoer` could replace files in the directory.
+   * Creates a verified backup at `file`, an absolute path on the host; if null, in the state
+   * directory. Throws if any user other than root and `sudoer` could replace files in the
+   * directory.
    */
   backup(file: string | null, sudoer: Account | null): Promise<BackupReport>;
   /**
@@ -412,7 +416,7 @@ export interface RunningNode {
   confirmDead(node: string, author: string): Promise<void>;
   /**
    * Labels a disk as a shared disk of this cluster; if `commit` is false, only checks the disk.
-   * `with`: further disks, which together with this one form one witness.
+   * `with`: additional disks, which together with this one form one witness.
    */
   formatDisk(
     path: string,

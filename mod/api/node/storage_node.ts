@@ -51,7 +51,7 @@ export interface WitnessChange {
 }
 
 /**
- * A location for a witness that is not a shared disk: a folder, a bucket, or another host, for
+ * A location for a witness that is not a shared disk: a directory, a bucket, or another host, for
  * which `pentad witness ticket` prints the ticket.
  */
 export type WitnessPlace =

@@ -1,4 +1,4 @@
-/** Writes the messages that people get. Pure. @module */
+/** Composes the notifications that administrators receive. Pure. @module */
 import { oneLine } from "../../base/text/one_line.ts";
 import { type Incident, summaryOf, type Warning } from "../../explain/mod.ts";
 import type { Occasion } from "./notices.ts";
@@ -14,7 +14,7 @@ export interface News {
   readonly node: string;
   /** When it was written: RFC 3339, UTC. */
   readonly at: string;
-  /** What is new; all other warnings follow. */
+  /** The new warnings, which are listed before all others. */
   readonly fresh: readonly Warning[];
   readonly others: readonly Warning[];
   /** The newest incident on record; null if there is none. */
@@ -52,9 +52,9 @@ export function messageOf(news: News): Message {
     "more: pentad explain",
     `sent by ${node} of the cluster ${cluster}, ${at}`,
   ];
-  // What happens during a drill need not be part of it, so nothing is left out.
+  // A failure during a drill may be unrelated to the drill, so nothing is omitted.
   const during = drill === null ? "" : ` (during a drill of ${drill})`;
-  // A subject is a header, which a line break would end.
+  // A subject is a header, so it must not contain a line break.
   const subject = oneLine(`[pentad ${cluster}] ${headline}${during}`, SUBJECT_MAX);
   return { subject, text: `${lines.join("\n")}\n` };
 }

@@ -1,7 +1,7 @@
 /**
- * Decides what a target is told, by comparing what needs attention now with what it was told
- * before. So a message that could not be sent is never out of date when it is sent at last, and
- * another node can continue where the manager died. Pure.
+ * Decides which notification a target gets, by comparing the current conditions with those already
+ * reported to it. As a result, a delayed message is never out of date when it is finally sent, and
+ * another node can continue if the manager fails. Pure.
  *
  * @module
  */
@@ -9,17 +9,17 @@ import type { Incident, Warning } from "../../explain/mod.ts";
 
 /** Something that needs attention, and since when. */
 export interface Condition extends Warning {
-  /** The same for as long as the condition lasts, on every node. */
+  /** Identifies the condition on every node, for as long as it lasts. */
   readonly key: string;
   /** Milliseconds since 1970. */
   readonly since: number;
-  /** True if this node has seen it for long enough to tell somebody. */
+  /** True if this node has observed the condition for long enough to report it. */
   readonly lasts: boolean;
 }
 
-/** What a target was told. */
+/** What has been reported to a target. */
 export interface Told {
-  /** The keys of the conditions that it knows of, and that have not ended since. */
+  /** The keys of the conditions that were reported to the target and have not cleared since. */
   readonly open: readonly string[];
   /** When the last message was sent: milliseconds since 1970. */
   readonly at: number;
@@ -28,8 +28,9 @@ export interface Told {
 }
 
 /**
- * `new`: something else needs attention. `over`: nothing does any more. `daily`: a sign of life, or a
- * reminder of what still needs attention. `quiet`: part of it is over, which is recorded, but no message follows.
+ * `new`: a new condition needs attention. `over`: all conditions have cleared. `daily`: a sign of
+ * life, or a reminder of what still needs attention. `quiet`: some conditions have cleared; this is
+ * recorded, but no message is sent.
  */
 export type Occasion = "new" | "over" | "daily" | "quiet";
 
@@ -38,7 +39,7 @@ export interface Due {
   readonly occasion: Occasion;
   /** What the message reports first; the other conditions are known to the target. */
   readonly fresh: readonly Condition[];
-  /** What else needs attention. */
+  /** The other conditions that need attention. */
   readonly others: readonly Condition[];
   readonly told: Told;
 }
@@ -46,34 +47,37 @@ export interface Due {
 export const NOTHING_TOLD: Told = { open: [], at: 0, day: "" };
 
 /**
- * How long a condition must last before anybody is told of it: what passes by itself is in the
+ * How long a condition must last before it is reported; transient conditions appear only in the
  * events.
  */
 const LASTS_MS = { bad: 15_000, warn: 60_000 } as const;
-/** People often disarm HA on purpose, for some work on the cluster. */
+/** Administrators often disarm HA deliberately, to work on the cluster. */
 const DISARMED_MS = 3_600_000;
 /**
- * After a message, lesser news wait for this time, because they usually belong to the same
- * incident.
+ * After a message, less severe conditions are held back for this long, because they usually belong
+ * to the same incident.
  */
 const REST_MS = 120_000;
 /**
- * Stands for conditions that a target knows of and that are over, while others last that it was not
- * told of yet: it must still hear when all is well.
+ * Placeholder for reported conditions that have cleared while unreported ones persist. It ensures
+ * that the target is still notified when all is well again.
  */
 const OWED = "over";
 
-/** While anything needs attention, a target hears of it again after this time: a day. */
+/** While anything needs attention, a target gets a reminder at this interval: one day. */
 const REMIND_MS = 86_400_000;
 
-/** What ends and returns within this time counts as never having ended. */
+/** A condition that clears and recurs within this time counts as continuous. */
 const LINGERS_MS = 30_000;
 
-/** Follows what needs attention, from one look to the next. */
+/** Tracks the conditions that need attention from one poll to the next. */
 export class Conditions {
   #known: ReadonlyMap<string, Omit<Condition, "lasts"> & { readonly seen: number }> = new Map();
 
-  /** Takes the warnings of this moment, and returns what needs attention, or did a moment ago. */
+  /**
+   * Takes the current warnings, and returns the conditions that are active or have only just
+   * cleared.
+   */
   look(warnings: readonly Warning[], now: number): readonly Condition[] {
     const known = new Map(
       [...this.#known].filter(([, { seen }]) => now - seen < LINGERS_MS),
@@ -94,8 +98,8 @@ export class Conditions {
 }
 
 /**
- * A warning's text may contain numbers that change, such as a remaining time. The key contains neither
- * them nor the details that follow; names such as `exec:web` and `node2` stay whole.
+ * A warning's text may contain numbers that change, such as a remaining time. The key omits these
+ * numbers and the details that follow; names such as `exec:web` and `node2` stay intact.
  */
 function keyOf({ code, what }: Warning): string {
   const [said = ""] = what.split(/[;:] | \(/, 1);
@@ -106,8 +110,9 @@ function keyOf({ code, what }: Warning): string {
  * Returns the message that a target must get now; null if there is none. `daily` is the time of its
  * daily message, if it wants one, and `local` the local time as `2026-11-22 08:00`.
  *
- * A node that has just become the manager, or has just lost the others, has seen nothing for long. So
- * what the target knows of counts at once, and all is well only if nothing at all needs attention.
+ * A node that has just become the manager, or has just lost contact with the others, has not
+ * observed any condition for long. So conditions already reported to the target count immediately,
+ * and all is well only if there is no condition at all.
  */
 export function dueFor(
   present: readonly Condition[],
@@ -144,8 +149,8 @@ export function dueFor(
 }
 
 /**
- * How long before a condition the last event of its incident may be. A node that becomes the manager
- * counts the conditions that it finds from that moment.
+ * Maximum time between the last event of an incident and the start of a related condition. A new
+ * manager dates existing conditions from the moment it takes over.
  */
 const RELATED_MS = 600_000;
 

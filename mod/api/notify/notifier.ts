@@ -1,7 +1,8 @@
 /**
- * Tells people what needs attention. The manager does this for the whole cluster, and records in the
- * tree what each target knows, so the next manager continues where it ended. Without a quorum there
- * is no manager; then the first node of those that still hear each other speaks.
+ * Notifies administrators of conditions that need attention. The manager does this for the whole
+ * cluster, and records in the tree what each target has been sent, so that the next manager
+ * continues where it left off. Without a quorum there is no manager; in that case the first of the
+ * nodes that are still in contact sends the notifications.
  *
  * Runs on the API's thread: a mail server that hangs delays neither heartbeats nor decisions.
  *
@@ -27,10 +28,10 @@ import {
 import { type Letter, send } from "./senders.ts";
 import { NOTIFICATIONS_FILE, readTargets, type Target } from "./targets.ts";
 
-/** What each target was told, by name. */
+/** What has been reported to each target, by name. */
 export const TOLD_FILE = "ha/notified";
 const LOOK_MS = 5000;
-/** After a failed attempt, the next one follows after this time, which doubles up to the maximum. */
+/** Delay before a failed attempt is retried; it doubles up to the maximum. */
 const AGAIN_MS = 60_000;
 const AGAIN_MAX_MS = 3_600_000;
 const INCIDENT_EVENTS = 500;
@@ -47,14 +48,14 @@ type Asked = Pick<
   "overview" | "resources" | "contents" | "change" | "pastEvents" | "note"
 >;
 
-/** Sends notifications while this node speaks for the cluster. */
+/** Sends notifications while this node is responsible for them. */
 export class Notifier {
   readonly #node: Asked;
   readonly #timer: ReturnType<typeof setInterval>;
   #conditions = new Conditions();
   #busy = false;
   readonly #troubles = new Map<string, Trouble>();
-  /** What targets were told while there was no quorum to record it. */
+  /** What was reported to targets while there was no quorum to record it. */
   readonly #unrecorded = new Map<string, Told>();
 
   constructor(node: Asked) {
@@ -77,14 +78,14 @@ export class Notifier {
     try {
       await this.#tell();
     } catch {
-      // The node is stopping, or lost its quorum in the middle. The next look tries again.
+      // The node is stopping, or lost its quorum partway through. The next poll tries again.
     } finally {
       this.#busy = false;
     }
   }
 
   async #tell(): Promise<void> {
-    // Most clusters have no targets; then nothing else is asked every few seconds.
+    // Most clusters have no targets; in that case the periodic poll reads nothing else.
     const [file, told, drilled] = await this.#node.contents([
       { path: NOTIFICATIONS_FILE },
       { path: TOLD_FILE },
@@ -160,8 +161,8 @@ export class Notifier {
   }
 
   /**
-   * Records what the targets know. If this fails, the next look may send a message again, with the
-   * same ID.
+   * Records what the targets have been sent. If this fails, the next poll may send a message again,
+   * with the same ID.
    */
   async #record(
     next: ReadonlyMap<string, Told>,
@@ -201,8 +202,8 @@ export async function sendTest(node: Asked, target: Target): Promise<string | nu
 }
 
 /**
- * True if this node speaks for the cluster: it is the manager, or there is no quorum, and it is the
- * first of the nodes that it hears.
+ * True if this node sends the cluster's notifications: either it is the manager, or there is no
+ * quorum and it is the first of the nodes that it is in contact with.
  */
 function speaks({ node, dc, quorate, nodes, failed }: Pick<
   StatusDocument,
@@ -229,7 +230,7 @@ function toldIn(bytes: Uint8Array | null): ReadonlyMap<string, Told> {
       }),
     );
   } catch {
-    // There is no record yet, or somebody changed it: at worst, a message is sent again.
+    // There is no record yet, or it was edited by hand: at worst, a message is sent again.
     return new Map();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Sends one message to one target, and returns why that failed, or null. Nothing waits for ever, and
- * nothing that the other side says is kept but the beginning of an error.
+ * Sends one message to one target, and returns why that failed, or null. Every wait has a timeout,
+ * and only the start of an error message is kept from the response.
  *
  * @module
  */
@@ -13,9 +13,9 @@ import type { MailTarget, ScriptTarget, Target, WebhookTarget } from "./targets.
 const LIMIT_MS = 30_000;
 const WHY_MAX = 300;
 
-/** A message with what programs want to know of it. */
+/** A message together with its machine-readable details. */
 export interface Letter extends Message {
-  /** The same for each attempt to send this message, so that receivers can detect a repetition. */
+  /** The same for each attempt to send this message, so that receivers can detect duplicates. */
   readonly id: string;
   readonly news: News;
 }
@@ -51,12 +51,12 @@ async function mail(target: MailTarget, { id, subject, text }: Letter): Promise<
   }
 }
 
-/** With a secret, the header `Pentad-Signature` has the HMAC-SHA-256 of the body in hex. */
+/** With a secret, the header `Pentad-Signature` contains the HMAC-SHA-256 of the body in hex. */
 async function post({ url, secret }: WebhookTarget, letter: Letter): Promise<void> {
   const { news: { occasion, cluster, node, at, fresh, others }, id, subject, text } = letter;
   const body = JSON.stringify({
     ...{ schema: "pentad.notification/1", id, occasion, cluster, node, at },
-    // Chats such as Slack, Mattermost and Rocket.Chat show the field `text`.
+    // Chat services such as Slack, Mattermost and Rocket.Chat show the field `text`.
     text: `${subject}\n${text}`,
     warnings: [...fresh, ...others].map(({ grade, code, what, fix }) => ({
       grade,
@@ -78,7 +78,7 @@ async function post({ url, secret }: WebhookTarget, letter: Letter): Promise<voi
     signal: AbortSignal.timeout(LIMIT_MS),
   });
   await response.body?.cancel();
-  if (!response.ok) throw new Error(`The server answered with ${response.status}`);
+  if (!response.ok) throw new Error(`The server responded with ${response.status}`);
 }
 
 /** The program gets the message on standard input, and the rest in its environment. */
@@ -99,7 +99,7 @@ async function run({ command }: ScriptTarget, { id, subject, text, news }: Lette
     // A program need not read the message.
     await writer.write(encodeText(text)).then(() => writer.close()).catch(() => {});
     const { code } = await child.status;
-    if (code !== 0) throw new Error(`${program} ended with ${code}`);
+    if (code !== 0) throw new Error(`${program} exited with ${code}`);
   } finally {
     clearTimeout(late);
   }

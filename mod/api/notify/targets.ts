@@ -1,6 +1,6 @@
 /**
- * `priv/notifications.cfg`: whom pentad tells that something needs attention. The file has the
- * section format of Proxmox VE, and is below `priv` because it contains passwords.
+ * `priv/notifications.cfg`: the targets that pentad notifies when something needs attention. The
+ * file has the section format of Proxmox VE, and is below `priv` because it contains passwords.
  *
  * ```text
  * mail: oncall
@@ -19,12 +19,12 @@ export const NOTIFICATIONS_FILE = "priv/notifications.cfg";
 /** Maximum number of targets in a cluster. */
 export const TARGETS_MAX = 32;
 
-/** What every target has. */
+/** The properties common to all targets. */
 interface Common {
   readonly name: string;
-  /** True if this target is only told what is wrong now, and not what deserves a warning. */
+  /** True if this target is notified only of actual problems, not of warnings. */
   readonly onlyBad: boolean;
-  /** When a daily message says that all is well, or what is not, as `HH:MM`; null for never. */
+  /** Time of the daily status message, as `HH:MM`; null for no daily message. */
   readonly daily: string | null;
 }
 
@@ -45,7 +45,7 @@ export interface MailTarget extends Common {
 export interface WebhookTarget extends Common {
   readonly kind: "webhook";
   readonly url: string;
-  /** With this secret, each message is signed; null for no signature. */
+  /** The secret used to sign each message; null for no signature. */
   readonly secret: string | null;
 }
 
@@ -66,10 +66,10 @@ const TARGET_KEYS: Readonly<Record<Target["kind"], Readonly<Record<string, boole
 const COMMON_KEYS: readonly string[] = ["daily", "only"];
 const SMTPS_PORT = 465;
 const SUBMISSION_PORT = 587;
-/** An address as RFC 5321 has it, roughly: a mistake is more likely than an unusual address. */
+/** A rough approximation of an RFC 5321 address: a typo is more likely than an unusual address. */
 const ADDRESS = /^[^\s<>,;"]+@[^\s<>,;"]+$/;
 
-/** Returns the targets of a file, and why some of its sections are none. */
+/** Returns the targets of a file, and the errors in its invalid sections. */
 export function readTargets(
   bytes: Uint8Array | null,
 ): { readonly targets: readonly Target[]; readonly faults: readonly string[] } {
@@ -95,16 +95,16 @@ export function targetOf(section: Section): Target | string {
   if (fault !== undefined) return `"${name}": ${fault.why}`;
   const all = propertiesOf(section);
   const get = (key: string) => all.get(key) ?? "";
-  // A required key that is missing is often one that was mistyped.
+  // A missing required key is often just misspelled.
   const strange = [...all.keys()].find((key) => !(key in keys) && !COMMON_KEYS.includes(key));
-  if (strange !== undefined) return `"${name}": "${strange}" is unknown for ${type}`;
+  if (strange !== undefined) return `"${name}": "${strange}" is not a valid key for ${type}`;
   const missing = Object.keys(keys).find((key) => keys[key] === true && get(key) === "");
   if (missing !== undefined) return `"${name}": "${missing}" is missing`;
   const daily = all.get("daily") ?? "off";
   if (!/^(off|([01]\d|2[0-3]):[0-5]\d)$/.test(daily)) {
-    return `"${name}": daily must be HH:MM or off`;
+    return `"${name}": "daily" must be HH:MM or off`;
   }
-  if (!["", "bad"].includes(get("only"))) return `"${name}": only must be bad`;
+  if (!["", "bad"].includes(get("only"))) return `"${name}": the value of "only" must be "bad"`;
   const common = { name, onlyBad: get("only") === "bad", daily: daily === "off" ? null : daily };
   if (type === "mail") return mailOf(common, get);
   if (type === "webhook") {
@@ -115,7 +115,7 @@ export function targetOf(section: Section): Target | string {
     return { kind: "webhook", ...common, url: url.href, secret: all.get("secret") ?? null };
   }
   const command = splitWords(get("command"));
-  if (command === null) return `"${name}": a quote in command is not closed`;
+  if (command === null) return `"${name}": unterminated quote in command`;
   return { kind: "script", ...common, command };
 }
 
@@ -124,7 +124,7 @@ function mailOf(common: Common, get: (key: string) => string): MailTarget | stri
   const to = get("to").split(/[\s,;]+/).filter((each) => each !== "");
   const wrong = [...to, ...(get("from") === "" ? [] : [get("from")])]
     .find((each) => !ADDRESS.test(each));
-  if (wrong !== undefined) return `"${name}": "${wrong.slice(0, 80)}" is not a mail address`;
+  if (wrong !== undefined) return `"${name}": "${wrong.slice(0, 80)}" is not an email address`;
   const [, host = "", digits] = /^(\[[\da-fA-F:]+\]|[\w.-]+)(?::(\d{1,5}))?$/.exec(get("server")) ??
     [];
   const port = digits === undefined ? SUBMISSION_PORT : Number(digits);

@@ -21,7 +21,7 @@ export const backupRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/backups",
-    summary: "Makes a verified backup on the node's host; the backup contains the cluster key",
+    summary: "Creates a verified backup on the node's host; the backup contains the cluster key",
     body: z.strictObject({
       file: FILE.nullable().default(null).meta({
         description:
@@ -61,10 +61,10 @@ export const backupRoutes: readonly Route[] = [
     body: z.strictObject({
       file: FILE.meta({ description: "The backup file on the node's host" }),
       alone: z.boolean().default(false).meta({
-        description: "Confirms that all other members of the old cluster are off for good",
+        description: "Confirms that all other members of the old cluster are permanently off",
       }),
       disarmed: z.boolean().default(false).meta({
-        description: "For a test: no resource starts until HA is armed",
+        description: "For testing: no resource starts until HA is armed",
       }),
     }),
     answer: {

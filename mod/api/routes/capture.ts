@@ -21,7 +21,7 @@ export const captureRoutes: readonly Route[] = [
     path: "/v1/capture",
     summary:
       "Streams what this node exchanges with other nodes and with disks, decrypted, until the " +
-      "client disconnects; contents of files and keys are left out",
+      "client disconnects; file contents and keys are omitted",
     query: QUERY,
     answer: { status: 200, content: PCAPNG_TYPE, also: "text/plain" },
     problems: ["api.busy", "join.not-a-member"],

@@ -38,7 +38,9 @@ export const configRoutes: readonly Route[] = [
     summary: "Returns the content of a file, or the entries of a directory as JSON; the ETag is " +
       "the version",
     query: READ,
-    headers: { "If-None-Match": "An ETag; the answer is 304 if that version is still the newest" },
+    headers: {
+      "If-None-Match": "An ETag; the response is 304 if that version is still the newest",
+    },
     answer: { status: 200, content: "application/octet-stream", also: JSON_TYPE },
     problems: ["config.not-found", "config.bad-path", "config.no-quorum"],
     handle: readPath,
@@ -46,7 +48,7 @@ export const configRoutes: readonly Route[] = [
   route({
     method: "PUT",
     path: `${PREFIX}/{path}`,
-    summary: "Writes a whole file, or makes a directory, in one transaction",
+    summary: "Writes a whole file, or creates a directory, in one transaction",
     query: PUT_QUERY,
     body: "bytes",
     headers: CONDITION_HEADERS,
@@ -155,7 +157,7 @@ async function writePath(call: Call<z.infer<typeof PUT_QUERY>, unknown>): Promis
     throw new ProblemError("api.bad-request", "a directory can be created, but not replaced");
   }
   const isDirectory = () => !directory && call.node.entry(path)?.kind === "directory";
-  // Made only when needed: an error records its stack, which takes longer than the rest of this.
+  // Created only when needed: an error records its stack, which takes longer than the rest of this.
   const taken = () => new ProblemError("config.is-a-directory", `"${path}" is a directory`);
   const create = condition.kind === "absent";
   if (!create && isDirectory()) throw taken();
@@ -165,7 +167,7 @@ async function writePath(call: Call<z.infer<typeof PUT_QUERY>, unknown>): Promis
   try {
     return await change(call, { path, condition, operations, status: create ? 201 : 200 });
   } catch (error) {
-    // Check only after a failure whether the path is a directory: creating a file usually succeeds,
+    // Check whether the path is a directory only after a failure: creating a file usually succeeds,
     // and then needs no further call to the node.
     throw create && isDirectory() ? taken() : error;
   }
@@ -176,7 +178,7 @@ async function removePath(call: Call<unknown, unknown>): Promise<Response> {
   const condition = conditionOf(call.request.headers);
   const entry = await newestEntry(call, path);
   // The file may be missing because an earlier attempt of this request removed it. In that case,
-  // propose the removal again: the log remembers the request and repeats its outcome.
+  // propose the removal again: the log remembers the request and returns the same outcome.
   if (entry === null && !call.mayBeRetry) throw missing(path);
   if (condition.kind === "none") throw unconditional(path, entry);
   if (condition.kind === "absent") {
@@ -213,7 +215,7 @@ interface PathChange {
 }
 
 /**
- * Proposes a change of a path. The condition is checked when the transaction is applied, so a retry
+ * Proposes a change to a path. The condition is checked when the transaction is applied, so a retry
  * gets the outcome of the first attempt.
  */
 async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<Response> {

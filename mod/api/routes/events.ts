@@ -27,9 +27,9 @@ const QUERY = z.strictObject({
   }),
   stream: z.enum([...STREAMS, "node"]).optional(),
   routine: FLAG.default("false").meta({
-    description: "Include routine events, such as those of every heartbeat",
+    description: "Include routine events, such as those logged for every heartbeat",
   }),
-  follow: FLAG.default("true").meta({ description: "false: end after the existing events" }),
+  follow: FLAG.default("true").meta({ description: "false: stop after the existing events" }),
 });
 type Query = z.infer<typeof QUERY>;
 
@@ -46,7 +46,7 @@ const PAST_QUERY = z.strictObject({
   to: TIME.default(Number.MAX_SAFE_INTEGER).meta({ description: "Only events until this time" }),
   below: z.string().regex(/^\d{1,15}$/, "must be a whole number").transform(Number)
     .default(Number.MAX_SAFE_INTEGER)
-    .meta({ description: "Only events with a lower number, to read on with older ones" }),
+    .meta({ description: "Only events with a lower number, for paging back to older events" }),
   limit: z.string().regex(/^[1-9]\d{0,3}$/, "must be a positive whole number").transform(Number)
     .pipe(z.int().max(PAST_MAX)).default(200),
 });
@@ -67,9 +67,8 @@ export const eventRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/past-events",
-    summary:
-      "Returns the important events of this node in a range of time, also from before its daemon " +
-      "started; the oldest first",
+    summary: "Returns the important events of this node in a time range, including those from " +
+      "before its daemon started, oldest first",
     query: PAST_QUERY,
     answer: {
       status: 200,

@@ -1,5 +1,5 @@
 /**
- * `/v1/fence-devices`: the devices that switch the power of members. No answer contains a secret.
+ * `/v1/fence-devices`: the devices that control the members' power. No response contains a secret.
  *
  * @module
  */
@@ -26,14 +26,14 @@ const ABOUT = {
   }),
   level: z.int().min(1).max(9).optional().meta({
     description:
-      "Devices of one level are used together; the next level is used if one of them fails",
+      "Devices at the same level are used together; the next level is used if one of them fails",
   }),
   timeout: z.int().min(1).max(300).optional().meta({
     description: "Time limit for one run of the agent, in seconds",
   }),
 };
 const UNCHECKED = z.boolean().optional().meta({
-  description: "Save the device even if it does not answer, or reports that a running node is off",
+  description: "Save the device even if it does not respond, or reports that a running node is off",
 });
 const DEVICE = z.strictObject({
   name: z.string(),
@@ -77,7 +77,7 @@ export const fenceDeviceRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/fence-devices",
-    summary: "Lists the fence devices, and whether they answer this node",
+    summary: "Lists the fence devices, and whether they respond to this node",
     answer: {
       status: 200,
       content: z.strictObject({
@@ -146,7 +146,7 @@ export const fenceDeviceRoutes: readonly Route[] = [
     body: z.strictObject({
       level: z.int().min(1).max(9),
       accept_risk: z.literal("not-ok-to-stop").optional().meta({
-        description: "Do this even if resources are running on the node; they stop",
+        description: "Do this even if resources are running on the node; they will stop",
       }),
     }),
     answer: {
@@ -174,13 +174,13 @@ export const fenceDeviceRoutes: readonly Route[] = [
         );
       }
       if (resources.length > 0 && call.body.accept_risk === undefined) {
-        const why = `${resources.join(", ")} would stop: move them away first`;
+        const why = `${resources.join(", ")} would stop: move them to another node first`;
         throw new ProblemError("node.not-ok-to-stop", why);
       }
       const { all } = readDevices(call.node.read(FENCE_FILE));
       const devices = all.filter((each) => isOf(each, member) && each.level === call.body.level);
       if (devices.length > 0) return json(await powerCycle(call, devices));
-      const why = `"${name}" has no fence device of level ${call.body.level}`;
+      const why = `"${name}" has no fence device at level ${call.body.level}`;
       throw new ProblemError("ha.no-such-fence-device", why);
     },
   }),
@@ -227,7 +227,7 @@ async function powerCycle({ node }: AnyCall, devices: readonly FenceDevice[]) {
   };
 }
 
-/** Writes a change of a fence device to the file, after checking that the device responds. */
+/** Writes a change to a fence device to the file, after checking that the device responds. */
 async function write(
   call: AnyCall,
   edit: (text: string) => DeviceEdit,
@@ -249,7 +249,10 @@ async function mustAnswer(call: AnyCall, device: FenceDevice): Promise<void> {
   const lives = call.node.overview().nodes.find(({ name }) => name === device.node);
   if (state === "off" && (lives?.self === true || lives?.state === "online")) {
     const what = `it reports that "${device.node}" has no power, but that node is running`;
-    throw new ProblemError("ha.fence-device-fails", `${what}; the device controls something else`);
+    throw new ProblemError(
+      "ha.fence-device-fails",
+      `${what}; the device controls the wrong machine`,
+    );
   }
 }
 

@@ -42,14 +42,16 @@ const MEMBERS = IDS.meta({
 const STATE = z.enum(["started", "stopped", "disabled", "ignored"]);
 const GROUP = z.strictObject({
   ...RESOURCE.shape,
-  members: z.array(RESOURCE).meta({ description: "In the order in which they start" }),
+  members: z.array(RESOURCE).meta({ description: "In start order" }),
 });
 const CHANGE = z.strictObject({
   state: STATE.optional().meta({ description: "The wanted state of all members" }),
   members: MEMBERS.optional(),
-  add_members: IDS.optional().meta({ description: "Resources that join: they start last" }),
+  add_members: IDS.optional().meta({
+    description: "Resources to add to the group; they start last",
+  }),
   remove_members: IDS.optional().meta({
-    description: "Resources that leave the group; they keep running",
+    description: "Resources to remove from the group; they keep running",
   }),
 });
 const EDIT = z.discriminatedUnion("edit", [
@@ -127,10 +129,10 @@ export const groupRoutes: readonly Route[] = [
   route({
     method: "DELETE",
     path: "/v1/ha/groups/{name}",
-    summary: "Removes a group that is stopped, and its members",
+    summary: "Removes a stopped group and its members",
     query: z.strictObject({
       keep_members: z.enum(["true", "false"]).default("false").meta({
-        description: "true: remove only the group, even if it is running; its members stay",
+        description: "true: remove only the group, even if it is running; its members are kept",
       }),
     }),
     answer: { status: 200, content: DONE },
@@ -168,7 +170,7 @@ async function change(call: AnyCall, edit: GroupEdit): Promise<void> {
   const known = await worldOf(call);
   await updateFile(call, RULES_FILE, (text) => {
     const world = { ...known, record: recordedIn(call.node, RULES_FILE) };
-    // After an addition, the same definition of an existing group changes nothing.
+    // A retried addition does nothing if the group already exists with the same definition.
     const isDone = call.mayBeRetry && edit.edit === "add" && isSame(text, edit, world);
     const files = isDone ? [] : groupsAfter(text, edit, world);
     return files.length === 0 ? null : files;
@@ -192,7 +194,7 @@ async function allGroups({ node }: AnyCall): Promise<z.infer<typeof GROUP>[]> {
     const members = ids.flatMap((id): ResourceStatus[] => {
       const [now, defined] = [node.resource(id), written.get(id)];
       if (defined === undefined) return now === null ? [] : [now];
-      // The file is newer than the manager's decisions, which may not know a new resource yet.
+      // The file is newer than the manager's decisions, which may not include a new resource yet.
       const { wanted, remarks } = defined;
       const fresh = { id, state: "unknown", node: null, reason: remarks, detail: "" };
       return [{ ...(now ?? fresh), wanted: wanted ?? now?.wanted ?? "started" }];
@@ -217,7 +219,7 @@ async function update(call: Call<unknown, z.infer<typeof CHANGE>>): Promise<void
   const { name = "" } = call.parameters;
   const isPartial = add !== undefined || leave !== undefined;
   if (members !== undefined && isPartial) {
-    const why = "name either all members, or those that join and leave";
+    const why = "specify either the full member list, or the members to add and remove";
     throw new ProblemError("ha.bad-group", `"${groupId(name)}": ${why}`);
   }
   const edit: GroupEdit | null = members !== undefined

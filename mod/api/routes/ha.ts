@@ -52,7 +52,8 @@ const PROPERTIES = z.strictObject({
   max_relocate: TRIES.optional(),
   failback: z.int().min(0).max(1).optional().meta({
     description:
-      "1 (default): return automatically to the node that it was moved away from, or that a rule prefers",
+      "1 (default): the resource automatically returns to its previous node, or to one that " +
+      "a rule prefers",
   }),
   recover_on: z.enum(["death", "storage"]).optional(),
   monitor: LINE.optional().meta({
@@ -60,14 +61,15 @@ const PROPERTIES = z.strictObject({
   }),
   cleanup: LINE.optional().meta({
     description:
-      "exec: a command that stops everything that another service runs for the resource, such as a container",
+      "exec: a command that stops anything run by another service on the resource's behalf, " +
+      "such as a container",
   }),
   address: LINE.optional().meta({
     description: "ip: the address; default: the name of the resource",
   }),
   cidr: z.int().min(1).max(128).optional().meta({ description: "ip: prefix length in bits" }),
   interface: LINE.optional().meta({
-    description: "ip: network interface; default: the one in the same network",
+    description: "ip: network interface; default: the interface on the same network",
   }),
   agent: LINE.optional().meta({ description: "ocf: the agent as PROVIDER:TYPE" }),
   params: LINE.optional().meta({
@@ -75,7 +77,8 @@ const PROPERTIES = z.strictObject({
   }),
   check_level: z.int().min(0).max(100).optional(),
   image: LINE.min(1).optional().meta({
-    description: "container: its image; without a digest, the newest one of that name is looked up",
+    description: "container: its image; without a digest, the latest image with that name is " +
+      "looked up",
   }),
   compose: LINE.optional().meta({
     description: "container: path of a compose file, instead of an image",
@@ -90,7 +93,7 @@ const PROPERTIES = z.strictObject({
     description: "container: environment as NAME=VALUE words, quoted as in a shell",
   }),
   options: LINE.optional().meta({
-    description: "container: further options of docker run, quoted as in a shell",
+    description: "container: additional options for docker run, quoted as in a shell",
   }),
   unit: LINE.optional().meta({
     description: "systemd: the unit; default: the name of the resource",
@@ -105,18 +108,18 @@ const PROPERTIES = z.strictObject({
   monitor_interval: SECONDS.optional(),
   failure_threshold: z.int().min(1).max(100).optional().meta({
     description:
-      "Failed checks in a row before the resource counts as failed; default 1, or 2 for a new " +
+      "Consecutive failed checks before the resource counts as failed; default 1, or 2 for a new " +
       "resource whose checks can be slow",
   }),
   memory: LINE.min(1).optional().meta({
-    description: "Memory that the resource needs, such as 512M or 4G; a node without it gets no " +
-      "such resource. Default: what its virtual machine has, or what was measured",
+    description: "Memory that the resource needs, such as 512M or 4G; it is not placed on a " +
+      "node with less available. Default: the size of its virtual machine, or its measured usage",
   }),
   cores: z.number().positive().max(4096).optional().meta({
     description: "Processor cores that the resource needs, such as 2 or 0.5",
   }),
   "auto-rebalance": z.int().min(0).max(1).optional().meta({
-    description: "Whether rebalancing may move it: 1 even if it must restart for that, 0 never; " +
+    description: "Whether rebalancing may move it: 1 even if that requires a restart, 0 never; " +
       "default: only if it can migrate live",
   }),
   comment: LINE.optional(),
@@ -236,7 +239,7 @@ export const haRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/ha/resources/{id}/output",
-    summary: "Returns the newest output of a resource and its agent on this node",
+    summary: "Returns the latest output of a resource and its agent on this node",
     answer: {
       status: 200,
       content: z.strictObject({
@@ -357,8 +360,8 @@ export async function moveResource(
 }
 
 /**
- * Throws if the HA files forbid the move, so that the client learns at once what the manager would
- * refuse later. The manager checks everything else.
+ * Throws if the HA files forbid the move, so that the client gets the error immediately rather than
+ * from the manager later. The manager checks everything else.
  */
 async function mustBeMovable(
   call: AnyCall,
@@ -370,7 +373,7 @@ async function mustBeMovable(
   const isOwned = /^(vm|ct):/.test(id) && wanted !== "ignored" && state === "stopped";
   if (!isOwned && (wanted !== "started" || !MOVABLE.includes(state))) {
     const why = wanted === "started"
-      ? `"${id}" is in the state ${state}: ${reason}`
+      ? `"${id}" is in state ${state}: ${reason}`
       : `the wanted state of "${id}" is ${wanted}`;
     throw new ProblemError("ha.cannot-move", why);
   }
@@ -445,8 +448,8 @@ function isLeft({ wanted }: { readonly wanted: string }): boolean {
 /** Adds a resource, and returns the new text of the resources file. */
 async function add(call: AnyCall, id: string, properties: Properties): Promise<string> {
   const old = call.node.resource(id);
-  // If parts of a removed resource with this ID are still running, the manager would take them for
-  // the new resource, although their definition is gone.
+  // If parts of a removed resource with this ID are still running, the manager would mistake them
+  // for the new resource, although their definition is gone.
   if (old !== null && isLeft(old) && old.state !== "stopped") {
     mustBeArmed(call);
     const why = `"${id}" is still being removed: ${old.state} on ${old.node}`;
@@ -469,9 +472,9 @@ async function add(call: AnyCall, id: string, properties: Properties): Promise<s
 }
 
 /**
- * Sets how many failed checks in a row a new resource tolerates. If a program carries out the
- * check, it may be slow once, so one failure is ignored. Other checks cannot be slow: they only
- * look whether an address or a process exists.
+ * Sets how many consecutive failed checks a new resource tolerates. If a program carries out the
+ * check, it may occasionally be slow, so one failure is ignored. Other checks cannot be slow: they
+ * only test whether an address or a process exists.
  */
 function tolerance(id: string, { monitor, failure_threshold: own }: Properties): Properties {
   const isAsked = /^(ocf|systemd|vm|ct|container):/.test(id) || monitor !== undefined;
@@ -488,7 +491,7 @@ function checkKeys(id: string, properties: Readonly<Record<string, unknown>>): v
     const names = owners.map(([name]) => name).join(", ");
     throw new ProblemError(
       "ha.bad-resource",
-      `"${id}": "${key}" is only for resources of the kind ${names}`,
+      `"${id}": "${key}" applies only to resources of kind ${names}`,
     );
   }
 }

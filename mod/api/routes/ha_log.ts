@@ -71,7 +71,7 @@ function isDefined({ node }: Call<unknown, unknown>, id: ResourceId): boolean {
   }
 }
 
-/** Codes of events that report the end of all resources on a node. */
+/** Codes of events that report that all resources on a node were stopped. */
 const ENDS_ALL: ReadonlySet<string> = new Set([
   "ha.guard-lapsed",
   "ha.guard-storage-lost",
@@ -82,8 +82,8 @@ const ENDS_ALL: ReadonlySet<string> = new Set([
 const PAGE_LINES = 256;
 
 /**
- * Returns the HA events on this node that name the resource or report the end of all resources.
- * Returns none if the API reads the files of a stopped node.
+ * Returns the HA events on this node that name the resource or report that all resources were
+ * stopped. Returns none if the API reads the files of a stopped node.
  */
 async function saidHere({ node }: Call<unknown, unknown>, id: ResourceId): Promise<EventLine[]> {
   const name = id.slice(id.indexOf(":") + 1).replace(/[.*+?^${}()|[\]\\]/g, "\\$&");

@@ -1,4 +1,4 @@
-/** `/v1/ha/arm` and `/v1/ha/disarm`: begin and end the maintenance of the whole cluster. @module */
+/** `/v1/ha/arm` and `/v1/ha/disarm`: leave and enter cluster-wide maintenance. @module */
 import { COMMANDS_FILE } from "../../base/tree_paths.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { ResourceStatus } from "../../node/view.ts";
@@ -12,8 +12,8 @@ const MOVING: readonly string[] = [
   ...["fence", "recovery", "relocate", "request_start", "request_stop"],
 ];
 /**
- * States of a node that will not change by themselves. A node that is proven dead has such a state;
- * a node whose death is undecided does not.
+ * Stable node states. A node that is proven dead is in a stable state; a node whose fate is still
+ * undecided is not.
  */
 const AT_REST: readonly string[] = ["online", "maintenance", "down"];
 
@@ -40,8 +40,8 @@ export const haModeRoutes: readonly Route[] = [
     method: "POST",
     path: "/v1/ha/arm",
     summary:
-      "Ends the maintenance that disarm began: leases and watchdogs are used again, and the " +
-      "manager decides again",
+      "Ends the maintenance started by disarm: leases and watchdogs are enabled again, and " +
+      "the manager resumes its work",
     body: NOTHING,
     answer: { status: 202, content: DONE },
     problems: ["config.no-quorum", "join.not-a-member", "config.not-alone"],
@@ -56,7 +56,7 @@ export const haModeRoutes: readonly Route[] = [
 /** Throws if HA is disarmed, because the manager would ignore the command. */
 export function mustBeArmed({ node }: Call<unknown, unknown>): void {
   if (node.overview().ha.mode !== "disarmed") return;
-  throw new ProblemError("ha.disarmed", "the manager decides nothing until you run pentad ha arm");
+  throw new ProblemError("ha.disarmed", "the manager is paused until you run pentad ha arm");
 }
 
 /** Sends a command to the manager by adding a line to its command file. */
@@ -72,6 +72,6 @@ async function mustRest({ node: answering }: Call<unknown, unknown>): Promise<vo
   const resources = await readItems<ResourceStatus>(await answering.resources());
   const moving = resources.find(({ state }) => MOVING.includes(state));
   if (moving !== undefined) {
-    throw new ProblemError("ha.not-settled", `"${moving.id}" is in the state ${moving.state}`);
+    throw new ProblemError("ha.not-settled", `"${moving.id}" is in state ${moving.state}`);
   }
 }

@@ -1,4 +1,9 @@
-/** `/v1/heartbeat`: the state of the heartbeat core, its timeouts, and what proves them. @module */
+/**
+ * `/v1/heartbeat`: the state of the heartbeat core, its timeouts, and the measurements that support
+ * them.
+ *
+ * @module
+ */
 import * as z from "zod";
 import { PROFILE_NAMES } from "../../base/timing.ts";
 import { takeoverTimes } from "../../node/mod.ts";
@@ -8,16 +13,20 @@ import { TIME } from "./events.ts";
 const PROFILE = z.enum(PROFILE_NAMES);
 const PROVEN = z.strictObject({
   schema: z.literal("pentad.proven-timing/1"),
-  recorded_ms: z.number().meta({ description: "For how long heartbeats are on record" }),
+  recorded_ms: z.number().meta({ description: "Time span covered by the recorded heartbeats" }),
   worst: z.strictObject({ node: z.string(), late_ms: z.number(), at: z.string() }).nullable()
-    .meta({ description: "The heartbeat that was most late" }),
+    .meta({ description: "The most delayed heartbeat" }),
   profiles: z.array(z.strictObject({
     profile: PROFILE,
-    takeover_ms: z.number().meta({ description: "After this time, waiting proves a death" }),
-    tolerance_ms: z.number().meta({ description: "The longest pause that is never taken for one" }),
-    close_calls: z.int().meta({ description: "How often a heartbeat was late by half of that" }),
+    takeover_ms: z.number().meta({ description: "Time after which silence proves a node dead" }),
+    tolerance_ms: z.number().meta({
+      description: "The longest pause that is never mistaken for a node failure",
+    }),
+    close_calls: z.int().meta({
+      description: "How often a heartbeat was late by half the tolerance",
+    }),
     alarm_interval_ms: z.number().nullable().meta({
-      description: "False alarms are rarer than one in this time, with a confidence of 95 %",
+      description: "Minimum mean time between false alarms, at 95 % confidence",
     }),
   })),
   fastest: PROFILE.nullable().meta({ description: "The fastest profile without a close call" }),
@@ -50,7 +59,7 @@ export const heartbeatRoutes: readonly Route[] = [
         takeovers: z.array(z.strictObject({
           ...{ proof: z.string(), value: z.number(), formula: z.string() },
           nodes: z.array(z.string()).meta({
-            description: "The nodes whose death can be proven in this way",
+            description: "The nodes that can be proven dead in this way",
           }),
         })),
       }),
@@ -64,7 +73,7 @@ export const heartbeatRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/heartbeat/proven",
-    summary: "Judges each timing profile by the heartbeats that this node has on record",
+    summary: "Evaluates each timing profile against the heartbeats recorded on this node",
     query: z.strictObject({
       from: TIME.default(0).meta({ description: "Only heartbeats since this time" }),
     }),

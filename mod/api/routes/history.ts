@@ -33,7 +33,7 @@ export const historyRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/history",
-    summary: "Lists the changes of the tree with author, time and reason, newest first, in pages " +
+    summary: "Lists the changes to the tree with author, time and reason, newest first, in pages " +
       "(Link: rel=next)",
     query: LIST_QUERY,
     answer: {

@@ -1,4 +1,4 @@
-/** `/v1/import`: writes what another cluster manager's configuration becomes. @module */
+/** `/v1/import`: writes the configuration converted from another cluster manager. @module */
 import * as z from "zod";
 import { txnText } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";

@@ -48,8 +48,8 @@ export const joinRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/join/describe",
-    summary: "Returns what the other host of a join needs to know: version, members, addresses, " +
-      "guests, clock",
+    summary: "Returns the details that the other host needs before a join: version, members, " +
+      "addresses, guests, clock",
     answer: {
       status: 200,
       content: z.strictObject({
@@ -79,8 +79,8 @@ export const joinRoutes: readonly Route[] = [
     body: z.strictObject({
       removed: z.boolean().default(false).meta({
         description:
-          "Leave without asking the other members; only for a node that they have already removed, " +
-          "and that they no longer answer",
+          "Leave without asking the other members; only for a node that they have already " +
+          "removed and no longer respond to",
       }),
     }),
     answer: { status: 200, content: DONE },
@@ -96,7 +96,7 @@ export const joinRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/shutdown",
-    summary: "Stops the daemon in an orderly way; the node remains a member",
+    summary: "Stops the daemon gracefully; the node remains a member",
     body: NOTHING,
     answer: { status: 200, content: DONE },
     problems: ["node.timeout"],

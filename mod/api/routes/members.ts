@@ -97,7 +97,7 @@ export const memberRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/config-readdress",
-    summary: "Tells the cluster the new addresses of a member; null: those in this node's settings",
+    summary: "Updates the addresses of a member; null: use those in this node's settings",
     body: z.strictObject({
       member: z.strictObject({
         name: z.string(),
@@ -162,7 +162,7 @@ export const memberRoutes: readonly Route[] = [
       if (author !== "root") {
         throw new ProblemError(
           "api.socket-only",
-          "only root on the node itself may make it continue alone",
+          "only root on the node itself may force it to continue alone",
         );
       }
       const answer = await node.membership.forceSingle({ commit: risk !== null, author, reason });

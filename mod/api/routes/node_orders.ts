@@ -8,19 +8,20 @@ import { updateFile } from "../transact.ts";
 import { type Call, DONE, done, NOTHING, type Route, route } from "../route.ts";
 import { mustBeArmed, order } from "./ha_mode.ts";
 
-/** The field with which a client asks only to check whether a command is possible. */
+/** The field that requests a dry run, which only checks whether a command is possible. */
 export const DRY: z.ZodOptional<z.ZodBoolean> = z.boolean().optional().describe(
   "Only check whether the command would be refused",
 );
 
-/** States of a node that some member still hears. */
+/** States of a node that some member still hears from. */
 const LIVES: readonly string[] = ["online", "maintenance", "stopping", "isolated", "unheard"];
 
 export const nodeOrderRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/nodes/{name}/maintenance",
-    summary: "Begins or ends the maintenance of a node; during maintenance, no resources run there",
+    summary: "Puts a node into maintenance or takes it out; during maintenance, no resources " +
+      "run there",
     body: z.strictObject({
       on: z.boolean(),
       stay: z.boolean().optional()
@@ -42,7 +43,8 @@ export const nodeOrderRoutes: readonly Route[] = [
     method: "POST",
     path: "/v1/nodes/{name}/power-supply",
     summary:
-      "Reports that a node runs on battery, that its battery is low, or that the power is back",
+      "Reports that a node is on battery power, that its battery is low, or that power has " +
+      "been restored",
     body: z.strictObject({ state: z.enum(["mains", "battery", "low"]) }),
     answer: { status: 200, content: DONE },
     problems: ["ha.no-such-node", "config.no-quorum"],
@@ -98,8 +100,9 @@ export const nodeOrderRoutes: readonly Route[] = [
         throw new ProblemError("ha.not-dead", why);
       }
       if (!quorate) {
-        const why = "this node may not decide alone that another one is dead; if it is the only " +
-          "one left, pentad config force-single lets it continue alone, and then accepts the " +
+        const why =
+          "this node cannot declare another node dead on its own; if it is the only node left, " +
+          "run pentad config force-single, which lets it continue alone and then accepts the " +
           `death of "${name.slice(0, 80)}"`;
         throw new ProblemError("config.no-quorum", why);
       }

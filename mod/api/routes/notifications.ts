@@ -1,4 +1,4 @@
-/** `/v1/notifications`: whom pentad tells that something needs attention. @module */
+/** `/v1/notifications`: the targets that pentad notifies when something needs attention. @module */
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { parseSections, printSections, withProperties, withSection } from "../../ha/mod.ts";
@@ -13,16 +13,16 @@ const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const TARGET = z.strictObject({
   name: z.string(),
   kind: KIND,
-  to: z.string().meta({ description: "Where messages go: mail addresses, a URL or a command" }),
+  to: z.string().meta({ description: "Where messages go: email addresses, a URL or a command" }),
   daily: z.string().nullable(),
-  only_bad: z.boolean().meta({ description: "True if warnings are left out" }),
+  only_bad: z.boolean().meta({ description: "True if warnings are omitted" }),
 });
 
 export const notificationRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/notifications",
-    summary: "Lists whom pentad tells that something needs attention",
+    summary: "Lists the notification targets",
     answer: {
       status: 200,
       content: z.strictObject({
@@ -62,7 +62,10 @@ export const notificationRoutes: readonly Route[] = [
         target = sections.length === 1 && sections[0] !== undefined ? targetOf(sections[0]) : next;
         if (typeof target === "string") throw new ProblemError("notify.bad-target", target);
         if (old === undefined && file.sections.length >= TARGETS_MAX) {
-          throw new ProblemError("notify.bad-target", `there can be ${TARGETS_MAX} targets`);
+          throw new ProblemError(
+            "notify.bad-target",
+            `there can be at most ${TARGETS_MAX} targets`,
+          );
         }
         const others = file.sections.filter((each) => each !== old);
         return printSections({ ...file, sections: withSection(others, changed) });
@@ -112,7 +115,7 @@ export const notificationRoutes: readonly Route[] = [
 
 function nameIn(name = ""): string {
   if (NAME.test(name)) return name;
-  throw new ProblemError("notify.bad-target", `"${name.slice(0, 80)}" is not a name`);
+  throw new ProblemError("notify.bad-target", `"${name.slice(0, 80)}" is not a valid name`);
 }
 
 function unknown(name: string): ProblemError {
@@ -125,7 +128,7 @@ function shown(target: Target): z.infer<typeof TARGET> {
     ? target.to
     : target.kind === "script"
     ? target.command.join(" ")
-    // The path and the query of a chat's address are often its only secret.
+    // The path and the query of a chat webhook URL are often its only secret.
     : new URL(target.url).origin;
   return { name, kind, to, daily, only_bad };
 }

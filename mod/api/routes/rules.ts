@@ -201,7 +201,10 @@ function isDone(text: string, edit: RuleEdit): boolean {
   return same && now.size === wanted.filter(([, value]) => value !== null).length;
 }
 
-/** What the error of a section says if an earlier definition stays in force: see `last_good.ts`. */
+/**
+ * The text in a section's error message when an earlier definition stays in force: see
+ * `last_good.ts`.
+ */
 const KEPT = "keeps its last good definition";
 
 async function listOf(call: AnyCall): Promise<z.infer<typeof LIST>> {
@@ -231,12 +234,12 @@ async function listOf(call: AnyCall): Promise<z.infer<typeof LIST>> {
   const hidden = parseSections(files.recordIn(RULES_FILE) ?? "").sections
     .filter(({ id }) => files.missingRules.has(id))
     .map((section) => {
-      const remark = `it is missing from ${RULES_FILE}, but a line there cannot be read, and may ` +
-        "have defined it";
+      const remark =
+        `it is missing from ${RULES_FILE}, but an unreadable line in that file may have defined it`;
       return rowOf(nodeOf, section, { fault: null, remark });
     });
   const grouped = files.groupRules.map(({ id, resources, nodes, strict }) => ({
-    ...{ id, kind: "node-affinity", holds: true, why: "a group in ha/groups.cfg defines it" },
+    ...{ id, kind: "node-affinity", holds: true, why: "it is defined by a group in ha/groups.cfg" },
     properties: {
       resources: resources.join(","),
       nodes: [...nodes].map(([name, priority]) => `${name}:${priority}`).join(","),
@@ -301,7 +304,7 @@ function straysOf(
 }
 
 /**
- * Converts the properties of a rule to texts, as the rules file contains them; null removes a
+ * Converts the properties of a rule to strings, as written in the rules file; null removes a
  * property.
  */
 function textOf(properties: Properties): Record<string, string | null> {

@@ -52,12 +52,12 @@ export const statusRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/livez",
-    summary: "Answers ok while this daemon is working",
+    summary: "Returns ok while this daemon is working",
     answer: { status: 200, content: "text/plain" },
     stampAgeMs: REPORTED_MS,
     handle: ({ node }) => {
       // This request asks whether the node is alive. If the node has not reported its state
-      // recently, it must answer a call.
+      // recently, it must prove that by responding to a call.
       node.stamp(REPORTED_MS);
       return new Response("ok\n");
     },
@@ -65,7 +65,7 @@ export const statusRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/readyz",
-    summary: "Answers ok while this node is a member of a cluster with a quorum and a leader",
+    summary: "Returns ok while this node is a member of a cluster with a quorum and a leader",
     answer: { status: 200, content: "text/plain" },
     problems: ["join.not-a-member", "config.no-quorum"],
     handle: ({ node }) => {

@@ -9,7 +9,7 @@ export const DISK_PATH = z.string().max(4096).regex(
   "must be an absolute path without control characters",
 );
 
-/** Paths of further disks; see {@link DISK_PATH}. */
+/** Paths of additional disks; see {@link DISK_PATH}. */
 export const DISK_PATHS = z.array(DISK_PATH).max(DISKS_MAX).default([]);
 
 export const storageRoutes: readonly Route[] = [

@@ -28,7 +28,7 @@ export const ticketRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: TICKETS,
-    summary: "Makes a ticket for one join",
+    summary: "Creates a one-time join ticket",
     body: z.strictObject({
       minutes: z.int().min(1).max(TICKET_MINUTES_MAX).default(TICKET_MINUTES_DEFAULT),
     }),
@@ -51,7 +51,7 @@ export const ticketRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: TICKETS,
-    summary: "Lists the valid tickets that this node made, without the secrets in them",
+    summary: "Lists the valid tickets created by this node, without their secrets",
     answer: {
       status: 200,
       content: z.strictObject({

@@ -1,5 +1,5 @@
 /**
- * `/v1/config-events`: changes of the replicated tree as server-sent events, in log order, without
+ * `/v1/config-events`: changes to the replicated tree as server-sent events, in log order, without
  * gaps or duplicates. The ID of an event is the number of its transaction.
  *
  * The events for each reader are read from the node's history, starting at the reader's own
@@ -30,9 +30,9 @@ export const CONTENT_BYTES_MAX = 256 * 1024;
 const QUERY = z.strictObject({
   path: z.array(z.string()).max(PATHS_MAX).meta({
     description:
-      "Only changes of this path and everything below it; may be repeated. Default: the whole tree",
+      "Only changes to this path and everything below it; may be repeated. Default: the whole tree",
   }),
-  after: z.string().optional().meta({ description: "Same as the header Last-Event-ID" }),
+  after: z.string().optional().meta({ description: "Same as the Last-Event-ID header" }),
   content: z.enum(["true", "false"]).default("false").meta({
     description:
       `Include the content of files in base64, at most ${CONTENT_BYTES_MAX} bytes per event`,
@@ -44,7 +44,7 @@ export const watchRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/config-events",
-    summary: "Streams the changes of the tree; to resume, send Last-Event-ID or after",
+    summary: "Streams changes to the tree; to resume, send Last-Event-ID or after",
     query: QUERY,
     headers: {
       "Last-Event-ID":
@@ -97,8 +97,8 @@ class Watch {
   #lost: number | null = null;
   #begun = false;
   /**
-   * Makes the server request the next page at once: if a page contains nothing for this reader, the
-   * next one still may.
+   * Makes the server request the next page immediately: if a page contains nothing for this reader,
+   * the next one still may.
    */
   wake: () => void = () => {};
 

@@ -84,7 +84,7 @@ export const witnessRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/storage/witness/place",
     summary:
-      "Uses another host, a folder or a bucket as the witness; without commit, changes nothing",
+      "Uses another host, a directory or a bucket as the witness; without commit, changes nothing",
     body: z.strictObject({ place: PLACE, commit: z.boolean() }),
     answer: { status: 200, content: PLACED },
     problems: [

@@ -219,7 +219,7 @@ class ApiThread {
     this.#post({ kind: "answer", id, answer: await this.#answerOf(work) });
   }
 
-  /** Makes a change. All changes that one commit ends are answered in one message. */
+  /** Makes a change. All changes completed by the same commit are answered in one message. */
   async #change(id: number, ask: ChangeRequest): Promise<void> {
     const call = { part: "node", name: "change", args: [ask] } as const;
     const answer = await this.#answerOf(() => this.#call(call));

@@ -17,7 +17,10 @@ import type { TicketNode } from "../node/ticket_node.ts";
 import type { FarStream, NodeAnswer, NodeCall, NodeParts, ToNode } from "./messages.ts";
 
 const NO_STAMP: Stamp = { node: null, quorate: false, version: 0 };
-/** Only changes within these bounds are gathered, so that no message takes the node's thread long. */
+/**
+ * Only changes within these bounds are batched, so that no message occupies the node's thread for
+ * long.
+ */
 const SHORT_BYTES = 4096;
 const SHORT_STEPS = 4;
 
@@ -37,7 +40,9 @@ export class FarNode implements RunningNode {
   readonly #watching = new Map<number, () => void>();
   /** Listeners for new events. */
   readonly #readers = new Set<() => void>();
-  /** Ends the watch that all listeners for new events share; null while there are no listeners. */
+  /**
+   * Cancels the watch that all listeners for new events share; null while there are no listeners.
+   */
   #unwatch: (() => void) | null = null;
   readonly #askStamp = this.#now("node", "stamp");
   #stamp: Stamp | null = null;
@@ -108,8 +113,8 @@ export class FarNode implements RunningNode {
   readonly shutdown = this.#later("node", "shutdown");
 
   /**
-   * A message between the threads costs as much as a short change itself. So while other calls wait, the
-   * short changes of one turn of the event loop travel together.
+   * A message between the threads costs as much as a short change itself. So while other calls are
+   * pending, short changes from the same turn of the event loop are sent as one batch.
    */
   readonly change: RunningNode["change"] = (ask) => {
     const [id, outcome] = this.#expect();
@@ -236,7 +241,7 @@ export class FarNode implements RunningNode {
   }
 
   /**
-   * Starts to watch events. The node's thread never refuses this and handles the message before the
+   * Starts watching events. The node's thread never refuses this and handles the message before the
    * next call, so there is no need to wait for an answer.
    */
   #watchEvents(listener: () => void): () => void {

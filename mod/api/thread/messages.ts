@@ -52,11 +52,11 @@ export type ToApi =
     readonly lock: SharedArrayBuffer;
   }
   | { readonly kind: "answer"; readonly id: number; readonly answer: NodeAnswer }
-  /** The outcomes of changes that ended at the same time, as JSON of `[id, NodeAnswer][]`. */
+  /** The outcomes of changes that completed at the same time, as JSON of `[id, NodeAnswer][]`. */
   | { readonly kind: "outcomes"; readonly json: string }
   /** The node's state, which the node's thread sends regularly unless it hangs. */
   | { readonly kind: "stamp"; readonly stamp: Stamp }
-  /** A change has occurred that the API thread watches for. */
+  /** Something that the API thread is watching has changed. */
   | { readonly kind: "wake"; readonly id: number }
   | { readonly kind: "close" };
 

@@ -1,6 +1,6 @@
 /**
- * `ha/boot_tests`: which copies of virtual machines are to be booted for a test, when, and with what
- * result. Versions that do not know the file ignore it.
+ * `ha/boot_tests`: the schedule and the results of test boots from copies of virtual machines.
+ * Versions that do not know the file ignore it.
  *
  * @module
  */
@@ -9,13 +9,13 @@ import { isNodeName, isResourceId } from "../id.ts";
 
 export const BOOT_TESTS_FILE = "ha/boot_tests";
 
-/** How a test ended. `skipped`: nothing was found out. */
+/** How a test ended. `skipped`: the test was inconclusive. */
 const RESULTS = ["worked", "failed", "skipped"] as const;
 
 export interface BootTestResult {
   /** When the test began: milliseconds since 1970. */
   readonly at: number;
-  /** The node that has booted its copy. */
+  /** The node that booted its copy. */
   readonly node: string;
   readonly result: typeof RESULTS[number];
   /** The result as a sentence without its subject, such as `would have been back in 41 s`. */
@@ -27,7 +27,7 @@ export interface BootTestPlan {
   readonly minute: number | null;
   /** When `minute` was set: milliseconds since 1970. */
   readonly since: number;
-  /** By machine: when somebody asked for a test; milliseconds since 1970. */
+  /** When a test was requested for each machine, in milliseconds since 1970. */
   readonly asked: Readonly<Record<string, number>>;
   /** The newest result of each machine. */
   readonly results: Readonly<Record<string, BootTestResult>>;
@@ -39,7 +39,7 @@ const BYTES_MAX = 512 * 1024;
 const SAID_MAX = 300;
 const DAY_MINUTES = 24 * 60;
 
-/** Reads the file; without one, or if it is invalid, nothing is tested. */
+/** Reads the file; if it is missing or invalid, nothing is tested. */
 export function parseBootTests(bytes: Uint8Array | null): BootTestPlan {
   const text = bytes === null || bytes.length > BYTES_MAX ? null : decodeText(bytes);
   const value = text === null ? null : valueIn(text);
@@ -57,7 +57,7 @@ export function printBootTests(plan: BootTestPlan): Uint8Array {
   return encodeText(`${JSON.stringify(plan)}\n`);
 }
 
-/** Returns the plan with the result of a test. */
+/** Returns the plan with the result of a test added. */
 export function withResult(plan: BootTestPlan, id: string, result: BootTestResult): BootTestPlan {
   const { [id]: _, ...asked } = plan.asked;
   const said = result.said.replace(/\s+/g, " ").slice(0, SAID_MAX);

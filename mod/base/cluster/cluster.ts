@@ -123,8 +123,8 @@ export function nameOf(spec: ClusterSpec | null, id: NodeId): string {
 }
 
 /**
- * Returns how to name a removed node to an administrator: by its name or, if another member now has
- * that name, by its number, with the former name in parentheses.
+ * Returns the display name of a removed node: its name or, if another member now has that name, its
+ * number followed by the former name in parentheses.
  */
 export function formerName(spec: ClusterSpec, id: NodeId, name: string): string {
   return spec.members.some((member) => member.name === name) ? `${id} (formerly ${name})` : name;
@@ -148,8 +148,8 @@ export function peersOf(spec: ClusterSpec, self: NodeId): ReadonlyMap<NodeId, re
 }
 
 /**
- * Returns a clause that says what is wrong with a cluster spec that was received or read from a
- * file; null if it is valid.
+ * Returns a clause that describes what is wrong with a cluster spec that was received or read from
+ * a file; null if it is valid.
  */
 export function specFault(spec: ClusterSpec): string | null {
   const { members } = spec;
@@ -164,7 +164,7 @@ export function specFault(spec: ClusterSpec): string | null {
   if (new Set(addresses).size !== addresses.length) return "two members share an address";
   for (const member of members) {
     if (member.id < 1) return "a node id must be 1 to 65535";
-    if (!isNodeName(member.name)) return `"${member.name}" is not a node name`;
+    if (!isNodeName(member.name)) return `"${member.name}" is not a valid node name`;
     if (member.links.length === 0) return `${member.name} has no heartbeat link`;
   }
   return members.some((m) => m.role === "voter") ? null : "there is no voter";

@@ -14,8 +14,7 @@ export interface ProofMeans {
   /** True if a watchdog guards the node, so that its silence can prove its death. */
   readonly armed: boolean;
   /**
-   * True if the node has shared disks, on which it can leave a marker that it has stopped
-   * everything.
+   * True if the node has shared disks, where it can record that it has stopped everything.
    */
   readonly disks: boolean;
   /** True if at least one shared disk can refuse the node's writes. */
@@ -34,7 +33,7 @@ export interface ProofTime {
   readonly formula: string;
 }
 
-/** A proof of death that is still to come, and the time until then. */
+/** An expected proof of death, and the time remaining until it is available. */
 export interface ProofAhead {
   readonly proof: DeathProof;
   readonly in_ms: Millis;
@@ -90,9 +89,9 @@ export function proofsAhead(
 }
 
 /**
- * Says when other nodes take over, and what to do if waiting does not help: "within 37 s", or "only
- * after its death is confirmed: pentad node confirm-dead NAME". `word` is the name or number that
- * `confirm-dead` accepts for the node.
+ * Describes when other nodes will take over, and what to do if waiting does not help: "within 37
+ * s", or "only after its death is confirmed: pentad node confirm-dead NAME". `word` is the name or
+ * number that `confirm-dead` accepts for the node.
  */
 export function outlookText(ahead: readonly ProofAhead[], word: string): string {
   const isNever = ahead.every(({ proof }) => proof === "storage");
@@ -113,7 +112,7 @@ export function takeoverText(ahead: readonly ProofAhead[]): string {
 
 /**
  * Formats a waiting time, for example `within 37 s`. It is an upper limit, because the node may
- * report sooner that nothing runs there any more.
+ * report sooner that it is no longer running anything.
  */
 export function inTime(ms: Millis): string {
   if (ms <= 0) return "at any moment";

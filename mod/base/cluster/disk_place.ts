@@ -1,16 +1,18 @@
 /**
- * Where a node keeps its copy of a replicated disk: on a block device, in a file, or on a volume that
- * the node makes first. Pure.
+ * Where a node keeps its copy of a replicated disk: on a block device, in a file, or on a volume
+ * that the node creates first. Pure.
  *
  * @module
  */
 
 /** The node chooses: a volume group if it has one, otherwise a file. */
 export const ANYWHERE = "*";
-/** The directory of such files, outside the daemon's own state: they are the users' data. */
+/**
+ * The directory for file-backed copies. They are user data, so it is outside the state directory.
+ */
 export const FILES_FOLDER = "/var/lib/pentad-disks/";
 
-/** A device of the host; the characters are those that DRBD's files need no quotes for. */
+/** A device path, limited to characters that need no quoting in DRBD's configuration files. */
 const DEVICE = /^\/dev(\/[\w+.:@-]+)+$/;
 /** The name of a volume group, as lvm(8) allows it. */
 const GROUP = /^[A-Za-z0-9_+.][\w+.-]{0,126}$/;
@@ -20,12 +22,12 @@ export function isDevicePath(place: string): boolean {
   return DEVICE.test(place) && !hasDots(place);
 }
 
-/** True for a file that contains the copy. */
+/** True if `place` is the path of a backing file, rather than a device or a directory. */
 export function isFilePath(place: string): boolean {
   return isPath(place) && !place.endsWith("/") && !/^\/dev(\/|$)/.test(place);
 }
 
-/** True if the volume is still to be made: in a volume group, or in a directory (`/PATH/`). */
+/** True if the volume has yet to be created: in a volume group, or in a directory (`/PATH/`). */
 export function isToBeMade(place: string): boolean {
   return place === ANYWHERE || GROUP.test(place) || (isPath(place) && place.endsWith("/"));
 }

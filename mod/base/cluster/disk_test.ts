@@ -69,7 +69,8 @@ export function failedSteps({ steps }: DiskTest): string[] {
 }
 
 /**
- * Shortens a result to the limits for saving, because the target may return texts of any length.
+ * Truncates a result to the size limits for saved results, because the target may return texts of
+ * any length.
  */
 export function boundedTest({ by, at, disk, path, unit, verdict, steps }: KeptTest): KeptTest {
   const clip = (text: string) => clipText(text, KEPT_TEXT_MAX);

@@ -1,7 +1,7 @@
 /**
- * `ha/drill`: the newest drill of the cluster. An administrator's command writes the order, the node
- * that it names answers in the same file, and all other nodes read there that what follows is a
- * drill. Versions that do not know the file ignore it.
+ * `ha/drill`: the cluster's most recent drill. An administrator's command writes the request, the
+ * target node replies in the same file, and all other nodes learn from the file that the coming
+ * failure is a drill. Versions that do not know the file ignore it.
  *
  * @module
  */
@@ -15,20 +15,20 @@ export const DRILL_KINDS = ["kill", "cut", "hang"] as const;
 export type DrillKind = typeof DRILL_KINDS[number];
 
 /**
- * Bounds for the length of a drill. After the longest one, a node is back before anybody has to look
- * for it.
+ * Bounds for the duration of a drill. Even at the maximum, the node returns before anyone needs to
+ * investigate.
  */
 export const DRILL_SECONDS = { min: 5, max: 900 } as const;
 
 /**
- * Time between a node's answer and the drill: the other nodes read the answer, so that they know that
- * what follows is a drill.
+ * Delay between a node's reply and the start of the drill, so that the other nodes can read the
+ * reply and know that the failure is a drill.
  */
 export const DRILL_NOTICE_MS = 1000;
 
 /**
- * `ordered`: the node has not answered yet. `refused`: it did nothing. `begun`: it does what the
- * drill says, and comes back by itself. `over`: the command has reported the result.
+ * `ordered`: the node has not answered yet. `refused`: it did nothing. `begun`: it is carrying out
+ * the drill and will return automatically. `over`: the command has reported the result.
  */
 export type DrillState = "ordered" | "refused" | "begun" | "over";
 const STATES: readonly DrillState[] = ["ordered", "refused", "begun", "over"];
@@ -36,23 +36,23 @@ const STATES: readonly DrillState[] = ["ordered", "refused", "begun", "over"];
 /** One drill. */
 export interface Drill {
   readonly kind: DrillKind;
-  /** Name of the node, and the incarnation for which alone the order is valid. */
+  /** Name of the node, and its incarnation. The request is valid only for that incarnation. */
   readonly node: string;
   readonly boot: string;
   readonly seconds: number;
   /**
-   * With `kill`: true if the whole host may be reset. A node without a watchdog device only ends its
-   * services and itself.
+   * With `kill`: true if the whole host may be reset. A node without a watchdog device only kills
+   * its services and exits.
    */
   readonly host: boolean;
-  /** When it was ordered: milliseconds since 1970. */
+  /** When the drill was requested, in milliseconds since 1970. */
   readonly at: number;
   readonly state: DrillState;
   /** Why the node refused, or how the drill went; otherwise empty. */
   readonly said: string;
 }
 
-/** Longest content that is read; a valid one is much shorter. */
+/** Maximum file size to read; a valid file is much smaller. */
 const BYTES_MAX = 4096;
 const SAID_MAX = 500;
 
@@ -78,24 +78,29 @@ export function printDrill(drill: Drill): Uint8Array {
   return encodeText(`${JSON.stringify({ ...drill, said: drill.said.slice(0, SAID_MAX) })}\n`);
 }
 
-/** How long the host of a killed node may take to start again, before its silence is no drill. */
+/**
+ * How long the host of a killed node may take to reboot before its silence is treated as a real
+ * failure.
+ */
 const BOOT_MS = 600_000;
 
-/** True if what happens to the node `drill.node` at the time `now` belongs to the drill. */
+/** True if a failure of `drill.node` at time `now` is part of the drill. */
 export function isUnderWay(drill: Drill | null, now: number): drill is Drill {
   return drill?.state === "begun" && now >= drill.at &&
     now < drill.at + 1000 * drill.seconds + BOOT_MS;
 }
 
-/** What happens to the node, for example `nodeB is cut off from the other nodes for 90 s`. */
+/**
+ * Describes what happens to the node, for example `nodeB is cut off from the other nodes for 90 s`.
+ */
 export function drillText(
   { kind, node, seconds, host }: Pick<Drill, "kind" | "node" | "seconds" | "host">,
 ): string {
   switch (kind) {
     case "kill":
       return host
-        ? `${node} is reset with its whole host, and starts again`
-        : `pentad and all resources on ${node} end for ${seconds} s`;
+        ? `the host of ${node} is reset and reboots`
+        : `pentad and all resources on ${node} are down for ${seconds} s`;
     case "cut":
       return `${node} is cut off from the other nodes for ${seconds} s`;
     case "hang":
@@ -108,7 +113,7 @@ function valueIn(text: string): Readonly<Record<string, unknown>> | null {
     const value: unknown = JSON.parse(text);
     return typeof value === "object" ? value as Record<string, unknown> | null : null;
   } catch {
-    // Somebody else has written to the file.
+    // Another program has written to the file.
     return null;
   }
 }

@@ -27,7 +27,7 @@ export interface ForceReport {
   readonly lastTerm: number;
   /** The index up to which the node has applied its log. */
   readonly applied: number;
-  /** The other voters. One that answers is a reason not to continue alone. */
+  /** The other voters. If any of them responds, this node should not continue alone. */
   readonly others: readonly {
     readonly node: NodeId;
     readonly name: string;

@@ -1,7 +1,7 @@
 /**
- * A network of its own for large transfers between nodes: `migration: network=…` in
- * `datacenter.cfg`, as in Proxmox VE. Each node takes part with an address that it has told the
- * cluster, so it needs a link there.
+ * A dedicated network for large transfers between nodes: `migration: network=…` in
+ * `datacenter.cfg`, as in Proxmox VE. A node can only use an address that it has announced to the
+ * cluster, so it needs a link on that network.
  *
  * @module
  */
@@ -24,7 +24,7 @@ export function parseNetwork(text: string): OwnNetwork | null {
   return address === null || prefix < 1 || prefix > 8 * address.length ? null : { address, prefix };
 }
 
-/** Returns the network that the text of `datacenter.cfg` names; null if there is none. */
+/** Returns the migration network configured in `datacenter.cfg`; null if there is none. */
 export function migrationNetworkIn(datacenter: string): OwnNetwork | null {
   const setting = /^\s*migration\s*:(.*)$/im.exec(datacenter)?.[1] ?? "";
   return parseNetwork(propertyIn(setting, "network") ?? "");

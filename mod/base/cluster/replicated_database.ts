@@ -1,8 +1,8 @@
 /**
- * `ha/databases/NAME`: the instances of the database `ocf:NAME`, of which one writes and the others
- * follow. The file says which instances have every confirmed transaction, and so which of them may
- * become the writer. Each change needs a majority. Versions that do not know the file ignore it, and
- * never start such a resource.
+ * `ha/databases/NAME`: the instances of the database `ocf:NAME`. One instance is the writer and the
+ * others replicate from it. The file records which instances have every confirmed transaction and
+ * may therefore become the writer. Each change needs a majority. Versions that do not know the file
+ * ignore it, and never start such a resource.
  *
  * @module
  */
@@ -12,38 +12,44 @@ import { isBetween } from "./replicated_disk.ts";
 
 export const DATABASES_FOLDER = "ha/databases";
 
-/** The program by which the driver of such a resource asks the daemon. */
+/** The program that the driver of a database resource runs to query the daemon. */
 export const DATABASE_COMMAND = "pentad-database";
 
 /** Maximum number of nodes that can have an instance. */
 export const INSTANCES_MAX = 8;
 
-/** An instance whose data is durable. Any other value is the id of the run whose memory has the data. */
+/**
+ * Marks an instance whose data is durable. Any other value is the id of the run that holds the data
+ * in memory.
+ */
 export const DURABLE = "durable";
 
-/** Longest content that is read; a valid one is shorter. */
+/** Maximum file size to read; a valid file is smaller. */
 const BYTES_MAX = 8192;
 const CHECK_MAX = 300;
 const RUN = /^[\w-]{1,64}$/;
 
 export interface ReplicatedDatabase {
-  /** The node that a majority has recorded as the writer last; null until the resource has run. */
+  /** The node that a majority last recorded as the writer; null until the resource has run. */
   readonly writer: string | null;
   /**
    * The nodes whose instances have every confirmed transaction. The value is {@link DURABLE}, or the id
-   * of the run that has them in its memory only: once that run has ended, the instance is old.
+   * of the run that holds them only in memory: once that run has ended, the instance is old.
    */
   readonly current: Readonly<Record<string, string>>;
-  /** Grows whenever a node becomes the writer. */
+  /** Incremented whenever a node becomes the writer. */
   readonly generation: number;
-  /** Since when the same instances are current: milliseconds since 1970. */
+  /** When the set of current instances last changed, in milliseconds since 1970. */
   readonly at: number;
   /**
-   * The nodes whose instances have transactions that a person has given up. They are kept as they are
-   * until the person decides to overwrite them.
+   * The nodes whose instances have transactions that an administrator has abandoned. These
+   * instances are left untouched until the administrator decides to overwrite them.
    */
   readonly rejected: readonly string[];
-  /** All nodes with an instance: what keeps it from its part; empty if nothing, null if not yet known. */
+  /**
+   * For each node with an instance, the problem that prevents it from running; empty if there is
+   * none, null if not yet known.
+   */
   readonly checks: Readonly<Record<string, string | null>>;
 }
 
@@ -56,7 +62,7 @@ export function databaseResource(name: string): ResourceId {
   return `ocf:${name}` as ResourceId;
 }
 
-/** Returns the name of the database that this file of the tree describes; null for other files. */
+/** Returns the name of the database described by the file at `path`; null for other files. */
 export function databaseAt(path: string): string | null {
   if (!path.startsWith(`${DATABASES_FOLDER}/`)) return null;
   const name = path.slice(DATABASES_FOLDER.length + 1);
@@ -72,14 +78,14 @@ export function newDatabase(nodes: readonly string[], now: number): ReplicatedDa
   };
 }
 
-/** Reads the file; null if it is invalid, and then no instance may become the writer. */
+/** Parses the file; null if it is invalid, in which case no instance may become the writer. */
 export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
   const text = bytes.length > BYTES_MAX ? null : decodeText(bytes);
   let value: unknown = null;
   try {
     value = JSON.parse(text ?? "");
   } catch {
-    // Somebody else has written to the file.
+    // Another program has written to the file.
   }
   const { writer, current, generation, at, rejected, checks } = Object(value);
   if (!isRecord(current) || !isRecord(checks) || !Array.isArray(rejected)) return null;
@@ -106,8 +112,8 @@ export function printDatabase(database: ReplicatedDatabase): Uint8Array {
 }
 
 /**
- * Returns the record after a person has accepted that all transactions are lost which only other
- * instances have. Those instances are kept apart.
+ * Returns the record after an administrator has accepted the loss of all transactions that exist
+ * only on other instances. Those instances are kept isolated.
  */
 export function withLoss(
   database: ReplicatedDatabase,

@@ -1,7 +1,7 @@
 /**
- * `ha/disks/NAME`: a disk of which two nodes have a copy each, and which copies contain every write
- * that was acknowledged. Each change needs a majority, so two nodes never both count as the only one
- * with a current copy. Versions that do not know the file ignore it.
+ * `ha/disks/NAME`: describes a disk that is mirrored on two nodes, and records which copies contain
+ * every acknowledged write. Each change needs a majority, so two nodes never both count as the only
+ * one with a current copy. Versions that do not know the file ignore it.
  *
  * @module
  */
@@ -14,44 +14,50 @@ export const DISKS_FOLDER = "ha/disks";
 
 /**
  * The program that asks the daemon about a copy; it exits with 0 if the answer is yes. The daemon puts
- * it into the PATH of resource agents.
+ * it in the PATH of resource agents.
  */
 export const ASK_COMMAND = "pentad-copy";
 /** Asks whether the copy of this node may be used. */
 export const PROMOTION = "before-promotion";
 
-/** The name of a disk is also that of its DRBD resource, which is part of paths and commands. */
+/** A disk's name is also the name of its DRBD resource, so it appears in paths and commands. */
 const NAME = /^[A-Za-z][A-Za-z0-9_-]{0,31}$/;
 /**
- * DRBD's device numbers for the disks that pentad makes; people and other tools begin with 0 or 1000.
- * A disk that DRBD had before keeps its number.
+ * DRBD minor numbers for the disks that pentad creates; administrators and other tools start at 0
+ * or 1000. An existing DRBD disk keeps its number.
  */
 export const MINORS = { first: 200, count: 64 } as const;
-/** TCP port for the copies of the first disk that pentad makes; each further disk has the next one. */
+/**
+ * TCP replication port of the first disk that pentad creates; each additional disk uses the next
+ * port.
+ */
 export const FIRST_PORT = 5420;
 const MINOR_MAX = 2 ** 20 - 1;
 const PORT_MAX = 65_535;
-/** Longest content that is read; a valid one is much shorter. */
+/** Maximum file size to read; a valid file is much smaller. */
 const BYTES_MAX = 4096;
 const FAULT_MAX = 300;
-/** By which part of the larger one the devices of a disk may differ. */
+/** Maximum size difference between a disk's two devices, as a fraction of the larger device. */
 const DIFFERENCE_MAX = 0.05;
 
 /** Which copies of a disk are current. */
 export interface DiskCopies {
   /** The names of the two nodes that have a copy. */
   readonly nodes: readonly string[];
-  /** Those of them whose copies are current. */
+  /** The nodes whose copies are current. */
   readonly current: readonly string[];
-  /** Since when this is so: milliseconds since 1970. A copy that is old is as of this time. */
+  /**
+   * When `current` last changed, in milliseconds since 1970. An old copy holds the data as of this
+   * time.
+   */
   readonly at: number;
 }
 
 /** A comparison of all blocks of both copies. */
 export interface DiskComparison {
-  /** When it was asked for: milliseconds since 1970. */
+  /** When the comparison was requested, in milliseconds since 1970. */
   readonly asked: number;
-  /** When it ended; null while it is under way, or not yet begun. */
+  /** When it ended; null if it is still running or has not started. */
   readonly ended: number | null;
   /** How many bytes differed, and were copied again from the copy in use. */
   readonly differed: number;
@@ -61,15 +67,17 @@ export interface DiskComparison {
 export interface ReplicatedDisk extends DiskCopies {
   /** Number of the device on both nodes: /dev/drbdMINOR. */
   readonly minor: number;
-  /** TCP port of both nodes for the copying. */
+  /** TCP port that both nodes use for replication. */
   readonly port: number;
-  /** The IP addresses for the copying, by node; a node that is not here uses that of its heartbeats. */
+  /**
+   * IP addresses for replication, by node; a node that is not listed uses its heartbeat address.
+   */
   readonly addresses: Readonly<Record<string, string>>;
-  /** How many bytes people want to use; null: as many as the smaller of the given devices holds. */
+  /** Requested size in bytes; null to use the capacity of the smaller of the given devices. */
   readonly size: number | null;
-  /** Size in bytes of the devices that people have named for a new disk, by node. */
+  /** Size in bytes of the devices that the user specified for a new disk, by node. */
   readonly offered: Readonly<Record<string, number>>;
-  /** Where each node has its copy, or is to make it: see `disk_place.ts`. */
+  /** Where each node stores its copy, or should create it: see `disk_place.ts`. */
   readonly devices: Readonly<Record<string, string>>;
   /** True until both nodes have a copy. */
   readonly isNew: boolean;
@@ -78,15 +86,15 @@ export interface ReplicatedDisk extends DiskCopies {
   /** The newest comparison; null if there was none. */
   readonly comparison: DiskComparison | null;
   /**
-   * The nodes whose copies contain writes that a person has given up, so that an older copy could be
-   * used. They are kept apart until the person decides to overwrite them.
+   * The nodes whose copies contain writes that an administrator abandoned in order to use an older
+   * copy. These copies are kept isolated until the administrator decides to overwrite them.
    */
   readonly rejected: readonly string[];
-  /** The nodes that overwrite their devices with a new copy, whatever is on them. */
+  /** The nodes that overwrite their devices with a new copy, regardless of any existing data. */
   readonly overwritten: readonly string[];
 }
 
-/** What is recorded of a disk with which nothing special has happened. */
+/** Default values for the record of a disk in its normal state. */
 export const UNEVENTFUL = {
   ...{ size: null, offered: {}, addresses: {}, faults: {}, comparison: null },
   ...{ rejected: [], overwritten: [] },
@@ -94,7 +102,7 @@ export const UNEVENTFUL = {
 
 /**
  * Returns the smaller and the larger device of a new disk, if their sizes are known and differ so much that
- * one of them was probably named by mistake.
+ * one of them was probably specified by mistake.
  */
 export function unequalDevices(
   { offered }: Pick<ReplicatedDisk, "offered">,
@@ -114,21 +122,21 @@ export function diskPath(name: string): string {
   return `${DISKS_FOLDER}/${name}`;
 }
 
-/** Returns the name of the disk that this file of the tree describes; null for other files. */
+/** Returns the name of the disk described by the file at `path`; null for other files. */
 export function diskAt(path: string): string | null {
   if (!path.startsWith(`${DISKS_FOLDER}/`)) return null;
   const name = path.slice(DISKS_FOLDER.length + 1);
   return isDiskName(name) ? name : null;
 }
 
-/** Reads the file; null if it is invalid, and then no copy counts as current. */
+/** Parses the file; null if it is invalid, in which case no copy counts as current. */
 export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
   const text = bytes.length > BYTES_MAX ? null : decodeText(bytes);
   let value: unknown = null;
   try {
     value = JSON.parse(text ?? "");
   } catch {
-    // Somebody else has written to the file.
+    // Another program has written to the file.
   }
   const found = Object(value) as Readonly<Record<string, unknown>>;
   const { minor, port, size, devices, current, at, isNew, faults, comparison } = found;
@@ -169,7 +177,7 @@ export function isBetween(value: unknown, least: number, most = Number.MAX_SAFE_
   return Number.isSafeInteger(value) && Number(value) >= least && Number(value) <= most;
 }
 
-/** True for a list of some of the nodes, each of them once. */
+/** True if `value` is a subset of `nodes` without duplicates. */
 function isPart(value: unknown, nodes: readonly string[]): value is readonly string[] {
   return Array.isArray(value) && new Set(value).size === value.length &&
     value.every((name) => nodes.includes(name));

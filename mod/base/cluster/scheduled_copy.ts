@@ -1,7 +1,8 @@
 /**
- * `ha/copies/NAME`: a directory or volume of one node, of which other nodes receive a snapshot at intervals.
- * The file says whose data is current, and which snapshot each node has completely and durably. Each
- * change needs a majority. Versions that do not know the file ignore it.
+ * `ha/copies/NAME`: a directory or volume on one node whose snapshots are periodically sent to
+ * other nodes. The file records which node's data is current, and which snapshot each node has
+ * fully received and stored durably. Each change needs a majority. Versions that do not know the
+ * file ignore it.
  *
  * @module
  */
@@ -14,7 +15,7 @@ export const SCHEDULED_FOLDER = "ha/copies";
 
 /** Bounds for the interval between two snapshots. */
 export const INTERVAL_MS = { min: 60_000, max: 7 * 86_400_000 } as const;
-/** Longest loss that can be permitted in advance. */
+/** Maximum period of data loss that can be allowed in advance. */
 export const LOSS_MS_MAX: Millis = 365 * 86_400_000;
 
 /** Maximum number of nodes that take part, the source included. */
@@ -25,13 +26,13 @@ const PATH = /^(\/[\w+@:-][\w+.@:-]*)+$/;
 const PATH_LENGTH_MAX = 200;
 const SNAPSHOT = /^([1-9]\d{0,8})-([1-9]\d{0,8})$/;
 
-/** Longest content that is read; a valid one is shorter. */
+/** Maximum file size to read; a valid file is smaller. */
 const BYTES_MAX = 8192;
 const FAULT_MAX = 300;
 
 /**
- * The name of a snapshot, `TERM-NUMBER`. The term is that of the source which made it, so nodes that
- * both consider themselves the source never give two snapshots the same name.
+ * The name of a snapshot, `TERM-NUMBER`. TERM is the term of the source that created it, so nodes
+ * that both consider themselves the source never give two snapshots the same name.
  */
 export type SnapshotId = string;
 
@@ -45,40 +46,42 @@ export interface HeldSnapshot {
   readonly at: number;
 }
 
-/** A loss that a person has accepted: that node may take over with this snapshot. */
+/**
+ * Data loss that an administrator has accepted: the given node may take over with this snapshot.
+ */
 export interface AcceptedLoss {
   readonly node: string;
   readonly id: SnapshotId;
 }
 
-/** A directory or volume of which snapshots are sent to other nodes. */
+/** A directory or volume whose snapshots are sent to other nodes. */
 export interface ScheduledCopy {
   /** Path of the btrfs subvolume or thin logical volume, the same on all nodes. */
   readonly path: string;
   readonly everyMs: Millis;
-  /** A node takes over by itself only if its snapshot is not older. */
+  /** A node takes over automatically only if its snapshot is no older than this. */
   readonly maxLossMs: Millis;
-  /** When the copy was made: milliseconds since 1970. Names the directory of its snapshots. */
+  /** When the copy was created, in milliseconds since 1970. Used to name its snapshot directory. */
   readonly since: number;
   /** The node whose data is current. */
   readonly source: string;
-  /** Grows whenever another node becomes the source. */
+  /** Incremented whenever another node becomes the source. */
   readonly term: number;
-  /** The snapshot with which the source took over; null for the first source. */
+  /** The snapshot that the source started from when it took over; null for the first source. */
   readonly origin: SnapshotId | null;
   /**
-   * True once the resource has started on the source. Until then the data may be in use there by
-   * something else, so it does not follow the resource to another node.
+   * True once the resource has started on the source. Until then, something else may be using the
+   * data there, so the data does not follow the resource to another node.
    */
   readonly hasRun: boolean;
   /** True if the source took over with everything that its predecessor had written. */
   readonly isWhole: boolean;
-  /** True if the source has ended its work, and its newest snapshot contains everything. */
+  /** True if the source has stopped writing and its newest snapshot contains everything. */
   readonly isFinal: boolean;
   readonly accepted: AcceptedLoss | null;
   /** The newest snapshot of each node; null if it has none that may be used. */
   readonly snapshots: Readonly<Record<string, HeldSnapshot | null>>;
-  /** What keeps a node from its part, by node. */
+  /** For each node, the error that prevents it from creating or receiving snapshots. */
   readonly faults: Readonly<Record<string, string>>;
 }
 
@@ -86,14 +89,14 @@ export function scheduledPath(name: string): string {
   return `${SCHEDULED_FOLDER}/${name}`;
 }
 
-/** Returns the name of the copy that this file of the tree describes; null for other files. */
+/** Returns the name of the copy described by the file at `path`; null for other files. */
 export function scheduledAt(path: string): string | null {
   if (!path.startsWith(`${SCHEDULED_FOLDER}/`)) return null;
   const name = path.slice(SCHEDULED_FOLDER.length + 1);
   return isDiskName(name) ? name : null;
 }
 
-/** True if this can be the path of a scheduled copy. */
+/** True if `path` is a valid path for a scheduled copy. */
 export function isCopyPath(path: string): boolean {
   return path.length <= PATH_LENGTH_MAX && PATH.test(path);
 }
@@ -105,7 +108,7 @@ export function isThinPath(path: string): boolean {
 
 /**
  * Returns the directory for the snapshots of a copy: next to the data, because they share its blocks,
- * and at the same path on all nodes. A new copy with an old name has a directory of its own.
+ * and at the same path on all nodes. A new copy that reuses a name gets a separate directory.
  */
 export function snapshotFolder(
   name: string,
@@ -118,7 +121,7 @@ export function snapshotId(term: number, number: number): SnapshotId {
   return `${term}-${number}`;
 }
 
-/** The term and the number in the name of a snapshot; zeros if it is no such name. */
+/** Parses the term and the number from a snapshot name; zeros if the name is invalid. */
 export function partsOf(id: SnapshotId): { readonly term: number; readonly number: number } {
   const [, term = 0, number = 0] = SNAPSHOT.exec(id) ?? [];
   return { term: Number(term), number: Number(number) };
@@ -134,14 +137,14 @@ export function compareSnapshots(one: SnapshotId, other: SnapshotId): number {
   return a.term - b.term || a.number - b.number;
 }
 
-/** Reads the file; null if it is invalid, and then no node may use its copy. */
+/** Parses the file; null if it is invalid, in which case no node may use its copy. */
 export function parseScheduled(bytes: Uint8Array): ScheduledCopy | null {
   const text = bytes.length > BYTES_MAX ? null : decodeText(bytes);
   let value: unknown = null;
   try {
     value = JSON.parse(text ?? "");
   } catch {
-    // Somebody else has written to the file.
+    // Another program has written to the file.
   }
   const fields = recordOf(value);
   const snapshots = recordOf(fields?.snapshots);

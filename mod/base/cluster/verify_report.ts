@@ -22,7 +22,7 @@ export interface DamagedPart {
   readonly why: string;
 }
 
-/** Maximum number of damaged rows that are listed; further ones are only counted. */
+/** Maximum number of damaged rows that are listed; the rest are only counted. */
 export const DAMAGE_LISTED_MAX = 16;
 
 /** What was verified, and the damage that was found. */
@@ -56,7 +56,7 @@ export function rowsOf({ rows }: VerifyReport): number {
 
 /**
  * The first damage to data that the node needs to vote and to answer requests. The history does not
- * count, because only people read it.
+ * count, because it is only shown to users.
  */
 export function vitalDamage({ damaged }: VerifyReport): DamagedPart | null {
   return damaged.find(({ part }) => part !== "history") ?? null;

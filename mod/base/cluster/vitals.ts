@@ -3,7 +3,7 @@ import type { Millis } from "../time.ts";
 
 /**
  * If the disk of the state directory has less free space than this, it counts as nearly full: one
- * day's backups and history may need as much.
+ * day's backups and history may need that much.
  */
 export const LOW_SPACE_BYTES = 100e6;
 

@@ -42,7 +42,7 @@ export interface BucketHome {
 export type WitnessHome = ServerHome | FolderHome | BucketHome;
 
 /**
- * Returns the witness's name as users see it, which is also the path that the storage core opens.
+ * Returns the witness's name as shown to users, which is also the path that the storage core opens.
  * It contains no secret.
  */
 export function homeName(home: WitnessHome): string {

@@ -3,7 +3,8 @@ import type { NodeId } from "../id.ts";
 
 /**
  * The witness as a Raft voter without a log: a register on the shared disk that holds its vote and
- * the replication set. `set` names the nodes that must all have an entry before it commits.
+ * the replication set. `set` names the nodes that must all store an entry before that entry is
+ * committed.
  */
 export interface WitnessRegister {
   /** Increases by one with each write. A compare-and-swap names the version that it replaces. */

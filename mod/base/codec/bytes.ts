@@ -13,7 +13,7 @@ const TEXT_DECODER = new TextDecoder("utf-8", { fatal: true });
 const EXACT_DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const TEXT_ENCODER = new TextEncoder();
 /**
- * Texts of at most this many bytes are converted in JavaScript, because a call into the runtime
+ * Strings of at most this many bytes are converted in JavaScript, because a call into the runtime
  * would take longer.
  */
 const SHORT_BYTES = 64;
@@ -65,7 +65,7 @@ export function textLength(text: string): number {
   return text.length;
 }
 
-/** Cuts `text` to at most `max` bytes of UTF-8 without splitting a character. */
+/** Truncates `text` to at most `max` bytes of UTF-8 without splitting a character. */
 export function clipText(text: string, max: number): string {
   // A UTF-16 code unit takes at most three bytes.
   if (3 * text.length <= max) return text;
@@ -167,7 +167,7 @@ export class Reader {
   }
 
   /**
-   * An unsigned 64-bit number. Values above 2^53 − 1 count as malformed, because no counter of
+   * An unsigned 64-bit number. Values above 2^53 − 1 count as malformed, because no counter in
    * pentad gets that high.
    */
   u64(): number {
@@ -343,5 +343,5 @@ export class Writer {
 
 /** A separate function, so that the message is built only on failure. */
 function unfit(value: number, kind: string): never {
-  assert(false, `${value} fits ${kind}`);
+  assert(false, `${value} fits in ${kind}`);
 }

@@ -55,7 +55,10 @@ export function locksPart({ key, body }: ContentLocks): number {
   return mix(crc32(body, crc32(new Writer(9).u8(3).u64(key).finish())));
 }
 
-/** Updates a content hash: adds what a new row contributes, and subtracts what an old one did. */
+/**
+ * Updates a content hash: adds what a new row contributes, and subtracts what the old row
+ * contributed.
+ */
 export function withPart(sum: number, added: number, removed = 0): number {
   return (sum + added - removed) >>> 0;
 }

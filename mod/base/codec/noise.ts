@@ -11,7 +11,8 @@
  * everything after it. A replayed first message is answered, but its sender cannot continue: the
  * responder trusts the other end only after the first encrypted frame that follows.
  *
- * No input makes this code throw. After a message was refused, the object must no longer be used.
+ * No input makes this code throw. Once a message has been rejected, the object must not be used
+ * again.
  *
  * @module
  */
@@ -32,7 +33,9 @@ import {
 /** Bytes that a handshake message adds to its payload: a public key and a tag. */
 export const MESSAGE_OVERHEAD_BYTES = KEY_BYTES + TAG_BYTES;
 
-/** Name of the protocol. It has exactly 32 bytes, so it serves as its own hash (section 5.2). */
+/**
+ * Name of the protocol. It is exactly 32 bytes long, so it serves as its own hash (section 5.2).
+ */
 const PROTOCOL = encodeText("Noise_NNpsk0_25519_AESGCM_SHA256");
 const NOTHING = new Uint8Array(0);
 
@@ -58,7 +61,7 @@ export class CipherState {
   }
 
   #next(): Uint8Array {
-    assert(Number.isSafeInteger(this.#counter), "A channel ends before its counter does");
+    assert(Number.isSafeInteger(this.#counter), "The nonce counter of a channel never overflows");
     const nonce = this.#nonce;
     let rest = this.#counter++;
     for (let at = NONCE_BYTES - 1; rest > 0; at--) {
@@ -78,7 +81,7 @@ export interface Directions {
 /** What each end needs for the handshake. */
 export interface HandshakeOptions {
   readonly psk: Uint8Array;
-  /** Data on which both ends must already agree; it is mixed into the transcript hash. */
+  /** Data that both ends must already agree on; it is mixed into the transcript hash. */
   readonly prologue: Uint8Array;
   /** This end's ephemeral private key: 32 random bytes, never used twice. */
   readonly secret: Uint8Array;
@@ -108,7 +111,7 @@ export class Handshake {
     this.#mixPublicKey(mine);
     if (this.#theirs !== null && !this.#mixAgreement(this.#theirs)) return null;
     this.#messages++;
-    assert(this.#cipher !== null, "A psk handshake seals from its first message on");
+    assert(this.#cipher !== null, "A psk handshake is encrypted from the first message");
     const sealed = this.#cipher.seal(payload, this.#hash);
     this.#mixHash(sealed);
     return concat(mine, sealed);
@@ -122,7 +125,7 @@ export class Handshake {
     this.#mixPublicKey(this.#theirs);
     if (this.#messages > 0 && !this.#mixAgreement(this.#theirs)) return null;
     this.#messages++;
-    assert(this.#cipher !== null, "A psk handshake seals from its first message on");
+    assert(this.#cipher !== null, "A psk handshake is encrypted from the first message");
     const sealed = message.subarray(KEY_BYTES);
     const payload = this.#cipher.open(sealed, this.#hash);
     this.#mixHash(sealed);
@@ -131,7 +134,7 @@ export class Handshake {
 
   /** Returns the ciphers for both directions; call it once, after both messages. */
   split(): Directions {
-    assert(this.#messages === 2, "Both messages of the handshake have passed");
+    assert(this.#messages === 2, "Both handshake messages have been exchanged");
     const [first, second] = expand(this.#chaining, NOTHING);
     return { toResponder: new CipherState(first), toInitiator: new CipherState(second) };
   }

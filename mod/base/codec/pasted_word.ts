@@ -1,5 +1,5 @@
 /**
- * Bytes as a single word that users copy and paste: a prefix that says what the word is for, and
+ * Bytes as a single word that users copy and paste: a prefix that identifies its purpose, and
  * base64url without padding (RFC 4648, section 5).
  *
  * @module

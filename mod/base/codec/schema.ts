@@ -128,7 +128,7 @@ export function encoded(content: Schema<unknown>, max: number): Schema<Uint8Arra
 
 /** UTF-8 text of up to `max` bytes, preceded by its length as u16. */
 export function text(max: number): Schema<string> {
-  assert(max <= 0xffff, "A text's length fits u16");
+  assert(max <= 0xffff, "The length of a text fits in a u16");
   return {
     shape: { is: "text" },
     write(writer, value) {
@@ -149,7 +149,7 @@ export function text(max: number): Schema<string> {
 
 /** One byte: the index of a name in `names`. New names may only be added at the end. */
 export function choice<const N extends readonly string[]>(names: N): Schema<N[number]> {
-  assert(names.length >= 1 && names.length <= 256, "A choice fits one byte");
+  assert(names.length >= 1 && names.length <= 256, "A choice fits in one byte");
   return {
     shape: { is: "choice", names },
     write(writer, value) {
@@ -167,7 +167,7 @@ export function choice<const N extends readonly string[]>(names: N): Schema<N[nu
 
 /** Up to `max` items, preceded by their number as u16. */
 export function list<T>(item: Schema<T>, max: number): Schema<readonly T[]> {
-  assert(max <= 0xffff, "A list's count fits u16");
+  assert(max <= 0xffff, "The length of a list fits in a u16");
   return {
     shape: { is: "list", item: item.shape },
     write(writer, value) {
@@ -185,7 +185,7 @@ export function list<T>(item: Schema<T>, max: number): Schema<readonly T[]> {
   };
 }
 
-/** A value or null, preceded by one byte that says which. */
+/** A value or null, preceded by one byte that indicates which. */
 export function option<T>(item: Schema<T>): Schema<T | null> {
   return {
     shape: { is: "option", item: item.shape },
@@ -238,7 +238,7 @@ export function union<C extends Readonly<Record<string, readonly [number, Schema
 ): Schema<UnionOf<C>> {
   const entries = Object.entries(cases) as [string, readonly [number, Schema<never>]][];
   const byTag = new Map(entries.map(([name, [tag, schema]]) => [tag, { name, schema }]));
-  assert(byTag.size === entries.length, "Tags of a union differ");
+  assert(byTag.size === entries.length, "The tags of a union are unique");
   return {
     shape: {
       is: "union",
@@ -246,7 +246,7 @@ export function union<C extends Readonly<Record<string, readonly [number, Schema
     },
     write(writer, value) {
       const found = cases[(value as Readonly<Record<string, string>>)[named] ?? ""];
-      assert(found !== undefined, "A union's case is known");
+      assert(found !== undefined, "The value matches a case of the union");
       writer.u8(found[0]);
       found[1].write(writer, value);
     },
@@ -267,7 +267,7 @@ export function union<C extends Readonly<Record<string, readonly [number, Schema
 
 /** A separate function, so that the message is built only on failure. */
 function unfit(length: number, what: string, max: number): never {
-  assert(false, `${length} ${what} fit ${max}`);
+  assert(false, `${length} ${what} fit within the limit of ${max}`);
 }
 
 /** A buffer that has grown beyond this size is not reused. */

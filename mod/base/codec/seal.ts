@@ -37,7 +37,7 @@ const SPKI_PREFIX = known("302a300506032b656e032100");
 
 function known(hex: string): Uint8Array {
   const bytes = fromHex(hex);
-  assert(bytes !== null, "A literal is hex");
+  assert(bytes !== null, "The literal is valid hex");
   return bytes;
 }
 

@@ -22,7 +22,7 @@ export const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
   failed: "failed",
   usage: "invalid arguments, settings or input",
   degraded:
-    "finished with warnings: something does not work as it should, or is missing from the result",
+    "finished with warnings: something is not working properly, or the result is incomplete",
   noQuorum: "this node has no quorum",
   unreachable: "the daemon or a node is not reachable",
   changed: "conflict: the data has changed since it was read",

@@ -58,26 +58,26 @@ export const PROBLEMS = {
     exit: EXIT.usage,
   },
   "api.not-acceptable": {
-    title: "Cannot answer in a media type that the request accepts",
-    remedy: "omit the Accept header, or let it include the media type of the answer",
+    title: "Cannot respond with a media type that the request accepts",
+    remedy: "omit the Accept header, or include the media type of the response in it",
     status: 406,
     exit: EXIT.usage,
   },
   "api.slow-request": {
-    title: "Cannot wait any longer for the request's body",
-    remedy: "send the whole body at once; nothing was changed",
+    title: "Cannot wait any longer for the request body",
+    remedy: "send the whole body without pausing; nothing was changed",
     status: 408,
     exit: EXIT.timeout,
   },
   "api.cannot-listen": {
-    title: "Cannot open the API",
-    remedy: "free the stated address or path, or change it in the settings file",
+    title: "Cannot listen for API requests",
+    remedy: "free the reported address or path, or change it in the settings file",
     status: 500,
     exit: EXIT.failed,
   },
   "api.too-large": {
     title: "Cannot accept a body of that size",
-    remedy: "send at most the stated size",
+    remedy: "keep the body within the reported limit",
     status: 413,
     exit: EXIT.usage,
   },
@@ -90,7 +90,7 @@ export const PROBLEMS = {
   },
   "api.busy": {
     title: "Cannot accept more requests now",
-    remedy: "try again in a moment (the Retry-After header says when)",
+    remedy: "try again in a moment (see the Retry-After header)",
     status: 429,
     exit: EXIT.failed,
   },
@@ -101,34 +101,35 @@ export const PROBLEMS = {
     exit: EXIT.failed,
   },
   "cli.usage": {
-    title: "Cannot understand the command",
+    title: "Cannot parse the command",
     remedy: "see pentad help, or the command's own --help",
     status: 400,
     exit: EXIT.usage,
   },
   "cli.no-counterpart": {
-    title: "Cannot do what this command does in Proxmox VE",
-    remedy: "use the stated command of pentad; docs/coming-from.md has a table of all",
+    title: "Cannot run this Proxmox VE command",
+    remedy: "use the suggested pentad command; docs/coming-from.md lists all equivalents",
     status: 400,
     exit: EXIT.usage,
   },
   "cli.output": {
     title: "Cannot write the output",
     remedy:
-      "check free space and permissions, or name another file; pentad status shows whether a " +
+      "check free space and permissions, or specify another file; pentad status shows whether a " +
       "change took effect",
     status: 500,
     exit: EXIT.failed,
   },
   "replay.unreadable": {
     title: "Cannot replay the file",
-    remedy: "name a file that pentad daemon --record has written",
+    remedy: "specify a file written by pentad daemon --record",
     status: 400,
     exit: EXIT.failed,
   },
   "replay.differs": {
-    title: "Cannot repeat the recorded decisions",
-    remedy: "replay the file with the version that recorded it; if it differs there too, report it",
+    title: "Cannot reproduce the recorded decisions",
+    remedy: "replay the file with the version that recorded it; if the result still differs, " +
+      "report a bug",
     status: 500,
     exit: EXIT.failed,
   },
@@ -141,14 +142,14 @@ export const PROBLEMS = {
   "config.unknown-outcome": {
     title: "Cannot tell whether the write was committed",
     remedy:
-      "repeat the request with the same id (--request, or Idempotency-Key): it is applied at " +
+      "retry the request with the same id (--request, or Idempotency-Key): it is applied at " +
       "most once",
     status: 504,
     exit: EXIT.timeout,
   },
   "config.version-mismatch": {
     title: "Cannot write: the data has changed since it was read",
-    remedy: "read it again, and repeat the change on the current version",
+    remedy: "read it again and reapply the change to the current version",
     status: 412,
     exit: EXIT.changed,
   },
@@ -172,13 +173,13 @@ export const PROBLEMS = {
   },
   "config.is-a-directory": {
     title: "Cannot use a directory as a file",
-    remedy: "name a file in that directory",
+    remedy: "specify a file in that directory",
     status: 409,
     exit: EXIT.failed,
   },
   "config.not-empty": {
     title: "Cannot remove a directory that is not empty",
-    remedy: "remove its content first",
+    remedy: "remove its contents first",
     status: 409,
     exit: EXIT.failed,
   },
@@ -196,7 +197,7 @@ export const PROBLEMS = {
   },
   "config.full": {
     title: "Cannot store more: the tree is full",
-    remedy: "remove files that nobody needs: the tree holds at most 128 MiB and 262144 entries",
+    remedy: "remove unneeded files: the tree holds at most 128 MiB and 262144 entries",
     status: 507,
     exit: EXIT.failed,
   },
@@ -207,21 +208,21 @@ export const PROBLEMS = {
     exit: EXIT.failed,
   },
   "config.expired-request": {
-    title: "Cannot apply such an old request",
-    remedy: "check whether it was applied (pentad config history); if not, repeat it with a new " +
+    title: "Cannot apply the request: it is too old",
+    remedy: "check whether it was applied (pentad config history); if not, retry with a new " +
       "request id",
     status: 409,
     exit: EXIT.changed,
   },
   "config.membership-busy": {
-    title: "Cannot change the members while another change is in progress",
-    remedy: "wait until that change is committed, then repeat the command",
+    title: "Cannot change the membership while another change is in progress",
+    remedy: "wait until that change is committed, then try again",
     status: 409,
     exit: EXIT.failed,
   },
   "config.unsafe-membership": {
-    title: "Cannot change the members or the witness safely",
-    remedy: "bring the silent nodes back first, then repeat the command",
+    title: "Cannot change the membership or the witness safely",
+    remedy: "bring the unreachable nodes back first, then try again",
     status: 409,
     exit: EXIT.unsafe,
   },
@@ -235,7 +236,7 @@ export const PROBLEMS = {
   ...PAST_PROBLEMS,
   "config.cannot-undo": {
     title: "Cannot undo that transaction",
-    remedy: "read the current content (pentad config get), and change that",
+    remedy: "read the current content (pentad config get) and edit it instead",
     status: 409,
     exit: EXIT.changed,
   },
@@ -272,21 +273,21 @@ export const PROBLEMS = {
   },
   "ha.too-large": {
     title: "Cannot accept a resource that is larger than any node",
-    remedy:
-      "give a size that the largest node has (pentad status --json shows the sizes), or none " +
-      "to use what is measured",
+    remedy: "specify a size that fits the largest node (see pentad status --json), or omit it to " +
+      "use the measured size",
     status: 400,
     exit: EXIT.usage,
   },
   "ha.cannot-run-container": {
     title: "Cannot run that container on this node",
-    remedy: "correct what the reason names, or repeat the command on a node that has it",
+    remedy: "fix the reported problem, or run the command on a node that has what the " +
+      "container needs",
     status: 409,
     exit: EXIT.failed,
   },
   "ha.bad-file": {
     title: "Cannot read an HA file",
-    remedy: "correct the stated line; until then, the last valid definition stays in force",
+    remedy: "correct the reported line; until then, the last valid definition stays in force",
     status: 409,
     exit: EXIT.failed,
   },
@@ -305,8 +306,7 @@ export const PROBLEMS = {
   },
   "heartbeat.bad-address": {
     title: "Cannot use that address",
-    remedy:
-      "write HOST:PORT (IPv6: [ADDRESS]:PORT), and check that the address is free on its host",
+    remedy: "use HOST:PORT (IPv6: [ADDRESS]:PORT), and check that the address is free on its host",
     status: 400,
     exit: EXIT.usage,
   },
@@ -318,20 +318,20 @@ export const PROBLEMS = {
   },
   "heartbeat.profile-unproven": {
     title: "Cannot rely on that timing profile in this cluster",
-    remedy: "see pentad heartbeat timing --proven; if the cause is gone, add " +
+    remedy: "see pentad heartbeat timing --proven; if the cause has been fixed, add " +
       "--accept-risk false-alarms",
     status: 409,
     exit: EXIT.unsafe,
   },
   "join.bad-ticket": {
     title: "Cannot join with that ticket",
-    remedy: "make a new ticket on a member: pentad join ticket new",
+    remedy: "create a new ticket on a member with pentad join ticket new",
     status: 403,
     exit: EXIT.failed,
   },
   "join.refused": {
-    title: "Cannot join: the cluster refused",
-    remedy: "fix the stated cause, and repeat; nothing was changed on this node",
+    title: "Cannot join: the cluster refused the request",
+    remedy: "fix the reported problem and try again; nothing was changed on this node",
     status: 409,
     exit: EXIT.failed,
   },
@@ -360,21 +360,20 @@ export const PROBLEMS = {
   ...NODE_PROBLEMS,
   "settings.invalid": {
     title: "Cannot use the settings",
-    remedy: "correct the settings file at the stated line",
+    remedy: "correct the settings file at the reported line",
     status: 400,
     exit: EXIT.usage,
   },
   "settings.unreadable": {
     title: "Cannot open the settings file",
-    remedy:
-      "run this as root; if there is none, create it with pentad install (pentad man settings " +
-      "explains it), or name another with --settings",
+    remedy: "run this as root; if the file is missing, create it with pentad install (see pentad " +
+      "man settings), or specify another with --settings",
     status: 400,
     exit: EXIT.usage,
   },
   "storage.foreign-disk": {
     title: "Cannot use the disk: it contains other data",
-    remedy: "choose an empty disk, or erase this one yourself if nobody needs its data",
+    remedy: "choose an empty disk, or erase this one yourself if its data is no longer needed",
     status: 409,
     exit: EXIT.unsafe,
   },
@@ -392,13 +391,13 @@ export const PROBLEMS = {
   },
   "storage.witness-unfit": {
     title: "Cannot use that disk or location as the witness",
-    remedy: "fix the stated cause, check pentad storage show on every node, and repeat",
+    remedy: "fix the reported problem, check with pentad storage show on every node, and try again",
     status: 409,
     exit: EXIT.unsafe,
   },
   "storage.needs-consent": {
     title: "Cannot change the reservations without your consent",
-    remedy: "read the stated consequence; to accept it, repeat the command with the stated " +
+    remedy: "review the consequences; to accept them, rerun the command with the suggested " +
       "--accept-risk option",
     status: 409,
     exit: EXIT.unsafe,
@@ -406,13 +405,14 @@ export const PROBLEMS = {
   "storage.in-use": {
     title: "Cannot test a disk that is in use",
     remedy:
-      "see the result of its daily self-test in pentad storage show, or name a disk that is not " +
+      "see the result of its daily self-test in pentad storage show, or specify a disk that " +
+      "is not " +
       "in use",
     status: 409,
     exit: EXIT.unsafe,
   },
   "storage.conflict": {
-    title: "Cannot do that: the disk answered with a reservation conflict",
+    title: "Cannot do that: the disk reported a reservation conflict",
     remedy: "see pentad storage reservations show DISK for the registered keys and the holder",
     status: 409,
     exit: EXIT.failed,
@@ -424,9 +424,9 @@ export const PROBLEMS = {
     exit: EXIT.failed,
   },
   "storage.hung": {
-    title: "Cannot get an answer from the disk",
+    title: "Cannot get a response from the disk",
     remedy: "check the paths to the disk; the command may still take effect, so check the result " +
-      "before you repeat it",
+      "before you retry",
     status: 504,
     exit: EXIT.timeout,
   },
@@ -439,15 +439,15 @@ export const PROBLEMS = {
   ...IMPORT_PROBLEMS,
   ...SHADOW_PROBLEMS,
   "demo.failed": {
-    title: "Cannot show everything that the demo promises",
+    title: "Cannot complete every step of the demo",
     remedy:
-      "repeat it while this host has less to do; if it fails again, report it, with the whole output",
+      "try again when this host is less busy; if it still fails, report a bug with the full output",
     status: 500,
     exit: EXIT.failed,
   },
   "bug": {
     title: "Cannot continue because of a bug in pentad",
-    remedy: "please report the bug, with this whole message",
+    remedy: "please report the bug and include this entire message",
     status: 500,
     exit: EXIT.bug,
   },

@@ -10,7 +10,7 @@ export const COPIES_PROBLEMS = {
     exit: EXIT.unsafe,
   },
   "storage.no-snapshot": {
-    title: "Cannot use that copy: the node has no complete one",
+    title: "Cannot use that copy: the node has no complete copy",
     remedy: "choose a node that has one; pentad disk list shows them",
     status: 409,
     exit: EXIT.failed,

@@ -5,31 +5,31 @@ import { EXIT, type ProblemKind } from "./exit.ts";
 export const DATABASE_PROBLEMS = {
   "ha.no-database": {
     title: "Cannot find the database",
-    remedy: "pentad database list shows all",
+    remedy: "see pentad database list",
     status: 404,
     exit: EXIT.notFound,
   },
   "ha.database-unready": {
-    title: "Cannot add the database: a node cannot do its part",
-    remedy: "remove the stated cause, and repeat the command; nothing is left of the resource",
+    title: "Cannot add the database: a node cannot run its instance",
+    remedy: "fix the reported problem and try again; nothing was left behind",
     status: 409,
     exit: EXIT.failed,
   },
   "ha.database-unreplicated": {
-    title: "Cannot add the resource: its instances would not follow each other",
+    title: "Cannot add the resource: its instances would not replicate",
     remedy: "add it with pentad database add NAME --agent AGENT --on NODE,NODE",
     status: 409,
     exit: EXIT.failed,
   },
   "ha.database-folder": {
     title: "Cannot run two databases with the same files",
-    remedy: "give each one files of its own, by the parameters of its agent",
+    remedy: "use the agent's parameters to give each database its own files",
     status: 409,
     exit: EXIT.failed,
   },
   "ha.database-used": {
     title: "Cannot remove the database: it has not stopped",
-    remedy: "stop its resources first, as stated above",
+    remedy: "stop its resources first, as described above",
     status: 409,
     exit: EXIT.unsafe,
   },

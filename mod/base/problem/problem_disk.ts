@@ -4,38 +4,38 @@ import { EXIT, type ProblemKind } from "./exit.ts";
 /** The entries for these errors, by their codes. */
 export const DISK_PROBLEMS = {
   "storage.disk-exists": {
-    title: "Cannot make the disk: the name is taken",
-    remedy: "choose another name; pentad disk list shows all",
+    title: "Cannot create the disk: the name is taken",
+    remedy: "choose another name; pentad disk list shows the names in use",
     status: 409,
     exit: EXIT.failed,
   },
   "storage.no-disk": {
     title: "Cannot find the replicated disk",
-    remedy: "pentad disk list shows all",
+    remedy: "see pentad disk list",
     status: 404,
     exit: EXIT.failed,
   },
   "storage.disk-used": {
     title: "Cannot remove the disk: a resource uses it",
-    remedy: "remove the resource first, as stated above",
+    remedy: "remove the resource first, as described above",
     status: 409,
     exit: EXIT.unsafe,
   },
   "storage.no-copy": {
-    title: "Cannot make the disk: a node cannot set up its copy",
-    remedy: "remove the stated cause, and repeat the command; nothing is left of the disk",
+    title: "Cannot create the disk: a node cannot set up its copy",
+    remedy: "fix the reported problem and try again; nothing was left behind",
     status: 409,
     exit: EXIT.failed,
   },
   "storage.copy-unready": {
     title: "Cannot change the disk: one of its copies is not ready",
-    remedy: "remove the stated cause, and repeat the command; pentad disk list shows the copies",
+    remedy: "fix the reported problem and try again; pentad disk list shows the copies",
     status: 409,
     exit: EXIT.failed,
   },
   "storage.no-adoption": {
     title: "Cannot take over the DRBD resource",
-    remedy: "change what is stated above, and repeat the command; the resource runs on unchanged",
+    remedy: "make the changes described above and try again; the resource keeps running unchanged",
     status: 409,
     exit: EXIT.failed,
   },

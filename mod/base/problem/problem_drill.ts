@@ -4,26 +4,26 @@ import { EXIT, type ProblemKind } from "./exit.ts";
 /** The entries for these errors, by their codes. */
 export const DRILL_PROBLEMS = {
   "ha.drill-unsafe": {
-    title: "Cannot begin the drill: it would do harm",
-    remedy: "remove the stated cause; pentad status and pentad check show more",
+    title: "Cannot start the drill: it would be unsafe",
+    remedy: "fix the reported problem; run pentad status and pentad check for details",
     status: 409,
     exit: EXIT.unsafe,
   },
   "ha.drill-consent": {
-    title: "Cannot begin the drill without your consent",
-    remedy: "read above what will happen; to begin, repeat the command with --yes",
+    title: "Cannot start the drill without your consent",
+    remedy: "review the effects described above; to start, rerun the command with --yes",
     status: 409,
     exit: EXIT.unsafe,
   },
   "ha.drill-refused": {
-    title: "Cannot begin the drill: the node did not accept it",
-    remedy: "remove the stated cause, and repeat the command; nothing has happened",
+    title: "Cannot start the drill: the node did not accept it",
+    remedy: "fix the reported problem and try again; nothing was changed",
     status: 409,
     exit: EXIT.failed,
   },
   "node.drill": {
-    title: "Cannot do that: this node plays dead in a drill",
-    remedy: "wait until the node is back; it returns by itself",
+    title: "Cannot do that: this node is simulating a failure for a drill",
+    remedy: "wait until the node is back; it returns automatically",
     status: 503,
     exit: EXIT.unreachable,
   },

@@ -9,20 +9,19 @@ import { EXIT, type ProblemKind } from "./exit.ts";
 export const INSTALL_PROBLEMS = {
   "install.no-file": {
     title: "Cannot install: this is not the pentad executable",
-    remedy:
-      "copy the whole file again, and make it executable (chmod +x FILE); from the sources, " +
-      "build it with deno task build, and use dist/pentad",
+    remedy: "copy the whole file again, and make it executable (chmod +x FILE); if you have the " +
+      "source code, run deno task build and use dist/pentad",
     status: 500,
     exit: EXIT.failed,
   },
   "install.in-the-way": {
     title: "Cannot install: something that does not belong to pentad is in the way",
-    remedy: "check what it is, move it away, and repeat",
+    remedy: "check what it is, move it aside, and try again",
     status: 500,
     exit: EXIT.failed,
   },
   "install.not-root": {
-    title: "Cannot write to the system's directories",
+    title: "Cannot write to system directories",
     remedy: "run the command as root",
     status: 403,
     exit: EXIT.failed,
@@ -30,7 +29,7 @@ export const INSTALL_PROBLEMS = {
   "install.no-packages": {
     title: "Cannot find the packages that pentad's source code needs",
     remedy:
-      'run in the source directory: deno install -g -A -f -n "pentad" --config deno.json main.ts; or ' +
+      'in the source directory, run deno install -g -A -f -n "pentad" --config deno.json main.ts; or ' +
       "build the executable, which needs no packages: deno task build",
     status: 500,
     exit: EXIT.failed,
@@ -38,26 +37,26 @@ export const INSTALL_PROBLEMS = {
   "install.disk-full": {
     title: "Cannot write the program: the disk is full",
     remedy:
-      "free some space (df -h /opt /var/cache /usr/local), and repeat; the version in use is " +
+      "free some space (df -h /opt /var/cache /usr/local) and try again; the version in use is " +
       "unchanged",
     status: 507,
     exit: EXIT.failed,
   },
   "install.read-only": {
-    title: "Cannot write to the system's directories: the file system is read-only",
-    remedy: "find the cause in dmesg, run mount -o remount,rw on the file system, and repeat",
+    title: "Cannot write to system directories: the file system is read-only",
+    remedy: "find the cause in dmesg, run mount -o remount,rw on the file system, and try again",
     status: 503,
     exit: EXIT.failed,
   },
   "install.unknown-host": {
     title: "Cannot determine this host's name and address",
-    remedy: "give them as options: --name NAME --address IP",
+    remedy: "pass them as options: --name NAME --address IP",
     status: 500,
     exit: EXIT.usage,
   },
   "install.format": {
-    title: "Cannot change to that version",
-    remedy: "install the versions in between first (see CHANGELOG); nothing was changed",
+    title: "Cannot switch to that version",
+    remedy: "install the intermediate versions first (see CHANGELOG); nothing was changed",
     status: 409,
     exit: EXIT.unsafe,
   },
@@ -69,32 +68,33 @@ export const INSTALL_PROBLEMS = {
   },
   "install.not-started": {
     title: "Cannot start the daemon",
-    remedy: "the program is installed; find the cause with journalctl -u pentad, then: systemctl " +
+    remedy: "the program is installed; find the cause with journalctl -u pentad, then run " +
+      "systemctl " +
       "start pentad",
     status: 500,
     exit: EXIT.failed,
   },
   "install.not-all": {
     title: "Cannot upgrade the next node now",
-    remedy: "remove the stated cause, then repeat the command: it continues where it stopped",
+    remedy: "fix the reported problem and rerun the command; it resumes where it left off",
     status: 409,
     exit: EXIT.unsafe,
   },
   "install.no-login": {
     title: "Cannot upgrade all nodes: SSH keys are missing",
-    remedy: "on each of these nodes, run pentad join trust --members; then repeat the command",
+    remedy: "on each of these nodes, run pentad join trust --members; then try again",
     status: 409,
     exit: EXIT.unsafe,
   },
   "install.packaged": {
-    title: "Cannot change pentad here",
-    remedy: "use the package manager of this host, as stated",
+    title: "Cannot modify this installation of pentad",
+    remedy: "use this host's package manager, as described above",
     status: 409,
     exit: EXIT.usage,
   },
   "install.no-previous": {
     title: "Cannot roll back: there is no previous version",
-    remedy: "install the version that you want: pentad upgrade FILE",
+    remedy: "install the version you want with pentad upgrade FILE",
     status: 404,
     exit: EXIT.notFound,
   },

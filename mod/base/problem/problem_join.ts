@@ -9,14 +9,15 @@ import { EXIT, type ProblemKind } from "./exit.ts";
 export const JOIN_PROBLEMS = {
   "join.files-left": {
     title: "Cannot finish leaving: the membership files of this host cannot be moved aside",
-    remedy:
-      "make sure that the state directory is writable and has free space, and repeat pentad leave",
+    remedy: "make sure that the state directory is writable and has free space, then run pentad " +
+      "leave again",
     status: 500,
     exit: EXIT.failed,
   },
   "join.held": {
-    title: "Cannot leave: resources on this node neither stop nor move away",
-    remedy: "find the cause with pentad status and pentad ha log RESOURCE, and repeat pentad leave",
+    title: "Cannot leave: resources on this node could not be stopped or moved",
+    remedy: "find the cause with pentad status and pentad ha log RESOURCE, then run pentad " +
+      "leave again",
     status: 504,
     exit: EXIT.timeout,
   },
@@ -28,7 +29,7 @@ export const JOIN_PROBLEMS = {
   },
   "join.missing-program": {
     title: "Cannot join over SSH: a program is missing",
-    remedy: "install the stated package, or join with a ticket: pentad join --ticket -",
+    remedy: "install the missing package, or join with a ticket: pentad join --ticket -",
     status: 500,
     exit: EXIT.failed,
   },
@@ -48,30 +49,29 @@ export const JOIN_PROBLEMS = {
   },
   "join.no-way": {
     title: "Cannot reach that host over SSH",
-    remedy:
-      "check the host's name, the network and its sshd, then repeat the command: it continues " +
-      "where it stopped",
+    remedy: "check the host's name, the network and its sshd, then rerun the command; it resumes " +
+      "where it left off",
     status: 502,
     exit: EXIT.failed,
   },
   "join.far-side": {
     title: "Cannot use pentad on the other host",
-    remedy: "run pentad status on that host; if the program is not found there, give " +
+    remedy: "run pentad status on that host; if the program is not found there, pass " +
       "--remote-pentad PATH",
     status: 502,
     exit: EXIT.failed,
   },
   "join.key-in-use": {
-    title: "Cannot cancel the renewal of the key",
-    remedy: "finish the renewal: pentad join renew-key",
+    title: "Cannot cancel the key renewal",
+    remedy: "finish the renewal with pentad join renew-key",
     status: 409,
     exit: EXIT.unsafe,
   },
   "join.key-waits": {
-    title: "Cannot finish the renewal of the key yet: a member is missing",
+    title: "Cannot finish the key renewal yet: a member is missing",
     remedy:
       "bring that member back, or remove it if it is gone for good (pentad config member remove " +
-      "NODE); then repeat",
+      "NODE); then try again",
     status: 504,
     exit: EXIT.timeout,
   },
@@ -85,27 +85,27 @@ export const JOIN_PROBLEMS = {
   },
   "join.no-such-ticket": {
     title: "Cannot find that ticket",
-    remedy:
-      "see pentad join ticket list on the node that made it; its tickets become invalid when its " +
+    remedy: "run pentad join ticket list on the node that created it; its tickets become invalid " +
+      "when its " +
       "daemon restarts",
     status: 404,
     exit: EXIT.notFound,
   },
   "join.precondition": {
     title: "Cannot join: a requirement is not met",
-    remedy: "fix the stated cause, and repeat; nothing was changed on either side",
+    remedy: "fix the reported problem and try again; nothing was changed on either side",
     status: 409,
     exit: EXIT.failed,
   },
   "join.deploy": {
     title: "Cannot deploy to the other host",
-    remedy: "fix the stated cause, and repeat: the command continues where it stopped",
+    remedy: "fix the reported problem and rerun the command; it resumes where it left off",
     status: 502,
     exit: EXIT.failed,
   },
   "join.copy": {
     title: "Cannot copy the configuration",
-    remedy: "fix the stated cause, and repeat the join: it continues where it stopped",
+    remedy: "fix the reported problem and retry the join; it resumes where it left off",
     status: 502,
     exit: EXIT.failed,
   },

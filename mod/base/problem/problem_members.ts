@@ -21,41 +21,41 @@ export const MEMBER_PROBLEMS = {
     exit: EXIT.unsafe,
   },
   "config.member-in-use": {
-    title: "Cannot remove a member on which resources may still be running",
-    remedy:
-      "move them away (pentad node maintenance NODE) or, if the node is off, run pentad node " +
-      "confirm-dead NODE --yes --wait 120; then repeat",
+    title: "Cannot remove a member that may still be running resources",
+    remedy: "move them to other nodes (pentad node maintenance NODE) or, if the node is off, run " +
+      "pentad node " +
+      "confirm-dead NODE --yes --wait 120; then try again",
     status: 409,
     exit: EXIT.unsafe,
   },
   "config.rename-refused": {
     title: "Cannot rename the member",
-    remedy: "fix the stated cause, and repeat; nothing was changed",
+    remedy: "fix the reported problem and try again; nothing was changed",
     status: 409,
     exit: EXIT.unsafe,
   },
   "config.readdress-refused": {
     title: "Cannot change the member's addresses",
-    remedy: "write the new addresses into its settings, restart its daemon, and repeat; nothing " +
+    remedy: "put the new addresses in its settings, restart its daemon, and try again; nothing " +
       "was changed",
     status: 409,
     exit: EXIT.unsafe,
   },
   "config.cannot-transfer": {
-    title: "Cannot transfer the leadership",
-    remedy: "name a voter that answers and is up to date: pentad config member list",
+    title: "Cannot transfer leadership",
+    remedy: "choose a voter that is reachable and up to date (see pentad config member list)",
     status: 409,
     exit: EXIT.failed,
   },
   "config.needs-consent": {
     title: "Cannot continue with this node alone without your consent",
-    remedy: "read the warnings; to accept them, repeat the command with --accept-risk=data-loss",
+    remedy: "read the warnings; to accept them, rerun the command with --accept-risk=data-loss",
     status: 409,
     exit: EXIT.unsafe,
   },
   "config.force-refused": {
     title: "Cannot continue with this node alone: that would not help, or would not be safe",
-    remedy: "read the stated reason; pentad status shows which members answer",
+    remedy: "see the reason above; pentad status shows which members are reachable",
     status: 409,
     exit: EXIT.unsafe,
   },

@@ -7,28 +7,27 @@ import { EXIT, type ProblemKind } from "./exit.ts";
 
 export const NODE_PROBLEMS = {
   "node.already-running": {
-    title: "Cannot start: another daemon uses this state directory",
+    title: "Cannot start: another daemon is using this state directory",
     remedy: "stop the other daemon first (systemctl stop pentad)",
     status: 409,
     exit: EXIT.failed,
   },
   "node.starting": {
-    title: "Cannot answer yet: the node is starting",
+    title: "Cannot respond yet: the node is starting",
     remedy: "try again in a moment",
     status: 503,
     exit: EXIT.unreachable,
   },
   "node.stopped": {
-    title: "Cannot answer any more: the node has stopped",
+    title: "Cannot respond: the node has stopped",
     remedy: "use another node, or start this node's daemon again",
     status: 503,
     exit: EXIT.unreachable,
   },
   "node.unreachable": {
     title: "Cannot reach the daemon",
-    remedy:
-      "start it (systemctl start pentad, or pentad daemon), or name its socket with --socket; " +
-      "to see what keeps it from starting: pentad check",
+    remedy: "start it (systemctl start pentad, or pentad daemon), or specify its socket with " +
+      "--socket; if it does not start, run pentad check",
     status: 503,
     exit: EXIT.unreachable,
   },
@@ -39,8 +38,9 @@ export const NODE_PROBLEMS = {
     exit: EXIT.unreachable,
   },
   "node.strange-answer": {
-    title: "Cannot understand the daemon's answer",
-    remedy: "check that a pentad daemon of the same version uses that address (pentad version)",
+    title: "Cannot parse the daemon's response",
+    remedy: "check that a pentad daemon of the same version is listening at that address " +
+      "(pentad version)",
     status: 502,
     exit: EXIT.failed,
   },
@@ -53,15 +53,16 @@ export const NODE_PROBLEMS = {
   },
   "node.open-directory": {
     title: "Cannot use a directory that other users can change",
-    remedy: "check its content, then let only root change it: chown root: DIR; chmod go-w DIR",
+    remedy: "check its contents, then make it writable only by root: chown root: DIR; chmod " +
+      "go-w DIR",
     status: 403,
     exit: EXIT.failed,
   },
   "node.other-machine": {
-    title: "Cannot start: this state directory was made on another host",
+    title: "Cannot start: this state directory was created on another host",
     remedy:
-      "move it away and join again; if this host replaces the old one, which must stay off for " +
-      "good: pentad daemon --accept-machine",
+      "move it aside and join again; if this host replaces the old one, keep the old one off " +
+      "for good and run pentad daemon --accept-machine",
     status: 409,
     exit: EXIT.unsafe,
   },
@@ -72,7 +73,8 @@ export const NODE_PROBLEMS = {
     exit: EXIT.unsafe,
   },
   "node.rewound": {
-    title: "Cannot continue: this host was reset to an earlier state, for example from a snapshot",
+    title: "Cannot continue: this host was reverted to an earlier state, for example from a " +
+      "snapshot",
     remedy:
       "the daemon restarts automatically; make sure that no other copy of this host is running",
     status: 500,
@@ -87,7 +89,7 @@ export const NODE_PROBLEMS = {
     exit: EXIT.failed,
   },
   "node.database-newer": {
-    title: "Cannot read the database of a newer version",
+    title: "Cannot read a database written by a newer version",
     remedy: "start the pentad version that wrote it",
     status: 500,
     exit: EXIT.failed,
@@ -102,7 +104,8 @@ export const NODE_PROBLEMS = {
   "node.disk-full": {
     title: "Cannot write the database: its disk is full",
     remedy:
-      "free space on the disk of the state directory (by default /var/lib/pentad; see df -h, " +
+      "free up space on the disk that holds the state directory (by default /var/lib/pentad; " +
+      "see df -h, " +
       "and df -i for inodes); once 16 MiB are free, the node continues automatically",
     status: 507,
     exit: EXIT.failed,
@@ -118,12 +121,12 @@ export const NODE_PROBLEMS = {
   },
   "node.unsupported-host": {
     title: "Cannot run on this host",
-    remedy: "use 64-bit Linux with glibc or musl; under Deno itself, allow FFI (-A)",
+    remedy: "use 64-bit Linux with glibc or musl; when running under Deno, allow FFI (-A)",
     status: 500,
     exit: EXIT.failed,
   },
   "node.timeout": {
-    title: "Cannot tell the result: the operation is taking too long",
+    title: "Cannot report the result: the operation is taking too long",
     remedy: "the operation may continue in the background; see pentad status",
     status: 504,
     exit: EXIT.timeout,

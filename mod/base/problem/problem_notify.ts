@@ -1,4 +1,4 @@
-/** Why a notification is refused, or did not arrive. @module */
+/** Errors in configuring and delivering notifications. @module */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
 /** The entries for these errors, by their codes. */
@@ -18,7 +18,7 @@ export const NOTIFY_PROBLEMS = {
   "notify.not-sent": {
     title: "Cannot deliver the message",
     remedy:
-      "correct the target (pentad notify set), or the network of this node; then repeat pentad notify test",
+      "fix the target (pentad notify set) or this node's network, then rerun pentad notify test",
     status: 502,
     exit: EXIT.failed,
   },

@@ -20,7 +20,7 @@ export const PAST_PROBLEMS = {
     exit: EXIT.notFound,
   },
   "config.backup-failed": {
-    title: "Cannot make a backup",
+    title: "Cannot create a backup",
     remedy:
       "choose a directory with enough space where only root can write (pentad config backup " +
       "FILE), and copy the backup from there",
@@ -29,7 +29,7 @@ export const PAST_PROBLEMS = {
   },
   "config.backup-exists": {
     title: "Cannot write the backup: that file exists",
-    remedy: "name a file that does not exist yet",
+    remedy: "specify a file that does not exist yet",
     status: 409,
     exit: EXIT.failed,
   },
@@ -43,14 +43,14 @@ export const PAST_PROBLEMS = {
   "config.not-alone": {
     title: "Cannot start resources while members of the former cluster may still be running",
     remedy:
-      "make sure that every stated member is off for good, and repeat (config restore: with " +
+      "make sure that every listed member is off for good, and try again (config restore: with " +
       "--yes); for a test that starts no resources, restore with --disarmed",
     status: 409,
     exit: EXIT.unsafe,
   },
   "config.export-place": {
     title: "Cannot export into that directory",
-    remedy: "name an empty or new directory in a place where only you and root can write",
+    remedy: "specify an empty or new directory in a location where only you and root can write",
     status: 409,
     exit: EXIT.failed,
   },
@@ -70,7 +70,8 @@ export const PAST_PROBLEMS = {
   },
   "node.bad-data": {
     title: "Cannot find a node's files there",
-    remedy: "as root, name a state directory (it contains config.db), a backup or a support bundle",
+    remedy: "as root, specify a state directory (it contains config.db), a backup or a " +
+      "support bundle",
     status: 409,
     exit: EXIT.failed,
   },

@@ -25,7 +25,7 @@ export const RULE_PROBLEMS = {
     exit: EXIT.usage,
   },
   "ha.rule-conflict": {
-    title: "Cannot accept that rule: it contradicts others",
+    title: "Cannot accept that rule: it conflicts with other rules",
     remedy: "change the rule, or change, disable or remove the others (pentad ha rules list)",
     status: 409,
     exit: EXIT.unsafe,
@@ -44,13 +44,13 @@ export const RULE_PROBLEMS = {
   },
   "ha.bad-simulation": {
     title: "Cannot simulate that file",
-    remedy: "correct the file at the stated place; pentad simulate --schema prints its format",
+    remedy: "correct the file at the reported location; pentad simulate --schema prints its format",
     status: 400,
     exit: EXIT.usage,
   },
   "ha.disarmed": {
     title: "Cannot do that while HA is disarmed",
-    remedy: "arm HA first: pentad ha arm",
+    remedy: "run pentad ha arm first",
     status: 409,
     exit: EXIT.unsafe,
   },
@@ -63,29 +63,28 @@ export const RULE_PROBLEMS = {
     exit: EXIT.failed,
   },
   "ha.not-settled": {
-    title: "Cannot disarm HA while a resource or a node is changing its state",
-    remedy: "wait until that is finished (pentad ha list, pentad node list), then repeat",
+    title: "Cannot disarm HA while a resource or a node is changing state",
+    remedy: "wait for the change to finish (pentad ha list, pentad node list), then try again",
     status: 409,
     exit: EXIT.unsafe,
   },
   "ha.too-many": {
-    title: "Cannot add another resource: the limit is reached",
-    remedy:
-      "remove resources that nobody needs: the limit is 10000, or fewer if their names are long",
+    title: "Cannot add another resource: the limit has been reached",
+    remedy: "remove unneeded resources: the limit is 10000, or fewer if their names are long",
     status: 409,
     exit: EXIT.failed,
   },
   "ha.not-reached": {
     title: "Cannot reach the wanted state",
-    remedy: "find the cause with pentad ha log and pentad ha show, fix it, and repeat the command",
+    remedy: "find the cause with pentad ha log and pentad ha show, fix it, and try again",
     status: 409,
     exit: EXIT.failed,
   },
   "ha.not-dead": {
-    title: "Cannot count that node as dead",
-    remedy:
-      "make sure that the node is off, then: pentad node confirm-dead NODE --yes; for a removed " +
-      "node whose name another member has now, give its number (see pentad status)",
+    title: "Cannot treat that node as dead",
+    remedy: "make sure that the node is off, then run pentad node confirm-dead NODE --yes; for a " +
+      "removed " +
+      "node whose name has been reused, specify its number (see pentad status)",
     status: 409,
     exit: EXIT.unsafe,
   },
@@ -108,7 +107,7 @@ export const RULE_PROBLEMS = {
     exit: EXIT.usage,
   },
   "ha.fence-device-fails": {
-    title: "Cannot use a fence device that gives a wrong answer, or none",
+    title: "Cannot use a fence device that responds incorrectly or not at all",
     remedy: "check its address, user, password and plug; to save it anyway, use add or set with " +
       "--unchecked",
     status: 409,
@@ -116,14 +115,15 @@ export const RULE_PROBLEMS = {
   },
   "ha.needs-consent": {
     title: "Cannot switch off a node without your consent",
-    remedy: "repeat the command with --yes",
+    remedy: "rerun the command with --yes",
     status: 409,
     exit: EXIT.unsafe,
   },
   "node.not-ok-to-stop": {
     title: "Cannot stop that node safely",
     remedy:
-      "bring missing nodes back, or make room for its resources on others (pentad node list, " +
+      "bring missing nodes back, or make room for its resources on other nodes (pentad node " +
+      "list, " +
       "pentad ha list)",
     status: 409,
     exit: EXIT.unsafe,

@@ -3,14 +3,14 @@ import { EXIT, type ProblemKind } from "./exit.ts";
 
 export const SHADOW_PROBLEMS = {
   "shadow.journal": {
-    title: "Cannot use the journal of what another cluster manager does",
-    remedy: "name a file of its own for each host, or copy the journal again",
+    title: "Cannot use the journal of the other cluster manager's activity",
+    remedy: "specify a separate file for each host, or copy the journal again",
     status: 400,
     exit: EXIT.usage,
   },
   "shadow.no-manager": {
     title: "Cannot find another cluster manager on this host",
-    remedy: "repeat the command on a host of the other cluster, or name the path of its " +
+    remedy: "run the command on a host of the other cluster, or specify the path of its " +
       "configuration",
     status: 404,
     exit: EXIT.failed,

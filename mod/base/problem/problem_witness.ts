@@ -5,13 +5,13 @@ import { EXIT, type ProblemKind } from "./exit.ts";
 export const WITNESS_PROBLEMS = {
   "witness.bad-ticket": {
     title: "Cannot read the witness ticket",
-    remedy: "copy the whole ticket that pentad witness ticket printed on the witness's host",
+    remedy: "copy the whole ticket that pentad witness ticket printed on the witness host",
     status: 400,
     exit: EXIT.usage,
   },
   "witness.used-ticket": {
     title: "Cannot use that ticket any more",
-    remedy: "make a new one on the witness's host: pentad witness ticket",
+    remedy: "create a new ticket on the witness host with pentad witness ticket",
     status: 403,
     exit: EXIT.failed,
   },
@@ -30,7 +30,7 @@ export const WITNESS_PROBLEMS = {
   },
   "witness.no-server": {
     title: "Cannot run the witness server",
-    remedy: "fix the stated cause, and start the server again: pentad witness serve",
+    remedy: "fix the reported problem, then run pentad witness serve again",
     status: 500,
     exit: EXIT.failed,
   },

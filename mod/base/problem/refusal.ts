@@ -1,6 +1,6 @@
 /**
- * The text that a transaction gives as its reason if the manager refuses commands in it, so that
- * the history shows the refusal.
+ * The reason recorded with a transaction in which the manager refuses commands, so that the refusal
+ * appears in the history.
  *
  * @module
  */

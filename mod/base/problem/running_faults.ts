@@ -1,13 +1,16 @@
 /**
  * What a node reports about a running resource whose definition has an error that does not stop it.
- * `status` warns of the error; otherwise nobody would notice until the resource must start again.
+ * `status` warns of the error; otherwise it would go unnoticed until the resource has to restart.
  *
  * @module
  */
 
-/** Beginning of a report that the next start of a resource would fail; the error follows. */
+/** Prefix of a report that the next start of a resource would fail; the error follows. */
 export const UNSTARTABLE = "it runs, but would not start again";
-/** Report that the definition was changed since the start, in a part that takes effect at the next one. */
+/**
+ * Reports that the definition has changed since the resource started, and that the change requires
+ * a restart.
+ */
 export const OUTDATED = "it still runs with its old definition";
-/** Beginning of a report that the health of a resource is unknown; the reason follows. */
+/** Prefix of a report that the health of a resource is unknown; the reason follows. */
 export const UNCHECKED = "it runs, but its check";

@@ -38,7 +38,7 @@ const SHARED: readonly (keyof Formats)[] = ["beat", "peer", "join", "disk"];
 const OWN: readonly (keyof Formats)[] = ["database", "identity"];
 
 /**
- * Explains why a node that uses the formats `now` cannot change to a program with the formats
+ * Explains why a node that uses the formats `now` cannot switch to a program with the formats
  * `next` within its cluster; null if it can.
  */
 export function upgradeFault(now: Formats, next: Formats): string | null {

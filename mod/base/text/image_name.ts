@@ -1,11 +1,11 @@
 /** The names of container images. @module */
 
-/** Stands for the digest of an image until a node has looked it up. */
+/** Placeholder for the digest of an image until a node has looked it up. */
 const UNKNOWN_DIGEST = `sha256:${"0".repeat(64)}`;
 
 /**
- * Adds a digest to the name of an image that has none, so that a definition with it can be read, though
- * not started.
+ * Adds a digest to the name of an image that has none, so that a definition that uses it can be
+ * parsed, though not started.
  */
 export function provisionalImage(image: string): string {
   return image.includes("@") ? image : `${image}@${UNKNOWN_DIGEST}`;

@@ -1,5 +1,5 @@
 /**
- * Parses JSON as people write it (JSONC, with comments and trailing commas) and records the line of
+ * Parses hand-written JSON (JSONC, with comments and trailing commas) and records the line of
  * every value, so that an error message can name the line. It refuses duplicate keys, which
  * `JSON.parse` accepts.
  *
@@ -106,7 +106,7 @@ class Scanner {
         throw this.#fault(this.#comment() ?? "a key in double quotes is missing");
       }
       const key = this.#string();
-      if (found.has(key)) throw this.#fault(`key ${JSON.stringify(key)} is given twice`);
+      if (found.has(key)) throw this.#fault(`key ${JSON.stringify(key)} appears twice`);
       this.#path.push(key);
       this.lines.set(JSON.stringify(this.#path), this.#line);
       this.#space();
@@ -150,7 +150,7 @@ class Scanner {
     const word = /^[^\s,:{}[\]"/]*/.exec(this.#text.slice(this.#at, this.#at + 80))?.[0] ?? "";
     if (word === "") {
       throw this.#fault(
-        this.#at >= this.#text.length ? "the file ends too early" : "a value is missing",
+        this.#at >= this.#text.length ? "unexpected end of file" : "a value is missing",
       );
     }
     const value = parsed(word);
@@ -159,7 +159,7 @@ class Scanner {
       throw this.#fault(
         this.#comment() ??
           (meant
-            ? `a value is not valid JSON, did you mean ${meant}?`
+            ? `a value is not valid JSON; did you mean ${meant}?`
             : "a value is not valid JSON; strings need double quotes"),
       );
     }

@@ -1,11 +1,11 @@
-/** Finds the known word that the user most likely meant by a mistyped one. @module */
+/** Suggests the most likely correction for a mistyped word. @module */
 
-/** Longer words are not compared, because people do not type them from memory. */
+/** Longer words are not compared, because users do not type them from memory. */
 const WORD_MAX = 64;
 
 /**
- * Returns the known word closest to `typed`, with at most one edit per three characters, or null. Of
- * equally close words, one that begins with `typed` comes first: `of` means `off`, not `on`.
+ * Returns the known word closest to `typed`, with at most one edit per three characters, or null.
+ * In a tie, a word that begins with `typed` wins: `of` means `off`, not `on`.
  */
 export function nearest(typed: string, known: readonly string[]): string | null {
   if (typed.length > WORD_MAX) return null;

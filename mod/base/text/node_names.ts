@@ -1,8 +1,8 @@
-/** Finds a node by the name that somebody typed. @module */
+/** Finds a node by the name that the user typed. @module */
 
 /**
- * Returns the name as the cluster spells it; undefined if there is none. Host names do not depend on
- * letter case (RFC 4343), so neither do the names of nodes.
+ * Returns the name as the cluster spells it; undefined if there is none. Host names are
+ * case-insensitive (RFC 4343), so node names are too.
  */
 export function spelledIn(names: readonly string[], name: string): string | undefined {
   if (names.includes(name)) return name;

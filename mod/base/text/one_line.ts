@@ -1,4 +1,4 @@
-/** Makes one line of any text. @module */
+/** Collapses any text into a single line. @module */
 
 /** Replaces line breaks and other control characters, and shortens the text to `max` characters. */
 export function oneLine(text: string, max: number): string {

@@ -1,6 +1,6 @@
 /** Property strings of Proxmox VE: `name=value,name=value`. @module */
 
-/** Returns the value of a name, in whatever case it is written; null if it is missing. */
+/** Returns the value of a property, matching its name case-insensitively; null if it is missing. */
 export function propertyIn(text: string, name: string): string | null {
   for (const part of text.split(",")) {
     const equals = part.indexOf("=");

@@ -1,4 +1,4 @@
-/** Finds the resource that somebody meant by a mistyped id. @module */
+/** Suggests the most likely resource for a mistyped id. @module */
 import { nearest } from "./nearest.ts";
 
 /** Returns the id that differs from `id` only in letter case; undefined if there is none. */
@@ -7,7 +7,9 @@ export function caseVariant(id: string, ids: readonly string[]): string | undefi
   return ids.find((each) => each !== id && each.toLowerCase() === low);
 }
 
-/** Asks, as the end of an error message, whether an existing resource was meant; empty if none is similar. */
+/**
+ * Returns a "did you mean" suffix for an error message; empty if no existing resource is similar.
+ */
 export function askMeant(id: string, ids: readonly string[]): string {
   const kind = id.slice(0, id.indexOf(":") + 1);
   const names = ids.filter((each) => each.startsWith(kind)).map((each) => each.slice(kind.length));

@@ -1,4 +1,9 @@
-/** Finds characters that word processors, chats and wikis put in place of typed ones. @module */
+/**
+ * Finds characters that word processors, chat apps and wikis substitute for the ones that were
+ * typed.
+ *
+ * @module
+ */
 
 /** Typographic marks at the beginning of a word, and the character that was typed. */
 const MARKS: ReadonlyMap<string, string> = new Map([
@@ -10,8 +15,8 @@ const MARKS: ReadonlyMap<string, string> = new Map([
 const INVISIBLE = /[\u00ad\u200b-\u200f\u2060\ufeff]/;
 
 /**
- * Returns a clause that says why a command cannot be what its author typed; null if nothing seems
- * wrong. Typographic marks within a word may be text, as in `--title "It’s up"`.
+ * Returns a clause that explains how a command was altered after it was typed; null if nothing
+ * seems wrong. Typographic marks within a word may be intentional, as in `--title "It’s up"`.
  */
 export function typographicFault(words: readonly string[]): string | null {
   for (const word of words) {

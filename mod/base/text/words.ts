@@ -1,7 +1,10 @@
 /** Splits a command line into words as a shell does, without expanding anything. @module */
 import { shellWord } from "./shell_word.ts";
 
-/** What a backslash escapes in double quotes; before anything else it stays (POSIX, XCU 2.2.3). */
+/**
+ * Characters that a backslash escapes in double quotes; before any other character it is literal
+ * (POSIX, XCU 2.2.3).
+ */
 const ESCAPED = /[$`"\\\n]/;
 
 /**
@@ -40,7 +43,7 @@ export function splitWords(line: string, escaped = ESCAPED): readonly string[] |
 
 /**
  * Returns `line`, a list of NAME=VALUE words, after the changes in `changes`: `NAME=` removes a
- * word, and words that are not named stay.
+ * word, and words that are not mentioned are kept.
  */
 export function withChangedWords(line: string, changes: readonly string[]): string {
   const named = [...splitWords(line) ?? [], ...changes];

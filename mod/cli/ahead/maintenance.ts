@@ -18,8 +18,8 @@ type Resource = Pick<ResourceStatus, "id" | "node" | "home" | "state" | "wanted"
 };
 
 /**
- * Before a node is emptied: names the resources on other nodes that restart, because they depend on
- * a resource of this node.
+ * Before a node is drained: lists the resources on other nodes that restart, because they depend on
+ * a resource on this node.
  */
 export async function tellEmptied(cli: Cli, node: string): Promise<void> {
   const here = (await resourcesOf(cli)).filter((each) => each.node === node);
@@ -42,7 +42,7 @@ function isIdle({ state }: Resource): boolean {
   return state === "stopped" || state === "error";
 }
 
-/** Before maintenance ends: names the resources that return to the node at once. */
+/** Before maintenance ends: names the resources that return to the node immediately. */
 export async function tellReturning(
   cli: Cli,
   { node, stay }: { readonly node: string; readonly stay: boolean },
@@ -52,14 +52,14 @@ export async function tellReturning(
   const names = firstOf(back.map(({ id }) => id), NAMED_MAX);
   if (stay) {
     return cli.print.note(
-      `these resources were moved away from "${node}", and do not return to it: ${names}`,
+      `these resources were moved away from "${node}", and will not return to it: ${names}`,
     );
   }
   const restarts = back.some(({ id }) => !id.startsWith("vm:"));
-  const how = restarts ? "stopped and started again there" : "migrated live where possible";
+  const how = restarts ? "stopped and restarted there" : "migrated live where possible";
   cli.print.note(
-    `these resources return to "${node}" at once, ${how}: ${names}; with --stay they stay where ` +
-      `they are`,
+    `these resources return to "${node}" immediately, ${how}: ${names}; use --stay to leave ` +
+      `them where they are`,
   );
   await tellDependents(cli, back.map(({ id }) => id), "moves");
 }

@@ -41,8 +41,8 @@ export async function tellDependents(
 
 /**
  * Returns the running resources that come right after the resources `ids` in `ordering` rules. If
- * the rule is strict, the found resource stops too, so the resources that come after it are also
- * returned, and so on.
+ * the rule is strict, such a resource stops too, so its own dependents are also returned,
+ * recursively.
  */
 export function dependentsOf(
   rules: readonly RuleAnswer[],
@@ -76,11 +76,11 @@ function sentences(all: readonly Dependent[], ending: Ending): string[] {
     if (ending !== "is removed") return "";
     const [, group] = /^group-(.+)-order$/.exec(rule) ?? [];
     return group === undefined
-      ? "; to start it again, change the rule: pentad ha rules"
-      : `; to start it again: pentad ha set group:${group} --remove-members ${on}`;
+      ? "; to start it again, change the rule (see pentad ha rules)"
+      : `; to start it again, run pentad ha set group:${group} --remove-members ${on}`;
   };
   const needs = all.filter(({ strict }) => strict).map((each) =>
-    `${each.id} ${how}: rule "${each.rule}" says that it needs ${each.on}${then(each)}`
+    `${each.id} ${how}: rule "${each.rule}" makes it depend on ${each.on}${then(each)}`
   );
   const others = ending === "moves" ? [] : all.filter(({ strict }) => !strict)
     .map(({ id, on, rule }) =>

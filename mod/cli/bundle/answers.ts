@@ -1,4 +1,4 @@
-/** The answers of the daemon that a support bundle contains. @module */
+/** The daemon responses that are included in a support bundle. @module */
 
 /**
  * Maximum number of transactions that a bundle includes. Author, time, reason and paths are
@@ -7,8 +7,8 @@
 const HISTORY_MAX = 1000;
 
 /**
- * Requests whose answers become parts of the bundle. None of these answers contains content of
- * files in the tree. `/v1/join/tickets` is omitted on purpose.
+ * Requests whose answers become parts of the bundle. None of these answers includes the contents of
+ * any file in the tree. `/v1/join/tickets` is omitted on purpose.
  */
 export const ANSWERS: readonly (readonly [string, string])[] = [
   ["status.json", "/v1/status"],

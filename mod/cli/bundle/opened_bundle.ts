@@ -1,6 +1,6 @@
 /**
- * Answers requests from a support bundle, with what the daemon answered when the bundle was made. So
- * `pentad --data FILE` shows the state of a cluster that somebody else runs.
+ * Answers requests from a support bundle, using the responses recorded when the bundle was created.
+ * This lets `pentad --data FILE` show the state of someone else's cluster.
  *
  * @module
  */
@@ -11,11 +11,11 @@ import { problem, ProblemError } from "../../base/problem/problem.ts";
 import { ANSWERS } from "./answers.ts";
 import { untar } from "./tar.ts";
 
-/** The first bytes of a file that gzip has packed (RFC 1952, section 2.3.1). */
+/** The first bytes of a gzip-compressed file (RFC 1952, section 2.3.1). */
 const GZIP = [0x1f, 0x8b];
 const BYTES_MAX = 512 * 1024 * 1024;
 
-/** True if the file is packed, as bundles are and backups are not. */
+/** True if the file is compressed, as bundles are and backups are not. */
 export function isPacked(path: string): boolean {
   try {
     using file = Deno.openSync(path);
@@ -23,23 +23,23 @@ export function isPacked(path: string): boolean {
     file.readSync(head);
     return head.every((byte, at) => byte === GZIP[at]);
   } catch {
-    // For a directory, or a file that cannot be read, the next open() reports the fault.
+    // For a directory, or a file that cannot be read, the next open() reports the error.
     return false;
   }
 }
 
-/** Opens a bundle; throws a ProblemError if the file is none. */
+/** Opens a bundle; throws a ProblemError if the file is not a bundle. */
 export function openBundle(path: string) {
   const parts = partsIn(path);
   const at = madeAt(parts);
   return {
-    faults: [`"${path}" is a support bundle that was made at ${at}`],
+    faults: [`"${path}" is a support bundle created at ${at}`],
     fetch: ({ method, url }: Request) => {
       const { pathname } = new URL(url);
       const [name] = ANSWERS.find(([, asked]) => asked.split("?")[0] === pathname) ?? [];
       const data = method === "GET" && name !== undefined ? parts.get(name) : undefined;
       if (data === undefined) {
-        const why = "the bundle does not contain this answer of the daemon";
+        const why = "the bundle does not contain the daemon's response to this request";
         return Promise.resolve(problemResponse(problem("node.offline", why), ""));
       }
       const headers = { "Content-Type": "application/json" };
@@ -54,11 +54,11 @@ export function openBundle(path: string) {
 function partsIn(path: string): ReadonlyMap<string, Uint8Array> {
   try {
     const archive = gunzipSync(Deno.readFileSync(path), { maxOutputLength: BYTES_MAX });
-    // All files are in one directory, whose name contains that of the host.
+    // All files are in one directory, whose name contains the host name.
     return new Map(untar(archive).map(({ path, data }) => [path.replace(/^[^/]*\//, ""), data]));
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    throw new ProblemError("node.bad-data", `"${path}" is no support bundle: ${why}`, {
+    throw new ProblemError("node.bad-data", `"${path}" is not a support bundle: ${why}`, {
       cause: error,
     });
   }

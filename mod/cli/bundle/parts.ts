@@ -33,7 +33,7 @@ const JOURNAL_LINES = 20_000;
 const COMMAND_MS = 20_000;
 const TEXT_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Files of the kernel and the distribution, by their names in the archive. */
+/** Kernel and distribution files, keyed by their names in the archive. */
 const HOST_FILES: readonly (readonly [string, string])[] = [
   ["os-release", "/etc/os-release"],
   ["kernel", "/proc/version"],
@@ -120,7 +120,10 @@ function open(settings: Settings): unknown {
   return { ...settings, api: { listen, tls, token: REMOVED, ...readToken } };
 }
 
-/** Reads from the node's files what its daemon does not answer; throws its error if that fails too. */
+/**
+ * Falls back to the node's files when the daemon does not respond; rethrows the daemon's error if
+ * that fails too.
+ */
 async function fromDisk(
   cli: Cli,
   { ask, path, error }: {

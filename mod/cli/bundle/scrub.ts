@@ -1,6 +1,6 @@
 /**
  * Removes secrets from text before it leaves the host. The parts of a bundle are chosen so that
- * they contain no secrets; this module catches those that somebody has put in the wrong place.
+ * they contain no secrets; this module catches secrets that a user has put in the wrong place.
  * Pure.
  *
  * @module
@@ -16,7 +16,7 @@ const SHAPES: readonly RegExp[] = [
   /pentad-ticket-[A-Za-z0-9_-]+/g,
   /-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----[\s\S]*?(?:-----END [A-Z0-9 ]*PRIVATE KEY-----|$)/g,
   /(?<=\bBearer\s+)[\x21-\x7e]+/gi,
-  // Variables and parameters whose names say that they hold a secret.
+  // Variables and parameters whose names suggest that they hold a secret.
   /(?<=\b\w{0,64}(?:pass(?:word|wd|phrase)?|secret|token|credentials?|api_?key)\w{0,16}=)(?:"[^"\n]*"|'[^'\n]*'|[^\s"',;]+)/gi,
 ];
 

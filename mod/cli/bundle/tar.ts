@@ -53,17 +53,17 @@ export function untar(archive: Uint8Array): readonly Omit<TarFile, "mode">[] {
     if (parseInt(field(148, 8), 8) !== checksum(block)) throw new Error("A header is damaged");
     const size = parseInt(field(124, 12), 8);
     const data = archive.subarray(at + BLOCK_BYTES, at + BLOCK_BYTES + size);
-    if (data.length !== size) throw new Error("The archive is cut off");
+    if (data.length !== size) throw new Error("The archive is truncated");
     const prefix = field(345, PREFIX_BYTES_MAX);
     const path = `${prefix === "" ? "" : `${prefix}/`}${field(0, NAME_BYTES_MAX)}`;
     // The type of a regular file is "0", or a zero byte in old archives.
     if (["0", ""].includes(field(156, 1))) files.push({ path, data });
     at += BLOCK_BYTES * (1 + Math.ceil(size / BLOCK_BYTES));
   }
-  throw new Error("The archive is cut off");
+  throw new Error("The archive is truncated");
 }
 
-/** The sum of all bytes of a header, whose checksum field counts as blanks. */
+/** The sum of all bytes of a header, with the checksum field counted as spaces. */
 function checksum(block: Uint8Array): number {
   return block.reduce((total, byte, at) => total + (at >= 148 && at < 156 ? 0x20 : byte), 0);
 }
@@ -71,7 +71,7 @@ function checksum(block: Uint8Array): number {
 function header({ path, data, mode = MODE }: TarFile, seconds: number): Uint8Array {
   const { prefix, name } = parted(encodeText(path));
   const fits = name.length <= NAME_BYTES_MAX && prefix.length <= PREFIX_BYTES_MAX;
-  assert(fits && data.length <= SIZE_MAX, `"${path}" fits a header of ustar`);
+  assert(fits && data.length <= SIZE_MAX, `"${path}" fits in a ustar header`);
   const block = new Uint8Array(BLOCK_BYTES);
   const put = (at: number, text: string) => block.set(encodeText(text), at);
   const octal = (at: number, digits: number, value: number) =>

@@ -11,8 +11,7 @@ export interface ClusterFacts {
   /** Heartbeats that could not be decrypted with the cluster key since the daemon started. */
   readonly unsealed: number;
   /**
-   * Members from which no heartbeat arrives, although they accept connections of the config
-   * protocol.
+   * Members from which no heartbeat arrives, although they accept config protocol connections.
    */
   readonly aloof: readonly string[];
 }
@@ -31,13 +30,13 @@ export function clusterFindings(facts: ClusterFacts, own: string): Finding[] {
       "warn",
       "version",
       `the daemon runs version ${version}, but this program is version ${own}`,
-      "systemctl restart pentad; resources keep running",
+      "run systemctl restart pentad; resources keep running",
     ),
   ];
   if (status.cluster === null) {
     return [
       ...found,
-      well("cluster", "this host is not in a cluster yet: pentad init, or pentad join"),
+      well("cluster", "this host is not in a cluster yet: run pentad init or pentad join"),
     ];
   }
   const { present, expected, needed } = status.votes;
@@ -52,10 +51,10 @@ export function clusterFindings(facts: ClusterFacts, own: string): Finding[] {
   found.push(...notesOf(status).map(({ code, what, fix }) => ill("warn", code, what, fix)));
   if (unsealed > 0) {
     const what =
-      `${unsealed} heartbeats could not be decrypted: their sender has another cluster key`;
+      `${unsealed} heartbeats could not be decrypted: their sender has a different cluster key`;
     const fix =
-      "find the sender: tcpdump 'udp[8:4] = 0x50454e54'. If it is a former member, stop " +
-      "pentad there. If it is a member that was away while the key was renewed, remove it " +
+      "find the sender with tcpdump 'udp[8:4] = 0x50454e54'. If it is a former member, stop " +
+      "pentad there. If it is a member that was offline while the key was renewed, remove it " +
       "(pentad config member remove NODE); then, on that node, run pentad leave --removed, and " +
       "join again";
     found.push(ill("warn", "key", what, fix));
@@ -63,17 +62,20 @@ export function clusterFindings(facts: ClusterFacts, own: string): Finding[] {
   // A removed node may not know that it was removed, because members tell it only if they know its
   // cluster key. Such a node hears no heartbeats, although the members accept its connections.
   if (aloof.length > 0) {
-    const what = `${aloof.join(", ")}: no heartbeat arrives, although the host accepts connections`;
-    const fix =
-      "there, run pentad config member list. If this node is not listed, it was removed: on this " +
-      "node, run pentad leave --removed, and join again. If it is listed, look for a firewall that " +
-      "drops UDP";
+    const what = `${
+      aloof.join(", ")
+    }: no heartbeats are arriving, although the host accepts connections`;
+    const fix = "on that host, run pentad config member list. If this node is not listed, it was " +
+      "removed: on this node, run pentad leave --removed, and join again. If it is listed, look " +
+      "for a firewall that drops UDP";
     found.push(ill("warn", "removed", what, fix));
   }
   for (const { name, self, links, rtt_ms } of status.nodes) {
     const [up, all] = links.split("/");
     if (self || up !== all) continue;
-    const what = `${name} is heard on ${links} links, ${rtt_ms?.toFixed(1) ?? "?"} ms round trip`;
+    const what = `${name} is reachable on ${links} links, ${
+      rtt_ms?.toFixed(1) ?? "?"
+    } ms round trip`;
     if ((rtt_ms ?? 0) <= RTT_WARN_MS) found.push(well("link", what));
     else {found.push(
         ill("warn", "link", what, "use a separate or shorter network path for the heartbeat"),

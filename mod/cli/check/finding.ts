@@ -5,7 +5,7 @@ export type Level = "ok" | "warn" | "fail";
 
 /** The result of one check. */
 export interface Finding {
-  /** A name of the check that stays the same in all versions. */
+  /** The name of the check; stable across versions. */
   readonly check: string;
   readonly level: Level;
   readonly what: string;

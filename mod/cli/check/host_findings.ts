@@ -22,25 +22,25 @@ export interface HostMeans {
 
 const GIB = 1024 ** 3;
 /**
- * Free space below which a warning is given: a database of the maximum size, with history and
+ * Warning threshold for free space: a database of the maximum size, with history and
  * backups, would not fit.
  */
 const FREE_WARN_BYTES = 2 * GIB;
 /** Free space below which the check fails: the next snapshot may not fit. */
 const FREE_FAIL_BYTES = GIB / 4;
 /**
- * Duration of a sync to disk above which a warning is given: every commit waits for a sync on each
+ * Warning threshold for the duration of a disk sync: every commit waits for a sync on each
  * of two nodes.
  */
 const SYNC_WARN_MS = 50;
 /**
- * Duration of a sync to disk above which the check fails: in the fast profile, five heartbeats are
+ * Failure threshold for the duration of a disk sync: in the fast profile, five heartbeats are
  * due in that time.
  */
 const SYNC_FAIL_MS = 1000;
 /**
- * File systems that lose their content at a reboot, and with it a database that contains changes
- * which the node has acknowledged.
+ * File systems that lose their contents on reboot, including a database with changes that the node
+ * has already acknowledged.
  */
 const VOLATILE = ["tmpfs", "ramfs", "devtmpfs"];
 /**
@@ -52,12 +52,12 @@ const REMOTE = /^(nfs|nfs4|cifs|smb3|9p|ceph|glusterfs|fuse(\..*)?)$/;
 const OTHER_CLUSTERS = ["corosync", "pmxcfs", "pacemakerd", "sbd"];
 const SOFTWARE = "softdog, a software watchdog, which may fail when the kernel hangs";
 
-const FORBIDDEN = 'the settings say "softdog": false';
+const FORBIDDEN = 'the settings contain "softdog": false';
 /**
  * The driver of a hardware watchdog must be loaded at boot, before softdog: later it would find
  * /dev/watchdog taken, and the IPMI driver would then fail to load.
  */
-const HARDWARE = "a hardware watchdog is more reliable: name its driver, or ipmi_watchdog, in " +
+const HARDWARE = "a hardware watchdog is more reliable: list its driver, or ipmi_watchdog, in " +
   "/etc/modules-load.d, and reboot";
 
 /** All findings, in the order in which an administrator would fix them. */
@@ -90,7 +90,7 @@ function ofKernel({ fuse, unifiedGroups, pressure }: HostFacts, { mount }: HostM
         "fail",
         "fuse",
         "there is no /dev/fuse: the configuration cannot be mounted",
-        'modprobe fuse, or set "mount": "off" in the settings',
+        'run modprobe fuse, or set "mount": "off" in the settings',
       ),
     );
   }
@@ -98,7 +98,7 @@ function ofKernel({ fuse, unifiedGroups, pressure }: HostFacts, { mount }: HostM
     unifiedGroups ? well("cgroup", "control groups v2 are in use") : ill(
       "warn",
       "cgroup",
-      "no control groups v2: pentad finds the processes of a resource less reliably",
+      "no control groups v2: pentad cannot track a resource's processes as reliably",
       "boot with systemd.unified_cgroup_hierarchy=1",
     ),
     pressure ? well("pressure", "the kernel measures I/O pressure") : ill(
@@ -122,7 +122,7 @@ export function watchdogFinding(
   const { watchdogs, systemdWatchdog, processes } = facts;
   const name = "watchdog";
   if (systemdWatchdog !== null) {
-    const what = `systemd uses the watchdog: RuntimeWatchdogSec=${systemdWatchdog}`;
+    const what = `systemd is using the watchdog: RuntimeWatchdogSec=${systemdWatchdog}`;
     return ill(
       "fail",
       name,
@@ -132,7 +132,7 @@ export function watchdogFinding(
   }
   const holder = WATCHDOG_HOLDERS.find((each) => processes.has(each));
   if (holder !== undefined) {
-    return ill("fail", name, `"${holder}" uses the watchdog`, `stop and disable ${holder}`);
+    return ill("fail", name, `"${holder}" is using the watchdog`, `stop and disable ${holder}`);
   }
   if (watchdog !== "auto") {
     const what =
@@ -156,22 +156,24 @@ export function watchdogFinding(
     const instead = softdog && facts.softdogRefusal === null ? `; pentad loads ${SOFTWARE}` : "";
     const what = `${first.name} is "${identity}": ${first.idle}${instead}`;
     const fix = identity === "IPMI"
-      ? "write options ipmi_watchdog action=reset into a file in /etc/modprobe.d, and load the " +
-        "module again"
-      : "load the driver of the board's watchdog, or softdog";
+      ? "add options ipmi_watchdog action=reset to a file in /etc/modprobe.d, and reload the module"
+      : "load the driver for the board's watchdog, or softdog";
     return ill("warn", name, what, fix);
   }
   if (first.nowayout) {
     const what =
       `${first.name} cannot be stopped (nowayout): it resets this host soon after pentad stops, ` +
-      `even after an orderly stop`;
+      `even after a clean shutdown`;
     return ill("warn", name, what, "load its driver with nowayout=0");
   }
   if (isSoftdog(identity)) return ill("warn", name, `${first.name} is ${SOFTWARE}`, HARDWARE);
   return well(name, `${first.name} is "${identity}"`);
 }
 
-/** `manager`: another cluster manager that runs here, beside which pentad loads no watchdog. */
+/**
+ * `manager`: another cluster manager running on this host; pentad does not load a watchdog while it
+ * runs.
+ */
 function noWatchdog(refusal: string | null, manager: string | null): Finding {
   if (refusal === null) {
     return ill("warn", "watchdog", `there is no watchdog yet; pentad loads ${SOFTWARE}`, HARDWARE);
@@ -180,18 +182,23 @@ function noWatchdog(refusal: string | null, manager: string | null): Finding {
     `there is no watchdog (${refusal}): if this node dies, its resources stay down until an ` +
     "administrator confirms its death";
   const fix = manager === null
-    ? "load the driver of the board's watchdog, or add one to the virtual machine (i6300esb); " +
-      "without a watchdog, run this after a death: pentad node confirm-dead NAME"
-    : `once ${manager} has ended, pentad looks for one again, within a minute`;
+    ? "load the driver for the board's watchdog, or add one to the virtual machine (i6300esb); " +
+      "without a watchdog, run pentad node confirm-dead NAME after a node failure"
+    : `once ${manager} has stopped, pentad checks for a watchdog again within a minute`;
   return ill("warn", "watchdog", what, fix);
 }
 
 function ofClock({ clockKept }: HostFacts): Finding {
   if (clockKept === true) return well("clock", "the clock is synchronized");
   const what = clockKept === null
-    ? "the kernel does not say whether the clock is synchronized"
-    : "the clock is not synchronized: times in events and history of the nodes will differ";
-  return ill("warn", "clock", what, "install chrony, or systemctl enable --now systemd-timesyncd");
+    ? "the kernel does not report whether the clock is synchronized"
+    : "the clock is not synchronized: event and history timestamps will differ between nodes";
+  return ill(
+    "warn",
+    "clock",
+    what,
+    "install chrony, or run systemctl enable --now systemd-timesyncd",
+  );
 }
 
 function ofSleep({ swap, sleeps }: HostFacts): Finding[] {
@@ -200,8 +207,8 @@ function ofSleep({ swap, sleeps }: HostFacts): Finding[] {
       ? ill(
         "warn",
         "swap",
-        "swap is enabled: if the daemon is swapped out, its heartbeats are late",
-        "swapoff -a, or run pentad under its systemd unit, which keeps it out of swap " +
+        "swap is enabled: if the daemon is swapped out, its heartbeats will be late",
+        "run swapoff -a, or run pentad under its systemd unit, which keeps it out of swap " +
           "(MemorySwapMax=0)",
       )
       : well("swap", "there is no swap"),
@@ -210,7 +217,7 @@ function ofSleep({ swap, sleeps }: HostFacts): Finding[] {
         "warn",
         "sleep",
         "this host can be suspended, and the other nodes then consider it dead",
-        "systemctl mask sleep.target suspend.target hibernate.target hybrid-sleep.target",
+        "run systemctl mask sleep.target suspend.target hibernate.target hybrid-sleep.target",
       )
       : well("sleep", "this host cannot be suspended"),
   ];
@@ -236,7 +243,7 @@ function ofStore({ store, freeBytes, syncMs }: HostFacts, { state }: HostMeans):
       : freeBytes < FREE_WARN_BYTES
       ? "warn"
       : "ok";
-    const fix = 'free some space, or keep less: "history" and "backup" in the settings';
+    const fix = 'free some space, or reduce "history" and "backup" in the settings';
     found.push(level === "ok" ? well("space", what) : ill(level, "space", what, fix));
   }
   if (syncMs !== null) {
@@ -254,11 +261,13 @@ function ofModes(modes: readonly ModeFacts[]): Finding[] {
   const bad = modes.flatMap(({ path, mode, forbidden, owner }): Finding[] => {
     const octal = mode.toString(8).padStart(4, "0");
     if (owner !== 0) {
-      return [ill("fail", "modes", `"${path}" belongs to user ${owner}`, `chown root: "${path}"`)];
+      return [
+        ill("fail", "modes", `"${path}" belongs to user ${owner}`, `run chown root: "${path}"`),
+      ];
     }
     if ((mode & forbidden) === 0) return [];
     const right = (mode & ~forbidden).toString(8).padStart(4, "0");
-    return [ill("fail", "modes", `"${path}" has mode ${octal}`, `chmod ${right} "${path}"`)];
+    return [ill("fail", "modes", `"${path}" has mode ${octal}`, `run chmod ${right} "${path}"`)];
   });
   return bad.length > 0
     ? bad
@@ -274,7 +283,7 @@ function ofMount({ mounted }: HostFacts, { mount, daemon }: HostMeans): Finding[
   }
   const what = `"${type}" from "${source}" is mounted on "${mount}"`;
   const fix = type === "fuse.pentad"
-    ? `its daemon is no longer running: start it, or umount -l "${mount}"`
+    ? `its daemon is no longer running: start it, or run umount -l "${mount}"`
     : `unmount it, or set "mount" in the settings to another directory`;
   return [ill("fail", "mount", what, fix)];
 }
@@ -283,13 +292,17 @@ function ofOthers({ processes }: HostFacts): Finding {
   const there = OTHER_CLUSTERS.filter((name) => processes.has(name));
   if (there.length === 0) return well("others", "no other cluster manager is running here");
   const what = `found ${there.join(", ")}: two cluster managers would both start the same services`;
-  const fix = "to take over what runs: pentad adopt; if nothing does, stop and disable " +
+  const fix =
+    "run pentad adopt to take over running services; if there are none, stop and disable " +
     there.join(", ");
   return ill("fail", "others", what, fix);
 }
 
 function ofDisk({ path, isDevice }: HostFacts["disks"][number]): Finding {
   return isDevice
-    ? well("disk", `"${path}" is a device; to test whether it can fence: pentad storage check`)
-    : ill("fail", "disk", `"${path}" is not a device of this host`, "see ls -l /dev/disk/by-id");
+    ? well(
+      "disk",
+      `"${path}" is a device; to test whether it supports fencing, run pentad storage check`,
+    )
+    : ill("fail", "disk", `"${path}" is not a device on this host`, "see ls -l /dev/disk/by-id");
 }

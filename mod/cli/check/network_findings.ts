@@ -37,14 +37,14 @@ const MTU_MIN = 1500;
 /** Checks the node's name: a default name that every host has does not identify the node. */
 export function nameFindings(name: string, cluster: { readonly name: string } | null): Finding[] {
   if (!isAnybody(name)) return [];
-  const what = `this node is called "${name}", like every host without a name`;
+  const what = `this node is called "${name}", the default for any unnamed host`;
   const fix = cluster === null
-    ? 'set "name" in the settings, then systemctl restart pentad'
-    : `pentad node rename ${name} NAME`;
+    ? 'set "name" in the settings, then run systemctl restart pentad'
+    : `run pentad node rename ${name} NAME`;
   return [ill("warn", "name", what, fix)];
 }
 
-/** True for the default names of hosts that nobody has named yet. */
+/** True for the default names of hosts that have not been named yet. */
 export function isAnybody(name: string): boolean {
   return /^(localhost|ip6-localhost)(\.|$)/i.test(name);
 }
@@ -62,7 +62,7 @@ export function addressFindings(
     if (parseIp(host) === null) {
       const what =
         `"${address}" is a host name: without a name server, the other nodes cannot find this one`;
-      found.push(ill("warn", "address", what, "write the IP address into the settings"));
+      found.push(ill("warn", "address", what, "use the IP address in the settings"));
       continue;
     }
     const at = interfaces.find((each) => sameHost(each.address, host));
@@ -78,13 +78,13 @@ export function addressFindings(
   }
   for (const [name, addresses] of used) {
     if (addresses.length > 1) {
-      const what = `${addresses.join(" and ")} are both on ${name}: they fail together`;
-      found.push(ill("warn", "links", what, "give the second link an interface of its own"));
+      const what = `${addresses.join(" and ")} are both on ${name}: they would fail together`;
+      found.push(ill("warn", "links", what, "give the second link its own interface"));
     }
     const mtu = mtus.get(name) ?? MTU_MIN;
     if (mtu >= MTU_MIN) continue;
     const what = `the MTU of ${name} is ${mtu}, but a heartbeat can be up to ${MTU_MIN} bytes long`;
-    found.push(ill("fail", "mtu", what, `ip link set ${name} mtu ${MTU_MIN}`));
+    found.push(ill("fail", "mtu", what, `run ip link set ${name} mtu ${MTU_MIN}`));
   }
   return found;
 }
@@ -92,7 +92,7 @@ export function addressFindings(
 /**
  * Compares the settings of this node with the name and the addresses that the cluster has for it.
  * Without a quorum, a member cannot tell the cluster its new addresses, and other members that use
- * the old addresses do not hear it.
+ * the old addresses do not hear from it.
  */
 export function knownFindings(
   settings: { readonly name: string; readonly links: readonly string[]; readonly peer: string },
@@ -102,13 +102,13 @@ export function knownFindings(
   const found: Finding[] = [];
   const text = ({ links, peer }: typeof known) => `${links.join(" ")}, peer ${peer}`;
   if (text(settings) !== text(known)) {
-    const what = `the settings say ${text(settings)}, but the cluster uses ${
+    const what = `the settings specify ${text(settings)}, but the cluster uses ${
       text(known)
     } for this node`;
     const { links, peer } = settings;
     const fix = quorate
-      ? "pentad node readdress, on this node"
-      : `on a member that has a quorum: pentad node readdress ${known.name} --link ` +
+      ? "run pentad node readdress on this node"
+      : `on a member that has a quorum, run pentad node readdress ${known.name} --link ` +
         `${links.join(" ")} --peer ${peer}`;
     found.push(ill("fail", "known-address", what, fix));
   }
@@ -140,7 +140,7 @@ export function wayFindings(ways: readonly WayFacts[]): Finding[] {
       const fix = "the host is off, or a firewall drops ping: see its links in pentad status";
       return ill("warn", "way", `${way} does not answer ping`, fix);
     }
-    const what = `${way} answers only to small packets: large heartbeats would be lost`;
+    const what = `${way} responds only to small packets: large heartbeats would be lost`;
     return ill(
       "fail",
       "mtu",

@@ -64,7 +64,7 @@ export function votesWithout(
   return { left: fewest + witness, needed: votes.needed, witness };
 }
 
-/** Findings about a reboot of the node that answers. */
+/** Findings about a reboot of the responding node. */
 export function rebootFindings(
   status: StatusDocument,
   outlook: Outlook | null,
@@ -73,7 +73,7 @@ export function rebootFindings(
   const self = status.nodes.find((node) => node.self);
   if (status.cluster === null || self === undefined) return [noMember(), ...ofBoot(enabled)];
   const { name } = self;
-  const drain = `pentad node drain ${name} --reboot empties this node first, and waits until it ` +
+  const drain = `pentad node drain ${name} --reboot drains this node first and waits until it ` +
     `is back`;
   return [
     ...ofNow(status),
@@ -83,7 +83,7 @@ export function rebootFindings(
     ...(status.leader === name
       ? [well(
         "lead",
-        "this node is the leader, and hands over the leadership before it stops",
+        "this node is the leader, and will hand over leadership before it stops",
       )]
       : []),
     ...ofBoot(enabled),
@@ -91,7 +91,7 @@ export function rebootFindings(
   ];
 }
 
-/** Findings about an upgrade of the node that answers; `next` is null if no file was given. */
+/** Findings about an upgrade of the responding node; `next` is null if no file was given. */
 export function upgradeFindings(
   status: StatusDocument,
   here: Installed,
@@ -107,7 +107,7 @@ export function upgradeFindings(
         "warn",
         "install",
         "pentad is not installed here under systemd: an upgrade would not restart the daemon",
-        "pentad install, or restart the daemon by hand after the upgrade",
+        "run pentad install, or restart the daemon manually after the upgrade",
       ),
     ...(member
       ? [...ofNow(status), ...ofOthers(status), ofRestart(status, self.name)]
@@ -134,8 +134,8 @@ function ofNow({ quorate, config, ha }: StatusDocument): Finding[] {
       ),
   ];
   if (ha.mode !== "armed") {
-    const what = `HA is ${ha.mode}: resources of this node would not start elsewhere`;
-    found.push(ill("warn", "ha", what, "pentad ha arm, unless this is intended"));
+    const what = `HA is ${ha.mode}: resources on this node would not start elsewhere`;
+    found.push(ill("warn", "ha", what, "run pentad ha arm, unless this is intended"));
   }
   return found;
 }
@@ -171,11 +171,11 @@ function ofResources(
 ): Finding[] {
   const running = resources.filter(({ state }) => state === "started");
   const here = running.filter(({ node }) => node === name);
-  if (here.length === 0) return [well("resources", "nothing runs here")];
+  if (here.length === 0) return [well("resources", "no resources are running here")];
   if (ha.mode !== "armed" || outlook === null) {
     const ids = here.map(({ id }) => id).join(", ");
     const what = `${ids} would not start on another node`;
-    return [ill("fail", "resources", what, "pentad ha arm, or stop them first")];
+    return [ill("fail", "resources", what, "run pentad ha arm, or stop them first")];
   }
   return running.flatMap(({ id, node }) => {
     const after = outlook.resources.find((each) => each.id === id);
@@ -195,7 +195,7 @@ function ofBoot(enabled: boolean | null): Finding[] {
       "fail",
       "boot",
       "systemd does not start pentad after a reboot: the node would stay offline",
-      "systemctl enable pentad",
+      "run systemctl enable pentad",
     ),
   ];
 }
@@ -245,7 +245,7 @@ function ofFile(here: Installed, next: NextProgram): Finding[] {
         "fail",
         "formats",
         fault,
-        "install the versions in between first; see CHANGELOG",
+        "install the intermediate versions first; see CHANGELOG",
       ),
   ];
   const grows = next.formats.database > here.formats.database ||
@@ -262,7 +262,7 @@ function ofFile(here: Installed, next: NextProgram): Finding[] {
   if (here.freeBytes !== null && here.freeBytes < ROOM * next.bytes) {
     const [free, needed] = [here.freeBytes, ROOM * next.bytes].map(mebibytes);
     const what = `${free} MiB are free, but the upgrade needs ${needed} MiB`;
-    found.push(ill("fail", "space", what, "make room in /opt and /var"));
+    found.push(ill("fail", "space", what, "free some space in /opt and /var"));
   }
   return found;
 }

@@ -62,7 +62,7 @@ function ofClock(there: number, before: number, after: number): Finding {
     off > CLOCK_DIFFERENCE_MS_MAX ? "fail" : "warn",
     "clocks",
     what,
-    "run NTP on both hosts, so that times in events and history agree",
+    "run NTP on both hosts, so that event and history timestamps agree",
   );
 }
 

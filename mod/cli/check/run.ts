@@ -44,7 +44,7 @@ const WAYS_AT_ONCE = 16;
 const SMALL_PING_BYTES = 56;
 /** Size of the largest heartbeat in bytes, with the headers of IPv6 and UDP. */
 const BEAT_PACKET_BYTES = 1500;
-/** The default names of keys made by ssh-keygen(1). */
+/** The default names of keys created by ssh-keygen(1). */
 const SSH_KEYS = ["id_ed25519", "id_ecdsa", "id_rsa"];
 const NOBODY_ELSE = 0o077;
 /** Permissions that the settings file must not have; its group may read it. */
@@ -104,15 +104,15 @@ async function settingsAt(
         "fail",
         "settings",
         why,
-        `correct it, then check it: pentad daemon --check --settings "${path}"`,
+        `correct it, then check it with pentad daemon --check --settings "${path}"`,
       );
     return { settings: null, finding };
   }
 }
 
 /**
- * Files of a node that would give access to the cluster or this host to anybody who can read or
- * write them.
+ * Sensitive files of a node: anyone who can read or write them gains access to the cluster or this
+ * host.
  */
 function secretsOf(home: string, state: string, settings: string): CheckupOptions["secrets"] {
   const database = ["", "-wal", "-tail"].map((suffix) => `${state}/config.db${suffix}`);
@@ -136,14 +136,14 @@ async function askDaemon(
     const unsealed = status.cluster === null ? 0 : await unsealedBeats(cli);
     const aloof = await aloofMembers(status, description);
     const answers = { status, description, unsealed, aloof };
-    return { answers, reach: well("daemon", `the daemon of "${description.node}" answers`) };
+    return { answers, reach: well("daemon", `the daemon on "${description.node}" is responding`) };
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error;
     if (failed !== null && isProblemCode(failed)) {
       const reach = ill("warn", "daemon", PROBLEMS[failed].title, "see pentad status");
       return { answers: null, reach };
     }
-    const fix = "systemctl start pentad; if it exits again, see journalctl -u pentad";
+    const fix = "run systemctl start pentad; if it exits again, see journalctl -u pentad";
     return { answers: null, reach: ill("warn", "daemon", error.problem.why, fix) };
   }
 }
@@ -185,12 +185,12 @@ function ofKnown({ description, status }: Answers, settings: Settings | null): F
 async function ofPrograms(): Promise<Finding> {
   const missing = await missingPrograms();
   if (missing.length === 0) {
-    return well("programs", "all programs for a join over SSH are installed");
+    return well("programs", "all programs needed to join over SSH are installed");
   }
-  const what = "programs that a join over SSH needs are missing: " +
+  const what = "programs needed to join over SSH are missing: " +
     `${missing.map(({ program }) => program).join(", ")}`;
   const packages = [...new Set(missing.map((each) => each.package))].join(" ");
-  return ill("warn", "programs", what, `apt install ${packages}, or join with a ticket`);
+  return ill("warn", "programs", what, `run apt install ${packages}, or join with a ticket`);
 }
 
 async function ofWays({ cluster, node, nodes }: Description): Promise<Finding[]> {

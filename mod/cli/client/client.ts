@@ -32,14 +32,14 @@ function canReach(path: string): boolean {
  */
 const SOCKET_ORIGIN = "http://127.0.0.1";
 /**
- * Time limit of a read request. It involves only one node, so a longer wait means that the node
- * hangs.
+ * Time limit of a read request. It involves only one node, so a longer wait means that the node is
+ * hung.
  */
 const READ_LIMIT_MS = 10_000;
 
 /**
- * Time limit without any data on a stream. A daemon without news sends a keepalive every 15 s; if
- * three of them are missing, the daemon hangs.
+ * Idle timeout of a stream. An idle daemon sends a keepalive every 15 s; if three
+ * are missed, the daemon is hung.
  */
 const STREAM_LIMIT_MS = 45_000;
 
@@ -120,14 +120,14 @@ export class Client {
   }
 
   /**
-   * Sends a change and returns the answer as JSON. Ctrl-C ends only this command and not the
-   * change, so the user is then told that the change may still take effect.
+   * Sends a change and returns the answer as JSON. Ctrl-C terminates this command but does not
+   * cancel the change, so the user is then told that the change may still take effect.
    */
   async change<T>(method: string, path: string, ask: RequestOptions): Promise<T> {
     const onInterrupt = () => {
-      this.#warn("interrupted: the daemon has the request, which may still take effect");
+      this.#warn("interrupted: the daemon has received the request, which may still take effect");
       Deno.removeSignalListener("SIGINT", onInterrupt);
-      // End this process by the same signal, so that the shell can see that it was interrupted.
+      // Terminate with the same signal, so that the shell can see that it was interrupted.
       Deno.kill(Deno.pid, "SIGINT");
     };
     Deno.addSignalListener("SIGINT", onInterrupt);
@@ -139,9 +139,9 @@ export class Client {
   }
 
   /**
-   * Requests a streaming answer, and returns its bytes as they arrive, until `signal` aborts. A
-   * daemon without news still sends keepalives, but a daemon that hangs does not, so the stream
-   * fails after `limitMs` without data.
+   * Requests a streaming answer, and returns its bytes as they arrive, until `signal` aborts. An
+   * idle daemon still sends keepalives, but a hung daemon does not, so the stream fails after
+   * `limitMs` without data.
    */
   async stream(
     path: string,
@@ -216,8 +216,8 @@ export class Client {
 }
 
 /**
- * Removes slashes at both ends of a path: the output of `config ls` and the completion of shells
- * end the name of a directory with a slash.
+ * Removes slashes at both ends of a path: `config ls` and shell completion append a slash to
+ * directory names.
  */
 export function folderPath(path: string): string {
   return path.replace(/^\/+|\/+$/g, "");
@@ -252,7 +252,7 @@ export function unreachable(where: string, error: unknown): ProblemError {
     : /peer certificate/i.test(said)
     ? "has a certificate that this host does not trust"
     : /corrupt message/i.test(said)
-    ? "does not use TLS: write http://, or check the port"
+    ? "does not use TLS: use http://, or check the port"
     : /dns error/i.test(said)
     ? "has a host name that cannot be resolved"
     : "does not answer";
@@ -262,7 +262,7 @@ export function unreachable(where: string, error: unknown): ProblemError {
 function brokenOff(where: string, cause: unknown): ProblemError {
   return new ProblemError(
     "node.unreachable",
-    `${where} closed the connection in the middle of its answer`,
+    `${where} closed the connection in the middle of its response`,
     { cause },
   );
 }

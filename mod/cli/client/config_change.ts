@@ -11,8 +11,8 @@ import { configAddress } from "./client.ts";
 import { reason as checkReason } from "../options.ts";
 
 /**
- * Maximum number of attempts to change a file while other clients change it, too. If the user gave
- * a version, there is only one attempt.
+ * Maximum number of attempts to change a file that other clients are changing concurrently. If the
+ * user gave a version, there is only one attempt.
  */
 const TRIES_MAX = 3;
 
@@ -87,7 +87,7 @@ async function attempt(
     // After one of these errors, it is unknown whether the change has been applied.
     const open = ["config.unknown-outcome", "node.timeout", "node.unreachable"] as const;
     if (open.some((code) => isProblem(error, code))) {
-      cli.io.err(`to repeat this request without applying it twice: --request ${request}\n`);
+      cli.io.err(`to retry this request without applying it twice, add --request ${request}\n`);
     }
     throw error;
   }
@@ -95,7 +95,7 @@ async function attempt(
 
 function conditionFor(method: "PUT" | "DELETE", expect: number): Record<string, string> {
   if (expect > 0) return { "If-Match": `"${expect}"` };
-  // Do not require a certain version for a removal. If this is a retry, the file is already gone,
+  // Do not require a specific version for a removal. If this is a retry, the file is already gone,
   // but the log knows the result of the first attempt.
   return method === "DELETE" ? { "If-Match": "*" } : { "If-None-Match": "*" };
 }

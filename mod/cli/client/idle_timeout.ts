@@ -1,4 +1,4 @@
-/** Distinguishes a quiet stream from a daemon that hangs. @module */
+/** Distinguishes a quiet stream from a hung daemon. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 
 /** Aborts a stream on which no data has arrived for `limitMs`. */

@@ -1,7 +1,9 @@
 /** Splits a stream into lines of limited length. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 
-/** Yields the lines without their line ends; text after the last line end also counts as a line. */
+/**
+ * Yields the lines without their line endings; text after the last newline also counts as a line.
+ */
 export async function* readLines(
   stream: ReadableStream<Uint8Array>,
   charactersMax: number,

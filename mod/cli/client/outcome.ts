@@ -5,10 +5,10 @@ import type { Cli } from "../cli.ts";
 import { silentLines } from "../output/outlook.ts";
 import { safeText } from "../output/print.ts";
 
-/** Interval between two checks whether the goal has been reached. */
+/** Polling interval while waiting for the goal. */
 const LOOK_MS = 200;
 
-/** The result of one check whether a goal has been reached. */
+/** The result of checking once whether a goal has been reached. */
 export type Look =
   /**
    * The goal has been reached. `done` is a sentence for the user; empty if this was only an
@@ -117,8 +117,10 @@ export function lookAt(
       const isNew = typeof runningS === "number" && runningS < RUNNING_S;
       return isNew ? { now: `${id} has just started${at}` } : { done: `"${id}" is running${at}` };
     }
-    if (state === "error") return { failed: `${how}; pentad tries again in a few minutes` };
-    if (wanted !== "started") return { failed: `${how}; its wanted state is ${safeText(wanted)}` };
+    if (state === "error") return { failed: `${how}; pentad will retry in a few minutes` };
+    if (wanted !== "started") {
+      return { failed: `${how}; its requested state is ${safeText(wanted)}` };
+    }
     return { now: how };
   }
   if (!there) return { now: how };

@@ -12,9 +12,9 @@ const LOST_BEATS = 3;
 const LOOK_MS = 100;
 
 /**
- * Returns the status once every node is either heard or known to be down. A node that has just died
- * counts as online until enough heartbeats are missing, so a decision that depends on live nodes
- * has to wait.
+ * Returns the status once every node has either been heard from or is known to be down. A node that
+ * has just died counts as online until enough heartbeats are missing, so a decision that depends on
+ * live nodes has to wait.
  */
 export async function settledStatus(cli: Cli): Promise<StatusDocument> {
   for (;;) {
@@ -25,8 +25,8 @@ export async function settledStatus(cli: Cli): Promise<StatusDocument> {
 }
 
 /**
- * Returns the nodes that count as present although several of their heartbeats are missing. Each of
- * them is soon either heard again or considered down.
+ * Returns the nodes that count as present although several of their heartbeats are missing. Each
+ * will soon either be heard from again or be considered down.
  */
 export function overdue(status: StatusDocument): string[] {
   const { beatMs } = timingOf(profileOf(status));

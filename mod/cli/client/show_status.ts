@@ -3,7 +3,7 @@ import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 import { exitOf, printStatus } from "../output/status.ts";
 
-/** Prints the status once, after `clear`; the exit code tells how the cluster is. */
+/** Prints the status once, after `clear`; the exit code reflects the cluster's health. */
 export async function showStatus(cli: Cli, clear = ""): Promise<void> {
   const status = await cli.client.get<StatusDocument>("/v1/status");
   cli.exit = exitOf(status);

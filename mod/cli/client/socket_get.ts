@@ -11,7 +11,7 @@ import { concat } from "../../base/codec/bytes.ts";
 const READ_BYTES = 65_536;
 const LINE_END = "\r\n";
 
-/** What an answer says besides its body. Names of header fields are not case-sensitive. */
+/** The parts of a response other than its body. Header field names are not case-sensitive. */
 export interface Head {
   readonly status: number;
   readonly headers: Pick<Headers, "get">;
@@ -44,12 +44,12 @@ export async function getOver(
   }
 }
 
-/** Parses all bytes that a connection has carried. Throws an Error if some are missing. */
+/** Parses all bytes received on a connection. Throws an Error if some are missing. */
 export function answerOf(all: Uint8Array): SocketAnswer {
   const [head, start] = textBefore(all, 0, LINE_END + LINE_END);
   const [first = "", ...fields] = head.split(LINE_END);
   const status = Number(/^HTTP\/1\.[01] (\d{3})(?: |$)/.exec(first)?.[1]);
-  if (Number.isNaN(status)) throw new Error(`"${first.slice(0, 100)}" is no status line of HTTP`);
+  if (Number.isNaN(status)) throw new Error(`"${first.slice(0, 100)}" is not an HTTP status line`);
   const values = new Map(fields.map((field) => {
     const colon = field.indexOf(":");
     return [field.slice(0, colon).toLowerCase(), field.slice(colon + 1).trim()];
@@ -67,7 +67,7 @@ function withoutChunks(all: Uint8Array, start: number): Uint8Array {
   const chunks: Uint8Array[] = [];
   for (let at = start;;) {
     const [size, begin] = textBefore(all, at, LINE_END);
-    if (!/^[0-9a-f]+\s*(;|$)/i.test(size)) throw new Error(`"${size}" is not the size of a chunk`);
+    if (!/^[0-9a-f]+\s*(;|$)/i.test(size)) throw new Error(`"${size}" is not a valid chunk size`);
     const length = parseInt(size, 16);
     if (length === 0) return concat(...chunks);
     chunks.push(part(all, begin, length));
@@ -83,10 +83,10 @@ function textBefore(all: Uint8Array, start: number, end: string): [text: string,
     if (text !== end) continue;
     return [new TextDecoder().decode(all.subarray(start, at + 1 - end.length)), at + 1];
   }
-  throw new Error("The answer is not complete");
+  throw new Error("The response is incomplete");
 }
 
 function part(all: Uint8Array, start: number, length: number): Uint8Array {
-  if (!(start + length <= all.length)) throw new Error("The answer is not complete");
+  if (!(start + length <= all.length)) throw new Error("The response is incomplete");
   return all.subarray(start, start + length);
 }

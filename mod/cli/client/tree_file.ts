@@ -48,7 +48,10 @@ export async function editTreeFile(
   });
 }
 
-/** Reads and writes a file again, with `attempt`, as long as others change it in between. */
+/**
+ * Retries `attempt`, which reads and then writes a file, while other clients change that file
+ * concurrently.
+ */
 export async function untilUndisturbed<T>(attempt: () => Promise<T>): Promise<T> {
   for (let tries = 1;; tries++) {
     try {
@@ -59,7 +62,9 @@ export async function untilUndisturbed<T>(attempt: () => Promise<T>): Promise<T>
   }
 }
 
-/** Reads all records in a directory, by their names; null stands for one that cannot be read. */
+/**
+ * Reads all records in a directory, keyed by name; null stands for a record that cannot be read.
+ */
 export async function readRecords<T>(
   cli: Cli,
   folder: string,
@@ -77,7 +82,7 @@ export async function readRecords<T>(
   return found;
 }
 
-/** Creates the missing directories above a path. */
+/** Creates any missing parent directories of a path. */
 export async function makeFoldersAbove(cli: Cli, path: string): Promise<void> {
   const names = path.split("/").slice(0, -1);
   for (const at of names.keys()) {

@@ -17,7 +17,7 @@ interface Collected {
   readonly why: string | null;
 }
 
-const NOTE = `Made by pentad bundle, for the people who help you.
+const NOTE = `Created by pentad bundle for technical support.
 
 It contains: versions, settings, the findings of pentad check, the daemon's status, members, links,
 disks, resources and events, the history of the configuration (who changed which paths, when and

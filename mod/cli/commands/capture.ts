@@ -1,4 +1,4 @@
-/** `pentad capture`: shows what the nodes say to each other. @module */
+/** `pentad capture`: shows the messages that the nodes exchange. @module */
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import manifest from "../../../deno.json" with { type: "json" };
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -7,14 +7,17 @@ import type { Cli } from "../cli.ts";
 import { readLines } from "../client/lines.ts";
 import { safeText } from "../output/print.ts";
 
-/** A rare kind of message may not occur for days: the longest time that a timer can measure. */
+/**
+ * A rare kind of message may not occur for days, so this is the longest delay that a timer
+ * supports.
+ */
 const SILENCE_MAX_MS = 2 ** 31 - 1;
 const LINE_MAX = 10_000;
 
 export function captureCommand(cli: Cli): CommandUnknownOpts {
   const plugin = new Command("dissector")
     .description(
-      "print the plug-in with which Wireshark and tshark show captures; save it as " +
+      "print the Wireshark and tshark plug-in that decodes captures; save it as " +
         "~/.local/lib/wireshark/plugins/pentad.lua",
     )
     .action(async () => {
@@ -34,7 +37,7 @@ export function captureCommand(cli: Cli): CommandUnknownOpts {
       if (stream !== undefined) query.set("stream", stream);
       const { signal } = cli.io;
       const ended = (cause: unknown) =>
-        new ProblemError("node.unreachable", "the daemon ended the capture", { cause });
+        new ProblemError("node.unreachable", "the daemon stopped the capture", { cause });
       try {
         const source = await cli.client.stream(`/v1/capture?${query}`, signal, SILENCE_MAX_MS);
         if (lines) {

@@ -19,7 +19,7 @@ export function checkCommand(cli: Cli): CommandUnknownOpts {
     .addOption(settingsOption())
     .option(
       "--fingerprint <sha256>",
-      "fingerprint of HOST's SSH key, as ssh-keygen -l prints it there",
+      "fingerprint of HOST's SSH key, as printed by ssh-keygen -l on HOST",
     )
     .option("--remote-pentad <command>", "command that runs pentad on HOST", "pentad")
     .argument("[host]", "check another host instead, over SSH: [root@]HOST[:PORT]")

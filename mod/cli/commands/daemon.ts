@@ -14,7 +14,8 @@ export function daemonCommand(cli: Cli): CommandUnknownOpts {
     )
     .option(
       "--record <directory>",
-      "record everything that this node's decisions depend on, its keys included, for pentad replay",
+      "record everything that this node's decisions depend on, including its keys, for " +
+        "pentad replay",
     )
     .action(async ({ settings: path, check, acceptMachine = false, record = null }) => {
       const settings = await readSettingsFile(cli.io, path);

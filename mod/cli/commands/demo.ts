@@ -1,25 +1,36 @@
-/** `pentad demo`: shows on this host alone what happens when a node or a network fails. @module */
+/**
+ * `pentad demo`: shows what happens when a node or a network fails, using only this host.
+ *
+ * @module
+ */
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { INITIAL_PROFILES } from "../../base/timing.ts";
 import type { Demo } from "../../demo/demo.ts";
 import type { Cli } from "../cli.ts";
 
-/** Signals that end the demo, with their numbers (signal(7)). */
+/** Signals that stop the demo, with their numbers (signal(7)). */
 const ENDINGS = [["SIGHUP", 1], ["SIGINT", 2], ["SIGTERM", 15]] as const;
-/** A shell reports a process that was ended by a signal with this plus the signal's number. */
+/**
+ * When a process is killed by a signal, a shell reports this value plus the signal number as its
+ * exit status.
+ */
 const SIGNALLED = 128;
 
 export function demoCommand(cli: Cli): CommandUnknownOpts {
   return new Command("demo")
     .description(
-      "start two nodes on this host, kill one, and cut the network; needs no root, and leaves nothing",
+      "start two nodes on this host, kill one, and cut the network; needs no root, and " +
+        "leaves nothing behind",
     )
     .addOption(
-      new Option("--profile <name>", "timing of the cluster").choices(INITIAL_PROFILES)
+      new Option("--profile <name>", "timing profile of the cluster").choices(INITIAL_PROFILES)
         .default("fast"),
     )
-    .option("--keep", "leave the cluster running until Ctrl-C, and print commands to look at it")
+    .option(
+      "--keep",
+      "leave the cluster running until Ctrl-C, and print commands for inspecting it",
+    )
     .action(async ({ profile, keep = false }) => {
       const { file, command: [program = "", ...words] } = cli.wiring;
       const { Demo } = await import("../../demo/demo.ts");
@@ -32,14 +43,14 @@ export function demoCommand(cli: Cli): CommandUnknownOpts {
           say: (line) => silent || cli.print.line(line),
         });
       } catch (error) {
-        // For example, there is no folder for temporary files.
+        // For example, there is no directory for temporary files.
         throw new ProblemError("demo.failed", messageOf(error));
       }
       await run(cli, demo, keep);
     });
 }
 
-/** Plays the demo, and removes it however this process ends. */
+/** Runs the demo, and cleans up no matter how this process exits. */
 async function run(cli: Cli, demo: Demo, keep: boolean): Promise<void> {
   // This also happens if standard output is closed, as in `pentad demo | head`.
   globalThis.addEventListener("unload", () => demo.remove());
@@ -57,9 +68,9 @@ async function run(cli: Cli, demo: Demo, keep: boolean): Promise<void> {
     seconds = Math.round((performance.now() - started) / 1000);
     isKept = keep;
     if (keep) {
-      cli.print.note("\nThe cluster is left running. To look at it:");
+      cli.print.note("\nThe cluster is left running. To inspect it:");
       for (const command of demo.commands) cli.print.note(`  ${command}`);
-      cli.print.note("Ctrl-C ends it and removes everything.");
+      cli.print.note("Ctrl-C stops it and removes everything.");
       await released;
     }
   } catch (error) {
@@ -70,7 +81,7 @@ async function run(cli: Cli, demo: Demo, keep: boolean): Promise<void> {
   report(cli, demo, { seconds, why });
 }
 
-/** Prints the result. Throws unless everything was as it should be. */
+/** Prints the result. Throws unless everything went as expected. */
 function report(
   cli: Cli,
   { checks }: Demo,

@@ -15,15 +15,18 @@ export function deployCommand(cli: Cli): CommandUnknownOpts {
     .argument("<host>", "the other host, over SSH: [root@]HOST[:PORT]")
     .option(
       "--fingerprint <sha256>",
-      "fingerprint of HOST's SSH key, as ssh-keygen -l prints it there",
+      "fingerprint of HOST's SSH key, as printed by ssh-keygen -l on HOST",
     )
     .option("--name <name>", "name of the new node; default: its host name")
     .option(
       "--address <ip>",
-      "address where the other nodes reach it; default: that of its default route",
+      "address where the other nodes reach it; default: the address of its default route",
     )
     .option("--disk <path>", "shared disk of the cluster, by its path on HOST")
-    .option("--replace", "replace the dead member of the same name, which must stay off for good")
+    .option(
+      "--replace",
+      "replace the dead member of the same name, which must stay off permanently",
+    )
     .option("--install-only", "only install the program, without joining")
     .option(
       "--remote-pentad <command>",

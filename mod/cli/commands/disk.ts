@@ -1,4 +1,4 @@
-/** `pentad disk …`: disks of which two nodes have a copy each. @module */
+/** `pentad disk …`: disks that are replicated between two nodes. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { INTERVAL_MS, LOSS_MS_MAX } from "../../base/cluster/scheduled_copy.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -8,27 +8,30 @@ import type { DiskRequest } from "../disk/add.ts";
 import type { ScheduledRequest } from "../disk/scheduled_add.ts";
 import { duration } from "../options.ts";
 
-const NO_RESOURCE = "for the disk of a virtual machine, which needs no resource for it";
+const NO_RESOURCE = "create no resource; a virtual machine's disk does not need one";
 
 export function diskCommand(cli: Cli): CommandUnknownOpts {
   const add = new Command("add")
-    .description("make a disk of which two nodes have a copy each, written at the same time")
+    .description("create a disk that is replicated synchronously between two nodes")
     .argument("<name>", "letters, digits, hyphens; the resource is disk:NAME")
-    .option("--size <size>", "make a volume of this size on each node: 100G")
+    .option("--size <size>", "create a volume of this size on each node, such as 100G")
     .option("--on <nodes>", "the two nodes: NODE,NODE (needed if there are more than two)")
     .option(
       "--from <place...>",
       "empty block device for the copy (/dev/…); with --size also a volume group or a directory; " +
-        "or NODE=PLACE, once for each node (default: a volume group with room, otherwise a file)",
+        "or NODE=PLACE, once for each node (default: a volume group with enough space, " +
+        "otherwise a file)",
     )
     .option(
       "--network <cidr>",
-      "copy over this network: 10.1.0.0/24 (default: migration in datacenter.cfg, else that of heartbeats)",
+      "replicate over this network, such as 10.1.0.0/24 (default: the migration network in " +
+        "datacenter.cfg, else the heartbeat network)",
     )
     .option("--no-resource", NO_RESOURCE)
     .option(
       "--every <time>",
-      "send snapshots of --from to the other nodes, in place of each write: 15m; it is a btrfs " +
+      "send snapshots of --from to the other nodes at this interval, such as 15m, instead of " +
+        "replicating each write; --from must be a btrfs " +
         "subvolume or a thin logical volume (/dev/GROUP/VOLUME)",
       duration(INTERVAL_MS.min, INTERVAL_MS.max),
     )
@@ -37,7 +40,7 @@ export function diskCommand(cli: Cli): CommandUnknownOpts {
       "with --every: how old a snapshot may be for a takeover (default: twice the interval)",
       duration(1, LOSS_MS_MAX),
     )
-    .option("--dry-run", "only say what will happen")
+    .option("--dry-run", "only show what will happen")
     .action(async (name, { dryRun = false, every, maxLoss, ...options }) => {
       if (every === undefined) {
         await (await import("../disk/add.ts")).addDisk(cli, name, { dryRun, ...options });
@@ -52,11 +55,11 @@ export function diskCommand(cli: Cli): CommandUnknownOpts {
     .description("list the disks, and which copies are current")
     .action(async () => await (await import("../disk/list.ts")).listDisks(cli));
   const show = new Command("show")
-    .description("show one disk: its copies, how far a copying is, the last comparison")
+    .description("show one disk: its copies, resync progress and last comparison")
     .argument("<name>")
     .action(async (name) => await (await import("../disk/show.ts")).showDisk(cli, name));
   const remove = new Command("remove")
-    .description("end the copying; both nodes keep the data")
+    .description("stop replicating a disk; both nodes keep the data")
     .argument("<name>")
     .action(async (name) => {
       const { isScheduled } = await import("../disk/scheduled.ts");
@@ -75,7 +78,7 @@ function changes(cli: Cli): readonly CommandUnknownOpts[] {
   const grow = new Command("grow")
     .description("enlarge a disk while it is in use")
     .argument("<name>")
-    .argument("<size>", "the new size, or what is added: 200G, +50G")
+    .argument("<size>", "the new size, or the amount to add: 200G, +50G")
     .action(async (name, size) => {
       await (await import("../disk/grow.ts")).growDisk(cli, name, size);
     });
@@ -88,7 +91,7 @@ function changes(cli: Cli): readonly CommandUnknownOpts[] {
       await (await import("../disk/replace.ts")).moveCopy(cli, name, where);
     });
   const adopt = new Command("adopt")
-    .description("take over a disk that DRBD has already, while it is in use")
+    .description("take over a disk that DRBD already replicates, while it is in use")
     .argument("<name>", "the name of its DRBD resource on this host")
     .option("--no-resource", NO_RESOURCE)
     .action(async (name, options) => {
@@ -99,7 +102,7 @@ function changes(cli: Cli): readonly CommandUnknownOpts[] {
 
 function repairs(cli: Cli): readonly CommandUnknownOpts[] {
   const replace = new Command("replace")
-    .description("make a new copy on one node, on its old device or on another one")
+    .description("create a new copy on one node, on its old device or on another one")
     .argument("<name>")
     .requiredOption("--on <node>", "NODE, or NODE=PLACE (see: pentad disk add)")
     .action(async (name, { on }) => {
@@ -107,14 +110,17 @@ function repairs(cli: Cli): readonly CommandUnknownOpts[] {
       await (await import("../disk/replace.ts")).moveCopy(cli, name, { from, to: on });
     });
   const verify = new Command("verify")
-    .description("compare both copies block by block; what differs is copied again")
+    .description("compare both copies block by block; blocks that differ are copied again")
     .argument("<name>")
     .action(async (name) => await (await import("../disk/verify.ts")).verifyDisk(cli, name));
   const use = new Command("use")
     .description("use an old copy, if the node with the newer one will not come back")
     .argument("<name>")
     .requiredOption("--on <node>", "the node with the old copy")
-    .option("--accept-loss", "do without what was written after that copy became old")
+    .option(
+      "--accept-loss",
+      "accept the loss of everything written since that copy was last current",
+    )
     .action(async (name, { on, acceptLoss = false }) => {
       const { isScheduled } = await import("../disk/scheduled.ts");
       if (await isScheduled(cli, name)) {
@@ -134,7 +140,7 @@ function scheduledRequest(
   if (path === undefined || from.length > 1 || size !== undefined) {
     throw new ProblemError(
       "cli.usage",
-      "--every needs one path of a btrfs subvolume or a thin volume: --from /srv/shop",
+      "--every needs the path of one btrfs subvolume or thin volume, such as --from /srv/shop",
     );
   }
   const [source = null, ...to] = on?.split(",").map((node) => node.trim()) ?? [];

@@ -13,7 +13,7 @@ export function eventsCommand(cli: Cli): CommandUnknownOpts {
   return new Command("events")
     .description("print the events of this node")
     .option("-f, --follow", "continue with new events as they happen, until Ctrl-C")
-    .option("--routine", "include routine events, such as those of every heartbeat")
+    .option("--routine", "include routine events, such as those logged for every heartbeat")
     .addOption(
       new Option("--stream <name>", "only events of this part of pentad").choices([
         ...STREAMS,
@@ -33,7 +33,7 @@ export function eventsCommand(cli: Cli): CommandUnknownOpts {
         ...{ address: `/v1/events?${query}`, follow, last: null },
         print: (event) => printEvent(cli, event),
         why: (last) =>
-          `the daemon ended the stream${last === null ? "" : `; the last event was ${last}`}`,
+          `the daemon closed the stream${last === null ? "" : `; the last event was ${last}`}`,
       });
     });
 }

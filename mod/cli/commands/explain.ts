@@ -1,6 +1,6 @@
 /**
- * `pentad explain`: says what happened, why, and what to do now. It asks only this node, so it also
- * works without quorum; with `--data DIR` it reads the disk of a dead node.
+ * `pentad explain`: explains what happened, why, and what to do now. It queries only this node, so
+ * it also works without quorum; with `--data DIR` it reads the disk of a dead node.
  *
  * @module
  */
@@ -25,9 +25,9 @@ import { printIncident, printNow } from "../output/incident.ts";
 import { safeText } from "../output/print.ts";
 import { localDate } from "../output/status.ts";
 
-/** How many events are read; those of a quiet cluster cover months. */
+/** How many events are read; on a quiet cluster, this covers months. */
 const EVENTS_MAX = 5000;
-/** How many of its newest events are printed with a code. */
+/** How many recent events are printed when a code is explained. */
 const CODE_EVENTS_MAX = 3;
 /** Reads the events before the last start of this node, not those after it. */
 const REBOOT = "reboot";
@@ -38,14 +38,14 @@ interface PastAnswer {
 
 export function explainCommand(cli: Cli): CommandUnknownOpts {
   return new Command("explain")
-    .description("say what happened last, why, and what to do now")
+    .description("explain what happened most recently, why, and what to do now")
     .argument(
       "[subject]",
       `a node, a resource, a code such as ha.fence-wait, an incident's number, or "${REBOOT}": ` +
-        "why this node went away",
+        "why this node went down",
     )
     .option("--list", "list all incidents that this node has on record")
-    .option("--not-on <node>", "with a resource: say why it does not run on this node")
+    .option("--not-on <node>", "with a resource: explain why it does not run on this node")
     .action(async (subject, { list = false, notOn }) => {
       if (notOn !== undefined) return await explainPlace(cli, subject ?? "", notOn);
       if (subject !== undefined && await explainCode(cli, subject)) return;
@@ -71,12 +71,15 @@ export function explainCommand(cli: Cli): CommandUnknownOpts {
         : subject
         ? ` with ${subject}`
         : "";
-      cli.print.line(`this node has recorded no trouble${about}`);
+      cli.print.line(`this node has recorded no incidents${about}`);
       printNow(cli.print, status);
     });
 }
 
-/** Says why a resource does not run on a node: it may not, or another node suits it better. */
+/**
+ * Explains why a resource does not run on a node: either it is not allowed to, or another node is a
+ * better fit.
+ */
 async function explainPlace(cli: Cli, id: string, node: string): Promise<void> {
   const path = addressOf(id);
   const resource = await cli.client.get<ResourceStatus>(path);
@@ -97,11 +100,11 @@ async function explainPlace(cli: Cli, id: string, node: string): Promise<void> {
   }
 }
 
-/** What makes a resource movable that cannot move now. */
+/** Returns the remedy for a resource that cannot move at present. */
 function fixOf({ id, wanted, state }: ResourceStatus): string {
   if (wanted !== "started") return `pentad ha start ${id}`;
-  if (state === "started") return "change that rule: pentad ha rules list";
-  return `find out why it does not run: pentad explain ${id}`;
+  if (state === "started") return "change that rule; see pentad ha rules list";
+  return `find out why it is not running with pentad explain ${id}`;
 }
 
 /** Returns the members if the subject is a group of resources, otherwise null. */
@@ -117,7 +120,7 @@ function concerns(incident: Incident, subject: string | undefined): boolean {
   return isAbout(incident, subject);
 }
 
-/** Throws if nothing is called `subject`, so that a mistyped name is not taken for good news. */
+/** Throws if nothing is named `subject`, so that a mistyped name is not mistaken for good news. */
 function mustBeKnown(subject: string | undefined, status: StatusDocument | null): void {
   if (subject === undefined || subject === REBOOT || status === null) return;
   const names = [...status.nodes.map(({ name }) => name), ...status.resources.map(({ id }) => id)];
@@ -125,19 +128,19 @@ function mustBeKnown(subject: string | undefined, status: StatusDocument | null)
   const near = nearest(subject, [...names, ...allCodes()]);
   throw new ProblemError(
     "cli.usage",
-    `no node, resource, code or incident is called "${subject}"` +
+    `there is no node, resource, code or incident named "${subject}"` +
       (near === null ? "" : `; did you mean "${near}"?`),
   );
 }
 
 /**
- * The events until this node said, at its last start, how it had ended. What happened since is not
- * the reason why it went away.
+ * The events up to this node's last start, when it logged how its previous run had ended. Later
+ * events cannot explain why it went down.
  */
 function untilStart(events: readonly PastEvent[]): readonly PastEvent[] {
   const start = events.findLastIndex(({ text }) => / is running, boot=/.test(text));
   if (start < 0) return events;
-  // What the hardware knows about that comes some seconds later.
+  // The hardware's report on the cause arrives a few seconds later.
   const late = events.slice(start + 1).filter((event) => {
     return event.code === "node.power" && event.node === null;
   });

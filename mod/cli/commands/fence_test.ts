@@ -15,14 +15,15 @@ import { backAgain, mustBeOkToStop, untilEmpty } from "./node/drain.ts";
 const RISK = "not-ok-to-stop";
 /**
  * Time limit for switching a node off and on. It covers three runs of the fence agent, of at most
- * 300 s each, and a reserve.
+ * 300 s each, plus a margin.
  */
 const CYCLE_MS = 930_000;
 /** Time limit for the node to return, which includes the firmware start of a large server. */
 const BACK_MS = 1_800_000;
 
 /**
- * If a node is still heard this long after the power-off, and has not restarted, it was never off.
+ * If a node is still sending heartbeats this long after the power-off, and has not restarted, it
+ * was never off.
  */
 const OLD_LIFE_MS = 30_000;
 const HEARD_MS = 5000;
@@ -115,7 +116,7 @@ async function tryLevel(
       each.silent_ms < HEARD_MS
     );
     if (lives && performance.now() > end) {
-      return { failed: `"${node}" did not lose power: the devices control something else` };
+      return { failed: `"${node}" did not lose power: the devices control the wrong machine` };
     }
     return backAgain(now, { name: node, boot, before: maintained });
   };

@@ -24,9 +24,10 @@ export function initCommand(cli: Cli): CommandUnknownOpts {
       const json = { name, profile: profile ?? "standard", disk: first, with: others };
       const answer = await cli.client.change("POST", "/v1/init", { json, limitMs: cli.waitMs });
       if (cli.print.format === "json") return cli.print.json(answer);
-      cli.print.note(`cluster "${name}" is created`);
+      cli.print.note(`cluster "${name}" was created`);
       cli.print.note(
-        "next: pentad join ticket new; with the ticket, on the other node: pentad join --ticket -",
+        "next: pentad join ticket new; then pass the ticket to the other node: pentad join " +
+          "--ticket -",
       );
       if (first === null) cli.print.note(`once there are two nodes, ${THIRD_VOTE}`);
     });

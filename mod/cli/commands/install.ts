@@ -26,7 +26,7 @@ export function installCommands(
       .option("--name <name>", "name of this node; default: the host name")
       .option(
         "--address <ip>",
-        "address where the other nodes reach this one; default: that of the default route",
+        "address where the other nodes reach this one; default: the address of the default route",
       )
       .option("--dry-run", "list what would be written")
       .option("--no-start", "leave the service as it is")
@@ -60,7 +60,7 @@ export function installCommands(
       .option("--keep-files", "leave all files to the package manager, and release the mount point")
       .option(
         "--accept-risk <risk>",
-        `${LOSE_DATA}: uninstall although this node is a member of a cluster`,
+        `${LOSE_DATA}: uninstall even if this node is a member of a cluster`,
       )
       .action(async ({ root, purge = false, dryRun = false, keepFiles = false, acceptRisk }) => {
         if (keepFiles) return await release(placesBelow(root));

@@ -1,4 +1,4 @@
-/** `pentad leave`: ends the membership of this node. @module */
+/** `pentad leave`: removes this node from its cluster. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { Description } from "../../join/mod.ts";
 import { tellLeaving } from "../ahead/maintenance.ts";
@@ -25,7 +25,7 @@ export function leaveCommand(cli: Cli): CommandUnknownOpts {
         "this node has left the cluster; its daemon keeps running, and can join again",
       );
       cli.print.note(
-        "this host still knows the cluster key; if somebody else will use the host, run this on a " +
+        "this host still knows the cluster key; if the host will change hands, run this on a " +
           "remaining member:",
       );
       cli.print.note("  pentad join renew-key");

@@ -1,4 +1,8 @@
-/** `pentad notify …`: manages whom pentad tells that something needs attention. @module */
+/**
+ * `pentad notify …`: manages the targets that pentad notifies when something needs attention.
+ *
+ * @module
+ */
 import { Argument, Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
@@ -19,7 +23,7 @@ interface Target {
 
 export function notifyCommand(cli: Cli): CommandUnknownOpts {
   return new Command("notify")
-    .description("manage notifications: who is told that something needs attention")
+    .description("manage notifications: who is alerted when something needs attention")
     .addCommand(listCommand(cli))
     .addCommand(setCommand(cli))
     .addCommand(removeCommand(cli))
@@ -53,10 +57,10 @@ function setCommand(cli: Cli): CommandUnknownOpts {
     .addArgument(new Argument("<kind>").choices(["mail", "webhook", "script"] as const))
     .argument(
       "[properties...]",
-      "NAME=VALUE; NAME= removes one. daily=08:00 also sends a daily sign of life, only=bad leaves " +
-        "warnings out",
+      "NAME=VALUE; NAME= removes one. daily=08:00 also sends a daily sign of life, only=bad " +
+        "omits warnings",
     )
-    .option("--secrets", "read more NAME=VALUE lines from stdin, where no other user sees them")
+    .option("--secrets", "read more NAME=VALUE lines from stdin, which hides them from other users")
     .action(async (name, kind, words, { secrets }) => {
       const given = { ...parametersIn(words), ...await secretsOf(cli, secrets) };
       const properties = Object.fromEntries(
@@ -67,7 +71,7 @@ function setCommand(cli: Cli): CommandUnknownOpts {
         ...{ json, limitMs: cli.waitMs },
       });
       if (cli.print.format === "json") return cli.print.json(answer);
-      cli.print.note(`"${name}" is saved; next: pentad notify test ${name}`);
+      cli.print.note(`"${name}" was saved; next: pentad notify test ${name}`);
     });
 }
 
@@ -76,7 +80,7 @@ function removeCommand(cli: Cli): CommandUnknownOpts {
     .action(async (name) => {
       const answer = await cli.client.change("DELETE", addressOf(name), { limitMs: cli.waitMs });
       if (cli.print.format === "json") return cli.print.json(answer);
-      cli.print.note(`"${name}" is removed`);
+      cli.print.note(`"${name}" was removed`);
     });
 }
 
@@ -93,5 +97,5 @@ function testCommand(cli: Cli): CommandUnknownOpts {
 function addressOf(name: string): string {
   // Accept only valid names: `.` or `..` would change the path of the URL.
   if (/^[A-Za-z0-9][\w.-]*$/.test(name)) return `${TARGETS}/${name}`;
-  throw new ProblemError("notify.bad-target", `"${name}" is not a name`);
+  throw new ProblemError("notify.bad-target", `"${name}" is not a valid name`);
 }

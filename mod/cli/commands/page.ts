@@ -10,7 +10,7 @@ export function pageCommand(cli: Cli): CommandUnknownOpts {
       "show the cluster in a browser, until Ctrl-C; from another host: ssh -L 8844:127.0.0.1:8844 " +
         "NODE pentad page",
     )
-    .option("--listen <address>", "where the browser connects to", "127.0.0.1:8844")
+    .option("--listen <address>", "address to serve the page on", "127.0.0.1:8844")
     .option(
       "--certificate <file>",
       "certificate in PEM format, to listen on other addresses of this host",
@@ -28,7 +28,9 @@ export function pageCommand(cli: Cli): CommandUnknownOpts {
         const host = hostname.includes(":") ? `[${hostname}]` : hostname;
         const scheme = pair === null ? "http" : "https";
         cli.print.line(`${scheme}://${host}:${address.port}/#${page.token}`);
-        cli.print.note("anyone who has this link sees the cluster; press Ctrl-C to end the page");
+        cli.print.note(
+          "anyone who has this link can see the cluster; press Ctrl-C to stop serving the page",
+        );
       };
       try {
         const { signal } = cli.io;
@@ -52,7 +54,7 @@ async function certificateFrom(host: string, certificate?: string, key?: string)
     return readCertificate({ certificate, key });
   }
   if (certificate !== undefined || key !== undefined) {
-    throw new ProblemError("cli.usage", "--certificate and --key belong together");
+    throw new ProblemError("cli.usage", "--certificate and --key must be used together");
   }
   if (/^(localhost|127\..*|::1)$/.test(host)) return null;
   throw new ProblemError(

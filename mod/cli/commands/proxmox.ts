@@ -1,6 +1,6 @@
 /**
- * `ha-manager` and `pvecm`: the reports of these programs of Proxmox VE. All their other commands are
- * translated before: see `../proxmox/translate.ts`.
+ * `ha-manager` and `pvecm`: the reporting commands of these Proxmox VE tools. All their other
+ * commands are translated beforehand: see `../proxmox/translate.ts`.
  *
  * @module
  */
@@ -36,10 +36,13 @@ export function haManagerCommand(cli: Cli): CommandUnknownOpts {
     .action(async () => {
       print((await cli.client.get<{ readonly holding: string }>("/v1/ha/rules")).holding);
     });
-  const groups = new Command("groupconfig").description("print that groups are rules here")
-    .action(() => cli.print.note("groups are rules here: pentad ha rules list"));
+  const groups = new Command("groupconfig").description(
+    "print a note that pentad uses rules instead of groups",
+  )
+    .action(() => cli.print.note("pentad uses rules instead of groups; see pentad ha rules list"));
   return new Command("ha-manager").description(
-    "understand the commands of Proxmox VE's ha-manager, also if this file is called by that name",
+    "accept the commands of Proxmox VE's ha-manager; also applies when pentad is invoked " +
+      "under that name",
   ).addCommand(status).addCommand(config).addCommand(rules).addCommand(groups);
 }
 
@@ -64,8 +67,9 @@ export function pvecmCommand(cli: Cli): CommandUnknownOpts {
     });
   const certificates = new Command("updatecerts")
     .description("do nothing: there are no certificates to update")
-    .action(() => cli.print.note("pentad needs no certificates that have to be updated"));
+    .action(() => cli.print.note("pentad has no certificates that need updating"));
   return new Command("pvecm").description(
-    "understand the commands of Proxmox VE's pvecm, also if this file is called by that name",
+    "accept the commands of Proxmox VE's pvecm; also applies when pentad is invoked under " +
+      "that name",
   ).addCommand(status).addCommand(nodes).addCommand(certificates);
 }

@@ -1,4 +1,4 @@
-/** `pentad replay`: takes a recorded node through the same events again. @module */
+/** `pentad replay`: replays the recorded events of a node. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import manifest from "../../../deno.json" with { type: "json" };
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -15,10 +15,11 @@ const LINE_MAX = 512 * 1024 * 1024;
 export function replayCommand(cli: Cli): CommandUnknownOpts {
   return new Command("replay")
     .description(
-      "replay a recording of pentad daemon --record, and check that the node decides the same",
+      "replay a recording of pentad daemon --record, and check that the node makes the same " +
+        "decisions",
     )
     .argument("<file>")
-    .option("--routine", "include routine events, such as those of every heartbeat")
+    .option("--routine", "include routine events, such as those logged for every heartbeat")
     .action(async (file, { routine = false }) => {
       const { Replay } = await import("../../replay/replay.ts");
       const lines = readLines(open(file), LINE_MAX);

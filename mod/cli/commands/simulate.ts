@@ -24,7 +24,7 @@ export function simulateCommand(cli: Cli): CommandUnknownOpts {
       "simulate events in the current cluster, or in one described by a file, and explain what would happen",
     )
     .argument("[file]", 'a cluster and its events as JSON; "-" reads standard input')
-    .option("--power-off <node>", "simulate a power cut of this node in the current cluster")
+    .option("--power-off <node>", "simulate a power failure on this node in the current cluster")
     .option("--schema", "print the JSON Schema of the file")
     .option("--show-input", "print the current cluster in the format of such a file, for editing")
     .action(async (file, { powerOff, schema, showInput }) => {
@@ -93,10 +93,9 @@ export async function rehearseLive(
 }
 
 /**
- * Simulates what a command would do (`--dry-run`). The exit code is 10 if a resource would run
- * elsewhere than now, 3 if a resource that should run would no longer run, and 0 if nothing would
- * change. `dying` is a silent node that the events concern; its death is simulated as if it
- * happened now.
+ * Simulates what a command would do (`--dry-run`). The exit code is 10 if a resource would change
+ * location, 3 if a resource that should run would no longer run, and 0 if nothing would change.
+ * `dying` is a silent node that the events concern; its death is simulated as if it happened now.
  */
 export async function dryRun(
   cli: Cli,
@@ -196,5 +195,5 @@ async function textOf(cli: Cli, path: string): Promise<string> {
   }
   const text = bytes === null ? null : decodeText(bytes);
   if (text !== null) return text;
-  throw new ProblemError("cli.usage", `"${path}" is not text of at most 4 MiB`);
+  throw new ProblemError("cli.usage", `"${path}" must be a text file of at most 4 MiB`);
 }

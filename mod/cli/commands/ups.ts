@@ -24,23 +24,23 @@ const LAST = "SHUTDOWN";
 export function upsCommand(cli: Cli): CommandUnknownOpts {
   return new Command("ups")
     .description(
-      "report what the uninterruptible power supply of this host does; for upsmon of NUT",
+      "report an event from this host's uninterruptible power supply; called by NUT's upsmon",
     )
     .argument(
       "[event]",
-      `${
-        Object.keys(STATES).join(", ")
-      }; other events of NUT change nothing (default: $NOTIFYTYPE)`,
+      `${Object.keys(STATES).join(", ")}; other NUT events are ignored (default: $NOTIFYTYPE)`,
     )
     .action(async (given) => {
       const event = (given ?? cli.io.env("NOTIFYTYPE") ?? "").toUpperCase();
       if (!/^[A-Z_]{2,20}$/.test(event)) {
-        throw new ProblemError("cli.usage", `name the event: ${Object.keys(STATES).join(", ")}`);
+        throw new ProblemError("cli.usage", `specify the event: ${Object.keys(STATES).join(", ")}`);
       }
       const state = STATES[event];
       if (state === undefined) return cli.print.note(`${event} changes nothing`);
       const { node } = await cli.client.get<StatusDocument>("/v1/status");
-      if (node === null) throw new ProblemError("join.not-a-member", "this host has no cluster");
+      if (node === null) {
+        throw new ProblemError("join.not-a-member", "this host is not a member of a cluster");
+      }
       const path = `/v1/nodes/${encodeURIComponent(node.name)}/power-supply`;
       await cli.client.change("POST", path, { json: { state } });
       cli.print.note(`"${node.name}" ${spoken(state)}`);
@@ -51,12 +51,12 @@ export function upsCommand(cli: Cli): CommandUnknownOpts {
 function spoken(state: "mains" | "battery" | "low"): string {
   return state === "mains"
     ? "has mains power"
-    : `runs on battery${state === "low" ? ", which is low" : ""}`;
+    : `is running on battery${state === "low" ? ", which is low" : ""}`;
 }
 
 /**
- * Waits until this host may be switched off. If another node has mains power, that is at once: its
- * daemon hands the resources over when the host stops.
+ * Waits until this host may be switched off. If another node has mains power, there is no wait:
+ * this node's daemon hands the resources over when the host stops.
  */
 async function untilStopped(cli: Cli, self: string): Promise<void> {
   const { nodes } = await cli.client.get<StatusDocument>("/v1/status");

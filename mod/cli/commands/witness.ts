@@ -5,7 +5,7 @@ import { rootFolder } from "./install.ts";
 import { withMinutes } from "./join/ticket.ts";
 
 const SETTINGS = "/etc/pentad/witness.json";
-const STATE_HELP = `directory of the volumes; default: "state" in ${SETTINGS}`;
+const STATE_HELP = `directory that holds the volumes; default: "state" in ${SETTINGS}`;
 const LISTEN_HELP = `PORT or HOST:PORT; default: "listen" in ${SETTINGS}, else 5407`;
 
 export function witnessServerCommand(cli: Cli): CommandUnknownOpts {
@@ -17,7 +17,7 @@ export function witnessServerCommand(cli: Cli): CommandUnknownOpts {
       cli.exit = await serveWitness(cli.io, options);
     });
   const ticket = withMinutes(new Command("ticket"))
-    .description("make a one-time ticket, with which one cluster can use this witness")
+    .description("create a one-time ticket that lets one cluster use this witness")
     .option("--address <host...>", "address where the nodes reach this host: HOST or HOST:PORT")
     .option("--state <directory>", STATE_HELP)
     .action(async ({ address, minutes, state }) => {
@@ -31,7 +31,7 @@ export function witnessServerCommand(cli: Cli): CommandUnknownOpts {
       listVolumes(cli, state);
     });
   const remove = new Command("remove").description("delete a volume; its cluster loses this vote")
-    .argument("<id>", "id of the volume, as list shows it: at least 8 hex digits")
+    .argument("<id>", "id of the volume, as shown by list: at least 8 hex digits")
     .option("--state <directory>", STATE_HELP)
     .action(async (id, { state }) => {
       const { removeVolume } = await import("../witness/volumes.ts");
@@ -39,7 +39,7 @@ export function witnessServerCommand(cli: Cli): CommandUnknownOpts {
     });
   const install = new Command("install")
     .description("install this program as a witness server, and start it")
-    .option("--listen <address>", "PORT or HOST:PORT where it listens, for its settings file")
+    .option("--listen <address>", "PORT or HOST:PORT to listen on, written to its settings file")
     .option("--dry-run", "list what would be written")
     .option(
       "--root <directory>",

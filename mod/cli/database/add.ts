@@ -1,4 +1,9 @@
-/** `pentad database add`: each node checks its instance, and the database starts once all are sound. @module */
+/**
+ * `pentad database add`: each node checks its instance, and the database starts once all have
+ * passed.
+ *
+ * @module
+ */
 import {
   databasePath,
   databaseResource,
@@ -20,7 +25,7 @@ import { allDatabases, storedDatabase } from "./stored.ts";
 
 const LOOK_MS = 500;
 
-/** What the user asks for. */
+/** The options given by the user. */
 export interface DatabaseRequest {
   readonly agent: string;
   readonly param?: readonly string[] | undefined;
@@ -36,7 +41,7 @@ export async function addDatabase(
   { agent, param = [], on, address, interface: link }: DatabaseRequest,
 ): Promise<void> {
   if (!isResourceId(databaseResource(name))) {
-    throw new ProblemError("cli.usage", `"${name}" is no name for a database`);
+    throw new ProblemError("cli.usage", `"${name}" is not a valid database name`);
   }
   const status = await cli.client.get<StatusDocument>("/v1/status");
   const nodes = nodesOf(on, status.nodes.map((node) => node.name));
@@ -59,26 +64,31 @@ export async function addDatabase(
     throw error;
   }
   await startResources(cli, name, address !== undefined);
-  cli.print.note(`${nodes[0]} writes first, and ${nodes.slice(1).join(" and ")} will follow it`);
+  cli.print.note(
+    `${nodes[0]} is the initial writer, and ${nodes.slice(1).join(" and ")} will follow it`,
+  );
   if (cli.waits) {
     await untilSettled(cli, `/v1/ha/resources/${encodeURIComponent(databaseResource(name))}`);
   }
 }
 
-/** Returns the nodes that somebody has named. Throws if they cannot have a database together. */
+/**
+ * Returns the nodes that the user specified. Throws if they are not a valid set of nodes for a
+ * database.
+ */
 function nodesOf(on: string, members: readonly string[]): readonly string[] {
   const nodes = on.split(",").map((node) => node.trim());
   const stranger = nodes.find((node) => !members.includes(node));
   const why = stranger !== undefined
-    ? `there is no node "${stranger}": ${members.join(", ")}`
+    ? `there is no node "${stranger}"; the nodes are: ${members.join(", ")}`
     : new Set(nodes).size !== nodes.length || nodes.length < 2 || nodes.length > INSTANCES_MAX
-    ? `name 2 to ${INSTANCES_MAX} different nodes: --on ${members.slice(0, 2).join()}`
+    ? `specify 2 to ${INSTANCES_MAX} different nodes: --on ${members.slice(0, 2).join()}`
     : null;
   if (why !== null) throw new ProblemError("cli.usage", why);
   return nodes;
 }
 
-/** Waits until each node has found its instance sound. */
+/** Waits until the instance on each node has passed its check. */
 async function untilChecked(cli: Cli, name: string): Promise<void> {
   for (const end = performance.now() + cli.waitMs;;) {
     const { database } = await storedDatabase(cli, name);
@@ -88,15 +98,15 @@ async function untilChecked(cli: Cli, name: string): Promise<void> {
     if (silent.length === 0) return;
     if (performance.now() >= end || cli.io.signal.aborted) {
       const why =
-        `${silent.join(" and ")} did not answer in time; this needs the same version of ` +
-        "pentad on all of these nodes, and each of them online";
+        `${silent.join(" and ")} did not answer in time; all of these nodes must be online ` +
+        `and run the same version of pentad`;
       throw new ProblemError("ha.database-unready", why);
     }
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }
 }
 
-/** Returns what is wrong with the instances; null if nothing is known to be. */
+/** Returns what is wrong with the instances; null if no problem is known. */
 function faultOf({ checks }: ReplicatedDatabase): string | null {
   const faults = Object.entries(checks).filter(([, why]) => why);
   return faults.length === 0 ? null : faults.map(([node, why]) => `${node}: ${why}`).join("; ");

@@ -5,19 +5,23 @@ import type { Cli } from "../cli.ts";
 import { idsOf, removeAll } from "./resources.ts";
 import { storedDatabase } from "./stored.ts";
 
-/** The writer hands over as long as there is a record, so its resource must have stopped before. */
+/**
+ * Removes a database. Its resources must be stopped first, because the writer can hand over its
+ * role only while the database's record exists.
+ */
 export async function removeDatabase(cli: Cli, name: string): Promise<void> {
   const { database } = await storedDatabase(cli, name);
   const { resources } = await cli.client.get<StatusDocument>("/v1/status");
   const left = resources.find(({ id, state }) => idsOf(name).includes(id) && state !== "stopped");
   if (left !== undefined) {
-    const why = `"${left.id}" is in the state ${left.state}; first: pentad ha stop ${left.id}`;
+    const why = `"${left.id}" is in state ${left.state}; first run pentad ha stop ${left.id}`;
     throw new ProblemError("ha.database-used", why);
   }
   await removeAll(cli, name);
   const nodes = Object.keys(database.checks).toSorted().join(" and ");
   const current = Object.keys(database.current).toSorted().join(" and ");
   cli.print.note(
-    `${nodes} keep their data, and the servers go on as followers; ${current} has everything`,
+    `${nodes} keep their data, and the servers keep running as followers; the complete data ` +
+      `is on ${current}`,
   );
 }

@@ -11,7 +11,7 @@ import { readTreeFile, removeTreeFile } from "../client/tree_file.ts";
 const RESOURCES = "/v1/ha/resources";
 const RULES = "/v1/ha/rules";
 
-/** What runs the instances, and the address of the writer. */
+/** How the instances are run, and the address of the writer. */
 export interface DatabaseResources {
   readonly agent: string;
   /** NAME=VALUE words, quoted as in a shell. */
@@ -21,7 +21,7 @@ export interface DatabaseResources {
   readonly address: { readonly ip: string; readonly interface: string | undefined } | null;
 }
 
-/** Makes the resources, which do not start yet. */
+/** Creates the resources without starting them. */
 export async function addResources(
   cli: Cli,
   name: string,
@@ -52,7 +52,7 @@ export async function startResources(cli: Cli, name: string, hasAddress: boolean
   }
 }
 
-/** Removes the resources, the rules and the record of a database, as far as they exist. */
+/** Removes the resources, the rules and the record of a database, if they exist. */
 export async function removeAll(cli: Cli, name: string): Promise<void> {
   const paths = [
     ...rulesOf(name).map((rule) => `${RULES}/${rule}`),
@@ -72,7 +72,7 @@ export async function removeAll(cli: Cli, name: string): Promise<void> {
   }
 }
 
-/** The resource of a database, and that of its address. */
+/** The resource IDs of a database and of its address. */
 export function idsOf(name: string): readonly [string, string] {
   return [`ocf:${name}`, `ip:${name}`];
 }

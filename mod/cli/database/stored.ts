@@ -18,14 +18,17 @@ export interface StoredDatabase {
   readonly version: number;
 }
 
-/** All databases by their names; null if a record cannot be read. */
+/** All databases by name; null if a record cannot be read. */
 export async function allDatabases(
   cli: Cli,
 ): Promise<ReadonlyMap<string, ReplicatedDatabase | null>> {
   return await readRecords(cli, DATABASES_FOLDER, { nameAt: databaseAt, parse: parseDatabase });
 }
 
-/** Reads a database as a majority knows it. Throws if there is none, or if its record is damaged. */
+/**
+ * Reads a database's record as confirmed by a majority. Throws if there is none, or if its record
+ * is damaged.
+ */
 export async function storedDatabase(cli: Cli, name: string): Promise<StoredDatabase> {
   const { text, version } = await readTreeFile(cli, databasePath(name));
   const database = version === 0 ? null : parseDatabase(encodeText(text));

@@ -1,6 +1,7 @@
 /**
- * `pentad database use`: a person puts an old instance to use, because the newer one will not come back.
- * `pentad database overwrite` gives up what an instance has that was kept apart since.
+ * `pentad database use`: lets an administrator promote an old instance when the newer one will not
+ * come back. The newer instance is then kept apart until `pentad database overwrite` discards its
+ * data.
  *
  * @module
  */
@@ -19,15 +20,17 @@ export async function useInstance(
   const { database } = await storedDatabase(cli, name);
   mustHave(database, on);
   const newer = Object.keys(database.current).filter((node) => node !== on).join(" and ");
-  const lost = `what was written after ${localDate(database.at)} may be missing on ${on}` +
+  const lost = `data written after ${localDate(database.at)} may be missing on ${on}` +
     (newer === "" ? "" : `; ${newer} has it`);
   if (!acceptLoss) throw new ProblemError("storage.would-lose", lost);
   const now = Date.now();
   const change = (before: ReplicatedDatabase) => withLoss(before, { node: on, now });
-  await changeDatabase(cli, name, change, `${on} is used, and a loss accepted`);
+  await changeDatabase(cli, name, change, `using ${on}, data loss accepted`);
   cli.print.note(`${on} may write from now on: ${lost}`);
   if (newer !== "") {
-    cli.print.note(`${newer} is kept apart, until: pentad database overwrite ${name} --on NODE`);
+    cli.print.note(
+      `${newer} is kept apart until you run pentad database overwrite ${name} --on NODE`,
+    );
   }
   await retryFailed(cli);
 }
@@ -36,12 +39,12 @@ export async function overwriteInstance(cli: Cli, name: string, on: string): Pro
   await changeDatabase(cli, name, (database) => {
     mustHave(database, on);
     return { ...database, rejected: database.rejected.filter((node) => node !== on) };
-  }, `the instance of ${on} is overwritten`);
+  }, `overwriting the instance on ${on}`);
   cli.print.note(`${on} follows the writer again; pentad database list shows when it is current`);
 }
 
 function mustHave({ checks }: ReplicatedDatabase, node: string): void {
   if (Object.hasOwn(checks, node)) return;
   const nodes = Object.keys(checks).join(", ");
-  throw new ProblemError("cli.usage", `${node} has no instance: ${nodes}`);
+  throw new ProblemError("cli.usage", `${node} has no instance; the instances are on ${nodes}`);
 }

@@ -26,9 +26,9 @@ import { isScheduled } from "./scheduled.ts";
 
 const LOOK_MS = 500;
 
-/** What the user asks for. */
+/** The options given by the user. */
 export interface DiskRequest {
-  /** `100G`: make a volume of this size on each node. */
+  /** `100G`: create a volume of this size on each node. */
   readonly size?: string | undefined;
   /** The two nodes, separated by a comma. */
   readonly on?: string | undefined;
@@ -47,11 +47,11 @@ export async function addDisk(
     readonly resource: boolean;
   },
 ): Promise<void> {
-  if (!isDiskName(name)) throw new ProblemError("cli.usage", `"${name}" is no name for a disk`);
+  if (!isDiskName(name)) throw new ProblemError("cli.usage", `"${name}" is not a valid disk name`);
   const status = await cli.client.get<StatusDocument>("/v1/status");
   const disks = await allDisks(cli);
   if (disks.has(name) || await isScheduled(cli, name)) {
-    throw new ProblemError("storage.disk-exists", `there is a disk "${name}"`);
+    throw new ProblemError("storage.disk-exists", `disk "${name}" already exists`);
   }
   const planned = newDisk({ nodes: status.nodes.map((node) => node.name), request, disks });
   const disk = { ...planned, addresses: await addressesOf(cli, planned, request.network) };
@@ -66,13 +66,13 @@ export async function addDisk(
   });
   await untilCopied(cli, name);
   if (resource) await addResource(cli, name, disk.nodes);
-  cli.print.note(`${first} copies its disk to ${second}; it can be used meanwhile`);
+  cli.print.note(`${first} is copying the disk to ${second}; you can use the disk in the meantime`);
   cli.print.line(`/dev/drbd${disk.minor}`);
 }
 
 /**
- * Returns the addresses over which the copies are kept alike: those in the given network, or in that
- * of `datacenter.cfg`. Empty: those of the heartbeats.
+ * Returns the addresses used for replication: those in the given network, or else in the network
+ * set in `datacenter.cfg`. If the result is empty, the heartbeat addresses are used.
  */
 async function addressesOf(
   cli: Cli,
@@ -81,7 +81,7 @@ async function addressesOf(
 ): Promise<ReplicatedDisk["addresses"]> {
   const given = asked === undefined ? null : parseNetwork(asked);
   if (asked !== undefined && given === null) {
-    throw usage(`"${asked}" is no network, such as 10.1.0.0/24`);
+    throw usage(`"${asked}" is not a network such as 10.1.0.0/24`);
   }
   const network = given ??
     migrationNetworkIn((await readTreeFile(cli, "datacenter.cfg")).text);
@@ -96,7 +96,7 @@ async function addressesOf(
   const without = found.filter(({ host }) => host === null).map(({ name }) => name);
   if (without.length > 0 && given !== null) {
     throw usage(
-      `${without.join(" and ")} has no link in ${asked}; to add one: pentad node readdress`,
+      `${without.join(" and ")} has no link in ${asked}; add one with pentad node readdress`,
     );
   }
   return without.length > 0
@@ -122,7 +122,7 @@ export function newDisk(
 ): ReplicatedDisk {
   const size = request.size === undefined ? null : parseSize(request.size);
   if (request.size !== undefined && size === null) {
-    throw usage(`"${request.size}" is no size, such as 100G`);
+    throw usage(`"${request.size}" is not a size such as 100G`);
   }
   const devices = placesOf(nodes, request, size !== null);
   const others = [...disks.values()].flatMap((disk) => disk ?? []);
@@ -130,7 +130,9 @@ export function newDisk(
   const offset = offsets.find((each) =>
     !others.some(({ minor, port }) => minor === MINORS.first + each || port === FIRST_PORT + each)
   );
-  if (offset === undefined) throw usage(`there are ${MINORS.count} disks, which is the maximum`);
+  if (offset === undefined) {
+    throw usage(`there are already ${MINORS.count} disks, which is the maximum`);
+  }
   const chosen = Object.keys(devices).toSorted();
   return {
     ...{ ...UNEVENTFUL, nodes: chosen, current: chosen.slice(0, 1), at: Date.now(), devices, size },
@@ -138,7 +140,7 @@ export function newDisk(
   };
 }
 
-/** Returns where each of two nodes is to have its copy. */
+/** Returns where each of the two nodes will store its copy. */
 function placesOf(
   nodes: readonly string[],
   { on, from = [ANYWHERE] }: DiskRequest,
@@ -149,26 +151,30 @@ function placesOf(
   const [only] = named;
   const isSame = named.length === 1 && only?.[0] === "";
   if (isSame && chosen.length !== 2) {
-    throw usage(`name the two nodes: --on NODE,NODE (${nodes.join(", ")})`);
+    throw usage(`specify the two nodes: --on NODE,NODE (${nodes.join(", ")})`);
   }
   const places = Object.fromEntries(
     isSame ? chosen.map((node) => [node, only[1] ?? ""]) : named,
   );
   const found = Object.keys(places);
   const stranger = found.find((node) => !nodes.includes(node));
-  if (stranger !== undefined) throw usage(`there is no node "${stranger}": ${nodes.join(", ")}`);
-  if (found.length !== 2) throw usage("a disk needs a place on each of two different nodes");
+  if (stranger !== undefined) {
+    throw usage(`there is no node "${stranger}"; the nodes are: ${nodes.join(", ")}`);
+  }
+  if (found.length !== 2) throw usage("a disk needs a location on each of two different nodes");
   return Object.fromEntries(found.map((node) => [node, placeOf(places[node] ?? "", hasSize)]));
 }
 
-/** Checks a place that somebody has named. With a size, a path outside /dev is a directory. */
+/** Checks a location that the user specified. With a size, a path outside /dev is a directory. */
 export function placeOf(text: string, hasSize: boolean): string {
   const isFolder = hasSize && text.startsWith("/") && !text.startsWith("/dev/");
   const place = isFolder ? `${text.replace(/\/+$/, "")}/` : text;
   if (!isPlace(place)) {
-    throw usage(`"${text}" is no device (/dev/…), volume group, or absolute path of a directory`);
+    throw usage(
+      `"${text}" is not a device (/dev/…), a volume group, or an absolute directory path`,
+    );
   }
-  if (isToBeMade(place) && !hasSize) throw usage("how large is the disk? --size 100G");
+  if (isToBeMade(place) && !hasSize) throw usage("specify the disk size, such as --size 100G");
   return place;
 }
 
@@ -176,7 +182,9 @@ function usage(why: string): ProblemError {
   return new ProblemError("cli.usage", why);
 }
 
-/** Waits until both nodes have set up their copies. Takes the disk back if one of them cannot. */
+/**
+ * Waits until both nodes have set up their copies. Removes the disk again if one of them cannot.
+ */
 async function untilCopied(cli: Cli, name: string): Promise<void> {
   const end = performance.now() + cli.waitMs;
   for (;;) {
@@ -190,9 +198,8 @@ async function untilCopied(cli: Cli, name: string): Promise<void> {
     if (disk?.isNew === false) return;
     if (performance.now() >= end || cli.io.signal.aborted) {
       await removeRecord(cli, name, { path: diskPath(name), version });
-      const why =
-        "not both nodes have set up a copy in time; they need this version of pentad, and " +
-        "must reach each other at TCP port 5420 and above";
+      const why = "at least one node did not set up its copy in time; both need this version of " +
+        "pentad, and must reach each other on TCP ports 5420 and above";
       throw new ProblemError("storage.no-copy", why);
     }
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
@@ -206,5 +213,5 @@ export function whyNoCopy(disk: ReplicatedDisk): string | null {
   const unequal = unequalDevices(disk);
   if (unequal === null) return null;
   const sizes = unequal.map(({ node, bytes }) => `${formatBytes(bytes)} on ${node}`).join(", ");
-  return `the devices have different sizes (${sizes}); if that is meant, name a size: --size`;
+  return `the devices have different sizes (${sizes}); if that is intended, specify --size`;
 }

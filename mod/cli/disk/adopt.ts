@@ -1,4 +1,4 @@
-/** `pentad disk adopt`: takes over a disk that DRBD has already, while it is in use. @module */
+/** `pentad disk adopt`: takes over an existing DRBD disk, while it is in use. @module */
 import { parseAddress } from "../../base/address.ts";
 import {
   diskPath,
@@ -31,19 +31,21 @@ export async function adoptDisk(
   { resource }: { readonly resource: boolean },
 ): Promise<void> {
   const refuse = (why: string) => new ProblemError("storage.no-adoption", why);
-  if (!isDiskName(name)) throw new ProblemError("cli.usage", `"${name}" is no name for a disk`);
+  if (!isDiskName(name)) throw new ProblemError("cli.usage", `"${name}" is not a valid disk name`);
   if ((await allDisks(cli)).has(name)) {
-    throw new ProblemError("storage.disk-exists", `there is a disk "${name}"`);
+    throw new ProblemError("storage.disk-exists", `disk "${name}" already exists`);
   }
   const xml = await runBounded(["drbdadm", "dump-xml", name], LIMITS).catch((error) => {
-    throw refuse(`drbdadm cannot be asked: ${error.message}`);
+    throw refuse(`cannot query drbdadm: ${error.message}`);
   });
   const found = parseResource(name, xml);
   if (typeof found === "string") throw refuse(found);
   const status = await runBounded(["drbdsetup", "status", name], LIMITS);
-  // Only then is it known which copy has all data: both.
+  // Only if both copies are UpToDate is it certain that each has all the data.
   const isWhole = / disk:UpToDate/.test(status) && / peer-disk:UpToDate/.test(status);
-  if (!isWhole) throw refuse("both copies must be connected and UpToDate: drbdadm status");
+  if (!isWhole) {
+    throw refuse("both copies must be connected and UpToDate; check with drbdadm status");
+  }
   const { members } = await cli.client.get<{ readonly members: readonly KnownNode[] }>(
     "/v1/config-members",
   );
@@ -55,14 +57,16 @@ export async function adoptDisk(
   });
   await untilDisk(cli, name, (_, seen) => seen !== undefined);
   cli.print.note(
-    `pentad now decides which copy is used; the former file is ${name}.res.before-pentad`,
+    `pentad now decides which copy is used; the previous file is kept as ${name}.res.before-pentad`,
   );
   if (!resource) return;
   await adoptResource(cli, name, disk.nodes);
-  cli.print.note("next, add what uses the disk, such as its file system, in a group behind it");
+  cli.print.note(
+    "next, add the resources that use the disk, such as its file system, after it in a group",
+  );
 }
 
-/** Describes a found resource as pentad's disk; or says why that is impossible. Pure. */
+/** Converts a DRBD resource to a pentad disk, or returns why that is impossible. Pure. */
 export function adopted(
   { minor, port, hosts }: FoundResource,
   nodes: readonly KnownNode[],
@@ -75,7 +79,7 @@ export function adopted(
   }));
   const stranger = named.find(({ node }) => node === undefined);
   if (stranger !== undefined) {
-    return `its host ${stranger.name || stranger.address} is no node of this cluster`;
+    return `its host ${stranger.name || stranger.address} is not a node of this cluster`;
   }
   const byNode = (pick: (host: typeof named[number]) => string) =>
     Object.fromEntries(named.map((host) => [host.node ?? "", pick(host)]));

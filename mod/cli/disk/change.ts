@@ -1,4 +1,8 @@
-/** Changes the file of a replicated disk, and waits until the nodes have done what it says. @module */
+/**
+ * Changes the file of a replicated disk, and waits until the nodes have applied the change.
+ *
+ * @module
+ */
 import {
   diskPath,
   parseDisk,
@@ -19,7 +23,10 @@ export interface StoredDisk {
   readonly version: number;
 }
 
-/** Reads a disk as a majority knows it. Throws if there is none, or if its file is damaged. */
+/**
+ * Reads a disk's file as confirmed by a majority. Throws if there is none, or if its file is
+ * damaged.
+ */
 export async function storedDisk(cli: Cli, name: string): Promise<StoredDisk> {
   const { text, version } = await readTreeFile(cli, diskPath(name));
   if (version === 0) throw new ProblemError("storage.no-disk", `there is no disk "${name}"`);
@@ -45,8 +52,8 @@ export async function changeDisk(
 }
 
 /**
- * Waits until a disk is in some state, and says how the copying goes. Ends with a problem if a node
- * reports that it cannot do its part, and with `node.timeout` if the time to wait is over.
+ * Waits until a disk reaches a given state, and reports the progress of copying. Throws a problem
+ * if a node reports that it cannot do its part, and `node.timeout` if the wait times out.
  */
 export async function untilDisk(
   cli: Cli,
@@ -63,7 +70,7 @@ export async function untilDisk(
       throw new ProblemError("storage.copy-unready", `${fault[0]}: ${fault[1]}`);
     }
     if (performance.now() >= end || cli.io.signal.aborted) {
-      const why = `the nodes continue without this command; see pentad disk show ${name}`;
+      const why = `the nodes continue in the background; see pentad disk show ${name}`;
       throw new ProblemError("node.timeout", why);
     }
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));

@@ -8,7 +8,7 @@ import {
 import type { Cli } from "../cli.ts";
 import { readRecords } from "../client/tree_file.ts";
 
-/** A disk by its name; null if its file cannot be read. */
+/** Disks by name; null if a disk's file cannot be read. */
 export type Disks = ReadonlyMap<string, ReplicatedDisk | null>;
 
 export async function allDisks(cli: Cli): Promise<Disks> {

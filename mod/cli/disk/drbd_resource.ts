@@ -1,5 +1,5 @@
 /**
- * Reads a resource that DRBD has already, as `drbdadm dump-xml` describes it (drbdadm(8)). The program
+ * Parses an existing DRBD resource from the output of `drbdadm dump-xml` (drbdadm(8)). The program
  * writes each element on a line of its own. Pure.
  *
  * @module
@@ -26,7 +26,8 @@ export function parseResource(name: string, xml: string): FoundResource | string
   const file = /<resource name="([^"]*)" conf-file-line="([^":]*):/.exec(xml);
   if (file?.[1] !== name) return `drbdadm does not describe a resource "${name}"`;
   if (file[2] !== `/etc/drbd.d/${name}.res`) {
-    return `it stands in ${file[2]}; move it into /etc/drbd.d/${name}.res, alone, on both hosts`;
+    return `it is defined in ${file[2]}; on both hosts, move it to its own file, ` +
+      `/etc/drbd.d/${name}.res`;
   }
   const hosts = [...xml.matchAll(/<host ([^>]*)>([\s\S]*?)<\/host>/g)];
   const [first, second, third] = hosts.map(([, attributes = "", body = ""]) => {
@@ -42,7 +43,7 @@ export function parseResource(name: string, xml: string): FoundResource | string
     };
   });
   if (first === undefined || second === undefined || third !== undefined) {
-    return `it has ${hosts.length} hosts, and pentad's disks have two`;
+    return `it has ${hosts.length} hosts, but a pentad disk has two`;
   }
   const both = [first, second];
   if (both.some(({ volumes }) => volumes !== 1)) return "it has more than one volume";
@@ -53,6 +54,6 @@ export function parseResource(name: string, xml: string): FoundResource | string
     return "its two hosts use different device numbers or ports";
   }
   const odd = both.find(({ device }) => !isDevicePath(device));
-  if (odd !== undefined) return `"${odd.device}" is no device below /dev`;
+  if (odd !== undefined) return `"${odd.device}" is not a device under /dev`;
   return { minor: first.minor, port: first.port, hosts: [first, second] };
 }

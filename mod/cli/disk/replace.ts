@@ -24,7 +24,7 @@ export async function moveCopy(cli: Cli, name: string, { from, to }: CopyMove): 
   }
   const user = status.resources.find((each) => each.id === `disk:${name}`)?.node ?? null;
   if (user === from && node !== from) {
-    const why = `${from} uses the disk; first: pentad ha migrate disk:${name}`;
+    const why = `${from} is using the disk; first run pentad ha migrate disk:${name}`;
     throw new ProblemError("storage.disk-used", why);
   }
   const size = status.disks?.find((each) => each.name === name)?.size_bytes ?? null;
@@ -32,20 +32,23 @@ export async function moveCopy(cli: Cli, name: string, { from, to }: CopyMove): 
     cli,
     name,
     (disk) => withCopyAt(disk, { from, node, place, size }),
-    `${node} gets a new copy in place of that of ${from}`,
+    `${node} gets a new copy to replace the one on ${from}`,
   );
   if (from !== node) await changeRule(cli, name, next.nodes);
   const other = next.nodes.find((each) => each !== node);
-  cli.print.note(`${other} copies the disk to ${node}; it can be used meanwhile`);
+  cli.print.note(`${other} is copying the disk to ${node}; you can use the disk in the meantime`);
   if (from !== node) cli.print.note(`${from} keeps its old copy until you delete it`);
   await untilDisk(cli, name, ({ current }) => current.length === 2).catch((error) => {
-    // Copying may take hours, and is a failure only for a user who has asked to wait for it.
+    // Copying may take hours, so a timeout is an error only if the user asked to wait.
     if (cli.waits || !isProblem(error, "node.timeout")) throw error;
-    cli.print.note(`the copying continues; see pentad disk show ${name}`);
+    cli.print.note(`copying continues in the background; see pentad disk show ${name}`);
   });
 }
 
-/** Describes a disk with one copy at another place, where it is empty first. Throws if data would be lost. Pure. */
+/**
+ * Returns the disk with one copy at a new location, where that copy is initially empty. Throws if
+ * data would be lost. Pure.
+ */
 export function withCopyAt(
   disk: ReplicatedDisk,
   { from, node, place, size }: {
@@ -59,17 +62,19 @@ export function withCopyAt(
   const usage = (why: string) => new ProblemError("cli.usage", why);
   const { [from]: old, ...others } = disk.devices;
   const { [from]: _, ...addresses } = disk.addresses;
-  if (old === undefined) throw usage(`${from} has no copy: ${disk.nodes.join(", ")}`);
-  if (others[node] !== undefined) throw usage(`${node} has the other copy`);
+  if (old === undefined) {
+    throw usage(`${from} has no copy; the copies are on ${disk.nodes.join(", ")}`);
+  }
+  if (others[node] !== undefined) throw usage(`${node} already has the other copy`);
   const current = disk.current.filter((each) => each !== from);
   if (current.length === 0) {
-    const why = `only ${from} has all data: wait until both copies are current`;
+    const why = `only ${from} has all the data: wait until both copies are current`;
     throw new ProblemError("storage.copy-unready", why);
   }
   const known = disk.size ?? size;
   const wanted = place ??
     (from === node ? old : isFilePath(old) || known !== null ? ANYWHERE : old);
-  // What a person names outside /dev is a directory, but the old place may be a file.
+  // A user-supplied path outside /dev is a directory, but the old location may be a file.
   const to = from === node && wanted === old ? old : placeOf(wanted, known !== null);
   return {
     ...disk,

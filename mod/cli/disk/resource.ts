@@ -8,16 +8,22 @@ import { isProblem } from "../client/config_change.ts";
 import { untilSettled } from "../client/outcome.ts";
 import { editTreeFile, removeTreeFile } from "../client/tree_file.ts";
 
-/** Both nodes look whether they write; a look that fails is repeated after a minute. */
+/**
+ * Time limit for adoption: both nodes check whether they are writing to the disk, and a failed
+ * check is retried after a minute.
+ */
 const ADOPT_MS = 300_000;
 
-/** Makes a resource that runs only on these nodes, because no other has a copy. */
+/** Creates a resource that runs only on these nodes, because no other node has a copy. */
 export async function addResource(cli: Cli, name: string, nodes: readonly string[]): Promise<void> {
   const path = await addStopped(cli, name, nodes);
   await cli.client.change("PATCH", path, { json: { state: "started" }, limitMs: cli.waitMs });
 }
 
-/** Like {@link addResource}; if one of the nodes writes to the disk already, it goes on doing so. */
+/**
+ * Like {@link addResource}; if one of the nodes is already writing to the disk, it continues to do
+ * so.
+ */
 export async function adoptResource(
   cli: Cli,
   name: string,
@@ -33,7 +39,10 @@ export async function adoptResource(
   await mark(null);
 }
 
-/** Adds the resource, and its rule before it may start. Returns the resource's URL. */
+/**
+ * Adds the resource in the stopped state, so that its rule exists before it starts. Returns the
+ * resource's URL.
+ */
 async function addStopped(cli: Cli, name: string, nodes: readonly string[]): Promise<string> {
   const id = `disk:${name}`;
   const post = (path: string, json: unknown) =>
@@ -49,10 +58,13 @@ export async function refuseResource(cli: Cli, name: string): Promise<void> {
   const { resources } = await cli.client.get<StatusDocument>("/v1/status");
   const id = `disk:${name}`;
   if (!resources.some((each) => each.id === id)) return;
-  throw new ProblemError("storage.disk-used", `remove its resource first: pentad ha remove ${id}`);
+  throw new ProblemError(
+    "storage.disk-used",
+    `remove its resource first with pentad ha remove ${id}`,
+  );
 }
 
-/** Removes the rule of a disk, if somebody has not done so already. */
+/** Removes the rule of a disk, unless it has already been removed. */
 export async function removeRule(cli: Cli, name: string): Promise<void> {
   await cli.client.change("DELETE", `/v1/ha/rules/${ruleOf(name)}`, {}).catch((error) => {
     if (!isProblem(error, "ha.no-such-rule")) throw error;
@@ -72,7 +84,7 @@ function ruleOf(name: string): string {
   return `disk-${name}`;
 }
 
-/** Removes the record of a disk, which is at this path, if it still has this version. */
+/** Removes the disk's record at the given path, if it still has the given version. */
 export async function removeRecord(
   cli: Cli,
   name: string,

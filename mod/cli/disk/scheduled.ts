@@ -12,7 +12,7 @@ import type { Cli } from "../cli.ts";
 import { readRecords, readTreeFile } from "../client/tree_file.ts";
 import { localDate } from "../output/status.ts";
 
-/** A copy by its name; null if its record cannot be read. */
+/** Copies by name; null if a copy's record cannot be read. */
 export type ScheduledCopies = ReadonlyMap<string, ScheduledCopy | null>;
 
 export async function allScheduled(cli: Cli): Promise<ScheduledCopies> {

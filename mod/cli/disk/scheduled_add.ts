@@ -1,4 +1,4 @@
-/** `pentad disk add NAME --every 15m --from PATH`: makes a scheduled copy. @module */
+/** `pentad disk add NAME --every 15m --from PATH`: creates a scheduled copy. @module */
 import { isDiskName } from "../../base/cluster/replicated_disk.ts";
 import {
   COPY_NODES_MAX,
@@ -19,14 +19,14 @@ import { isScheduled, readCopy } from "./scheduled.ts";
 
 const LOOK_MS = 500;
 
-/** What the user asks for. */
+/** The options given by the user. */
 export interface ScheduledRequest {
   /** Path of the subvolume or volume. */
   readonly from: string;
   readonly everyMs: Millis;
-  /** Null: twice the interval. */
+  /** Maximum acceptable data loss; null for twice the interval. */
   readonly maxLossMs: Millis | null;
-  /** The node that has the data; null for the node that answers. */
+  /** The node that has the data; null for the responding node. */
   readonly on: string | null;
   /** The nodes that receive it; null for all others. */
   readonly to: readonly string[] | null;
@@ -38,15 +38,15 @@ export async function addScheduled(
   name: string,
   request: ScheduledRequest,
 ): Promise<void> {
-  if (!isDiskName(name)) throw new ProblemError("cli.usage", `"${name}" is no name for a disk`);
+  if (!isDiskName(name)) throw new ProblemError("cli.usage", `"${name}" is not a valid disk name`);
   if ((await allDisks(cli)).has(name) || await isScheduled(cli, name)) {
-    throw new ProblemError("storage.disk-exists", `there is a disk "${name}"`);
+    throw new ProblemError("storage.disk-exists", `disk "${name}" already exists`);
   }
   const status = await cli.client.get<StatusDocument>("/v1/status");
   const copy = newCopy(status.nodes, request, Date.now());
   const others = Object.keys(copy.snapshots).filter((node) => node !== copy.source);
   cli.print.note(
-    `${others.join(", ")} will receive "${copy.path}" of ${copy.source} every ` +
+    `${others.join(", ")} will receive "${copy.path}" from ${copy.source} every ` +
       `${formatMillis(copy.everyMs)}; a takeover may lose up to ${formatMillis(copy.maxLossMs)}`,
   );
   if (request.dryRun) return;
@@ -69,17 +69,21 @@ export function newCopy(
   const source = on ?? nodes.find(({ self }) => self)?.name ?? "";
   const names = [...new Set([source, ...to ?? known])];
   const stranger = names.find((name) => !known.includes(name));
-  if (stranger !== undefined) throw usage(`there is no node "${stranger}": ${known.join(", ")}`);
+  if (stranger !== undefined) {
+    throw usage(`there is no node "${stranger}"; the nodes are: ${known.join(", ")}`);
+  }
   if (names.length < 2) throw usage("a copy needs a second node");
   if (names.length > COPY_NODES_MAX) {
-    throw usage(`at most ${COPY_NODES_MAX} nodes can have a copy; name them`);
+    throw usage(`at most ${COPY_NODES_MAX} nodes can have a copy; specify which ones`);
   }
   const path = from.replace(/\/+$/, "");
   if (!isCopyPath(path)) {
-    throw usage(`"${from}" must be an absolute path of letters, digits and . _ - + : @`);
+    throw usage(
+      `"${from}" must be an absolute path containing only letters, digits and . _ - + : @`,
+    );
   }
   if (path.startsWith("/dev/") && !isThinPath(path)) {
-    throw usage(`a logical volume has a path like /dev/vg0/shop, and "${from}" is none`);
+    throw usage(`"${from}" is not a logical volume path such as /dev/vg0/shop`);
   }
   return {
     ...{ path, everyMs, maxLossMs: maxLossMs ?? 2 * everyMs, since: now, source, term: 1 },
@@ -88,7 +92,7 @@ export function newCopy(
   };
 }
 
-/** Waits for the first transfers. Takes the copy back if a node cannot take part. */
+/** Waits for the first transfers. Removes the copy again if a node cannot take part. */
 async function untilSent(cli: Cli, name: string): Promise<void> {
   const end = performance.now() + cli.waitMs;
   for (;;) {
@@ -102,10 +106,12 @@ async function untilSent(cli: Cli, name: string): Promise<void> {
     if (snapshots.every((held) => held !== null)) return;
     if (performance.now() >= end || cli.io.signal.aborted) {
       if (snapshots.some((held) => held !== null)) {
-        return cli.print.note("the first transfer goes on; pentad disk list shows when it is over");
+        return cli.print.note(
+          "the first transfer is still running; pentad disk list shows when it is done",
+        );
       }
       await removeRecord(cli, name, { path: scheduledPath(name), version });
-      throw new ProblemError("storage.no-copy", "no snapshot was made in time");
+      throw new ProblemError("storage.no-copy", "no snapshot was created in time");
     }
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }

@@ -5,7 +5,7 @@ import type { Cli } from "../cli.ts";
 import { refuseResource, removeRecord, removeRule } from "./resource.ts";
 import { readCopy } from "./scheduled.ts";
 
-/** Ends the copying; the nodes keep what they have. */
+/** Stops the scheduled copying; the nodes keep their data. */
 export async function removeScheduled(cli: Cli, name: string): Promise<void> {
   const { copy, version } = await readCopy(cli, name);
   if (version === 0) throw new ProblemError("storage.no-disk", `there is no disk "${name}"`);
@@ -14,5 +14,5 @@ export async function removeScheduled(cli: Cli, name: string): Promise<void> {
   await removeRule(cli, name);
   if (copy === null) return;
   const folder = snapshotFolder(name, copy);
-  cli.print.note(`"${copy.path}" of ${copy.source} stays, and the snapshots in "${folder}"`);
+  cli.print.note(`"${copy.path}" on ${copy.source} and the snapshots in "${folder}" are kept`);
 }

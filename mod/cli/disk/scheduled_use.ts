@@ -1,4 +1,9 @@
-/** `pentad disk use` for a scheduled copy: a person accepts the loss that a takeover means. @module */
+/**
+ * `pentad disk use` for a scheduled copy: an administrator accepts the data loss that a takeover
+ * would cause.
+ *
+ * @module
+ */
 import { printScheduled, scheduledPath } from "../../base/cluster/scheduled_copy.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { formatMillis } from "../../base/time.ts";
@@ -21,24 +26,24 @@ export async function useScheduled(
   const { copy, version } = await readCopy(cli, name);
   if (copy === null) throw new ProblemError("storage.no-disk", `there is no disk "${name}"`);
   const id = `disk:${name}`;
-  if (copy.source === node) return cli.print.note(`${node} has the newest data already`);
+  if (copy.source === node) return cli.print.note(`${node} already has the newest data`);
   const held = new Map(Object.entries(copy.snapshots)).get(node) ?? null;
-  if (held === null) throw new ProblemError("storage.no-snapshot", `"${node}" has none`);
-  const loss = `what ${copy.source} wrote after ${localDate(held.at)} (${
+  if (held === null) throw new ProblemError("storage.no-snapshot", `"${node}" has no snapshot`);
+  const loss = `the data that ${copy.source} wrote after ${localDate(held.at)} (${
     formatMillis(Date.now() - held.at)
   } ago)`;
   if (!acceptLoss) {
     const { nodes } = await cli.client.get<StatusDocument>("/v1/status");
     const isUp = nodes.some((each) => each.name === copy.source && each.state === "online");
-    const better = isUp ? `; to lose nothing: pentad ha migrate ${id} ${node}` : "";
+    const better = isUp ? `; to avoid the loss, run pentad ha migrate ${id} ${node}` : "";
     throw new ProblemError("storage.would-lose", `${loss} would be lost${better}`);
   }
   await writeTreeFile(cli, scheduledPath(name), {
     bytes: printScheduled({ ...copy, accepted: { node, id: held.id } }),
-    ...{ version, reason: `disk ${name}: the loss of ${node}'s copy is accepted` },
+    ...{ version, reason: `disk ${name}: using the copy on ${node}, data loss accepted` },
   });
   await retryFailed(cli);
   cli.print.note(
-    `${node} may go on without ${loss}; if ${copy.source} comes back, it is kept there`,
+    `${node} may continue without ${loss}; if ${copy.source} comes back, that data is kept there`,
   );
 }

@@ -1,4 +1,9 @@
-/** `pentad disk use`: a person puts an old copy to use, because the newer one will not come back. @module */
+/**
+ * `pentad disk use`: lets an administrator switch to an old copy when the newer one will not come
+ * back.
+ *
+ * @module
+ */
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { formatMillis } from "../../base/time.ts";
@@ -13,9 +18,9 @@ export async function useCopy(
   { on, acceptLoss }: { readonly on: string; readonly acceptLoss: boolean },
 ): Promise<void> {
   const { disk } = await storedDisk(cli, name);
-  if (disk.current.includes(on)) return cli.print.note(`the copy of ${on} is current already`);
+  if (disk.current.includes(on)) return cli.print.note(`the copy on ${on} is already current`);
   const newer = disk.current.join();
-  const lost = `everything that was written after ${localDate(disk.at)} (${
+  const lost = `everything written after ${localDate(disk.at)} (${
     formatMillis(Math.max(0, Date.now() - disk.at))
   } ago) is missing there; only ${newer} has it`;
   if (!acceptLoss) {
@@ -25,17 +30,22 @@ export async function useCopy(
     cli,
     name,
     (before) => withLoss(before, on),
-    `${on} is used, and a loss accepted`,
+    `using ${on}, data loss accepted`,
   );
   await retryFailed(cli);
-  cli.print.note(`${on} is used from now on: ${lost}`);
-  cli.print.note(`${newer} keeps its copy apart, until: pentad disk replace ${name} --on ${newer}`);
+  cli.print.note(`the copy on ${on} is used from now on: ${lost}`);
+  cli.print.note(
+    `the copy on ${newer} is kept apart until you run pentad disk replace ${name} --on ${newer}`,
+  );
 }
 
-/** Describes a disk of which only the old copy of a node is used. Pure. */
+/** Returns the disk with the old copy on `node` as its only current copy. Pure. */
 export function withLoss(disk: ReplicatedDisk, node: string): ReplicatedDisk {
   if (!disk.nodes.includes(node)) {
-    throw new ProblemError("cli.usage", `${node} has no copy: ${disk.nodes.join(", ")}`);
+    throw new ProblemError(
+      "cli.usage",
+      `${node} has no copy; the copies are on ${disk.nodes.join(", ")}`,
+    );
   }
   const rejected = disk.nodes.filter((each) => each !== node);
   return { ...disk, current: [node], at: Date.now(), rejected, overwritten: [] };

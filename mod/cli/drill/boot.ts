@@ -15,10 +15,10 @@ import { untilDone } from "../client/outcome.ts";
 import { editTreeFile, makeFoldersAbove, readTreeFile } from "../client/tree_file.ts";
 import { localDate } from "../output/status.ts";
 
-/** A test ends earlier; another machine may be tested before. */
+/** Longer than a single test takes, because another virtual machine may be tested first. */
 const LIMIT_MS = 30 * 60_000;
 
-/** What the user asks for; without anything, the newest results are shown. */
+/** The options given by the user; with none, the latest results are shown. */
 export interface BootTestRequest {
   readonly machine: string | undefined;
   /** A time of day, or `off`. */
@@ -29,7 +29,7 @@ export async function testBoots(cli: Cli, { machine, nightly }: BootTestRequest)
   if (nightly !== undefined) {
     const minute = nightly === "off" ? null : minuteOf(nightly);
     if (minute === null && nightly !== "off") {
-      throw new ProblemError("cli.usage", `"${nightly}" is not a time such as 03:00, and not off`);
+      throw new ProblemError("cli.usage", `"${nightly}" is neither a time such as 03:00 nor off`);
     }
     await change(cli, (plan) => ({ ...plan, minute, since: Date.now() }));
   }
@@ -63,7 +63,7 @@ async function change(cli: Cli, edit: (plan: BootTestPlan) => BootTestPlan): Pro
   );
 }
 
-/** Returns the id of a machine that runs; `100` stands for `vm:100`. */
+/** Returns the id of a running virtual machine; `100` stands for `vm:100`. */
 async function machineNamed(cli: Cli, name: string): Promise<string> {
   const id = /^\d+$/.test(name) ? `vm:${name}` : name;
   const { resources } = await cli.client.get<StatusDocument>("/v1/status");
@@ -76,7 +76,7 @@ async function machineNamed(cli: Cli, name: string): Promise<string> {
   if (found.state === "started") return id;
   throw new ProblemError(
     "cli.usage",
-    `${id} is ${found.state}; only a machine that runs is tested`,
+    `${id} is ${found.state}; only a running machine can be tested`,
   );
 }
 
@@ -95,7 +95,7 @@ function show(cli: Cli, { minute, results }: BootTestPlan): void {
   }
   cli.print.note(
     minute === null
-      ? "no tests at night; to switch them on: pentad drill boot --nightly 03:00"
+      ? "nightly tests are off; enable them with pentad drill boot --nightly 03:00"
       : `each copy is tested every night at ${timeText(minute)}`,
   );
   if (all.length === 0) return;

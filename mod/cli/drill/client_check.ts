@@ -1,6 +1,6 @@
 /**
- * Runs an administrator's own check again and again during a drill, to find out for how long a
- * service does not answer those who use it.
+ * Runs an administrator's own check repeatedly during a drill, to measure how long a service is
+ * unavailable to its clients.
  *
  * @module
  */
@@ -10,7 +10,7 @@ const AGAIN_MS = 500;
 /** A check that takes longer has failed: a client would not wait either. */
 const LIMIT_MS = 5000;
 
-/** When a service did not answer, counted from the beginning of the drill. */
+/** The period in which a service did not respond, relative to the start of the drill. */
 export interface Outage {
   readonly fromMs: Millis;
   /** Null if it still does not answer. */
@@ -22,7 +22,7 @@ export class LongestOutage {
   #longest: Outage | null = null;
   #current: Outage | null = null;
 
-  /** Takes the result of a check that began at `ms`. */
+  /** Records the result of a check that began at `ms`. */
   note(answers: boolean, ms: Millis): void {
     if (!answers) this.#current ??= { fromMs: ms, toMs: null };
     else if (this.#current !== null) {
@@ -42,7 +42,7 @@ function lengthOf(outage: Outage | null): Millis {
   return outage === null ? 0 : (outage.toMs ?? Infinity) - outage.fromMs;
 }
 
-/** Repeats a command of the shell until `signal` aborts. */
+/** Runs a shell command repeatedly until `signal` aborts. */
 export async function repeatCheck(
   command: string,
   signal: AbortSignal,

@@ -6,7 +6,7 @@ import { isThere, profileOf, type Warning, warningsOf } from "../../explain/mod.
 import type { StatusDocument } from "../../node/view.ts";
 import type { Simulation } from "../../sim/mod.ts";
 
-/** When each step of a takeover is complete, counted from the death of the node. */
+/** When each step of a takeover is complete, counted from the node failure. */
 export interface Move {
   readonly id: string;
   readonly to: string;
@@ -22,7 +22,7 @@ export interface DrillPlan {
   /** The resources that run on the node. */
   readonly resources: readonly string[];
   readonly moves: readonly Move[];
-  /** Why nothing moves although resources run on the node; null if they do. */
+  /** Why nothing moves although resources run on the node; null if they do move. */
   readonly stays: string | null;
 }
 
@@ -53,9 +53,9 @@ export function lengthOf(status: StatusDocument, moves: readonly Move[]): number
 }
 
 /**
- * Returns why a drill must not begin now; null if it may. In a cluster in which something is wrong
- * already, one more failure does harm, and its report would not say what a drill is meant to tell.
- * `accepted`: an administrator accepts warnings, though not anything worse.
+ * Returns why a drill must not begin now; null if it may. If the cluster is already unhealthy,
+ * another failure would do harm, and the report would be misleading. If `accepted` is true,
+ * warnings are tolerated, but nothing more severe.
  */
 export function obstacleIn(
   status: StatusDocument,
@@ -64,7 +64,7 @@ export function obstacleIn(
 ): string | null {
   const { quorate, config, ha, nodes } = status;
   if (!quorate || !config.writable) return "the cluster has no quorum";
-  if (ha.mode !== "armed") return `HA is ${ha.mode}, so nothing would take over: pentad ha arm`;
+  if (ha.mode !== "armed") return `HA is ${ha.mode}, so nothing would take over: run pentad ha arm`;
   const away = nodes.find(({ state }) => !isThere(state));
   if (away !== undefined) return `${away.name} is ${away.state}: one node at a time`;
   if (nodes.find((each) => each.name === name)?.state === "maintenance") {
@@ -77,13 +77,13 @@ export function obstacleIn(
   const counts = ({ grade }: Warning) => grade === "bad" || !accepted;
   const [warning] = warningsOf(status).filter(counts);
   if (warning === undefined) return null;
-  const accept = warning.grade === "bad" ? "" : ", or accept it: --accept-risk=warnings";
+  const accept = warning.grade === "bad" ? "" : ", or accept it with --accept-risk=warnings";
   return `${warning.what}; fix this first${accept}: ${warning.fix}`;
 }
 
 /**
  * Returns what the cluster would lose without the node; null if it would lose nothing. Resources in
- * `lost` run nowhere even now.
+ * `lost` are already down.
  */
 export function lossIn(
   { quorate, resources }: Pick<Simulation, "quorate" | "resources">,
@@ -98,9 +98,9 @@ export function lossIn(
   return `no other node would run ${all}`;
 }
 
-/** The same plan for a node that is back after `ms`: what moves only later does not move. */
+/** The same plan for a node that returns after `ms`: moves that would happen later are dropped. */
 export function within(plan: DrillPlan, ms: Millis): DrillPlan {
   const moves = plan.moves.filter(({ deadMs }) => deadMs <= ms);
   if (moves.length === plan.moves.length) return plan;
-  return { ...plan, moves, stays: `${plan.node} is back before its death is proven` };
+  return { ...plan, moves, stays: `${plan.node} will be back before its death is proven` };
 }

@@ -1,6 +1,6 @@
 /**
- * Checks whether this host has what a resource needs to start. A missing program is the most frequent
- * reason why a takeover fails that worked in theory.
+ * Checks whether this host has what a resource needs to start. A missing program is the most common
+ * cause of an unexpected takeover failure.
  *
  * @module
  */
@@ -9,14 +9,14 @@ import { startFault } from "../../host/linux/process/session.ts";
 import { systemctl } from "../../host/linux/system/systemd.ts";
 
 const OCF_AGENTS = "/usr/lib/ocf/resource.d";
-/** Proxmox VE's program runs a virtual machine if the host has it. */
+/** Virtual machines are run by Proxmox VE's `qm` if it is installed, otherwise by QEMU directly. */
 const VM_PROGRAMS = [["qm"], ["qemu-system-x86_64"]];
 
 type Properties = Readonly<Record<string, string>>;
 
 /**
- * Returns why this host could not start a resource; null if nothing is missing, as far as that shows
- * without starting it.
+ * Returns why this host could not start a resource; null if nothing is missing, as far as can be
+ * determined without starting it.
  */
 export async function missingHere(id: string, properties: Properties): Promise<string | null> {
   const [kind, name = ""] = id.split(/:(.*)/s);
@@ -28,7 +28,10 @@ export async function missingHere(id: string, properties: Properties): Promise<s
   return faults.includes(null) ? null : faults[0] ?? null;
 }
 
-/** The commands one of which must be there; none if nothing has to be installed. */
+/**
+ * Returns alternative commands, at least one of which must exist; empty if nothing has to be
+ * installed.
+ */
 function commandsOf(kind: string, properties: Properties): readonly (readonly string[])[] {
   switch (kind) {
     case "exec":

@@ -1,8 +1,8 @@
 /**
- * Judges whether a takeover would work, without letting anything fail. Pure.
+ * Assesses whether a takeover would work, without causing a failure. Pure.
  *
- * It checks each step of a takeover that can be checked while everything runs, and says what remains
- * untested.
+ * It checks each step of a takeover that can be checked while everything is running, and reports
+ * what remains untested.
  *
  * @module
  */
@@ -30,19 +30,20 @@ export interface Scene {
     readonly test: { readonly verdict: string } | null;
   }[];
   /**
-   * What the answering host lacks to start the resources that would move to it: null for those that
-   * lack nothing. Other hosts cannot be checked from here.
+   * For each resource that would move to the responding host, what that host lacks to start it;
+   * null if nothing is missing. Other hosts cannot be checked from here.
    */
   readonly missing: ReadonlyMap<string, string | null>;
   /** How long resources took to start in earlier takeovers. */
   readonly starts: ReadonlyMap<string, Millis>;
 }
 
-/** A node with less free memory than this part may not be able to start more. */
+/** A node that uses more than this fraction of its memory may be unable to start more resources. */
 const MEMORY_MAX = 0.95;
-/** What no rehearsal finds out. */
+/** The things that a rehearsal cannot verify. */
 export const UNTESTED = "not tested: whether the services start on the other node, whether their " +
-  "clients find them there, and whether a dead node really falls silent; pentad drill kill shows it";
+  "clients find them there, and whether a dead node really falls silent; " +
+  "run pentad drill kill to test that";
 
 /** Returns one finding for each step of the takeover. */
 export function findingsOf(scene: Scene): readonly Finding[] {
@@ -59,17 +60,17 @@ export function findingsOf(scene: Scene): readonly Finding[] {
           "quorum",
           `without ${node.name}, only ${left} of ${needed} votes remain`,
         ] as const,
-        "add a third vote: pentad storage witness set PLACE",
+        "add a third vote with pentad storage witness set PLACE",
       ),
     isProven ? well("proof", `its death would be proven ${takeoverText(proofs)}`) : ill(
       "fail",
       "proof",
-      "only a person could confirm its death",
-      "give it a watchdog: pentad check",
+      "only an administrator could confirm its death",
+      "give it a watchdog; see pentad check",
     ),
     ...devices.filter((each) => each.node === node.name).map(({ name, state, why }) =>
       state === "on"
-        ? well("fence-device", `${name} answers, and reports that ${node.name} has power`)
+        ? well("fence-device", `${name} responds and reports that ${node.name} has power`)
         : ill("warn", "fence-device", `${name}: ${why || state}`, `pentad node fence-device show`)
     ),
     ...disks.map(ofDisk),
@@ -93,7 +94,7 @@ function ofMove({ status, starts, missing }: Scene, { id, to }: Move): Finding {
   const lack = missing.get(id);
   if (typeof lack === "string") {
     const what = `${id} could not start on ${to}: ${lack}`;
-    return ill("fail", "resource", what, `install on ${to} what it needs`);
+    return ill("fail", "resource", what, `install what it needs on ${to}`);
   }
   const memory = status.nodes.find(({ name }) => name === to)?.memory ?? 0;
   if (memory > MEMORY_MAX) {
@@ -105,8 +106,8 @@ function ofMove({ status, starts, missing }: Scene, { id, to }: Move): Finding {
   const start = starts.get(id);
   const took = start === undefined
     ? "; how long that takes is not known yet"
-    : `; that took ${formatMillis(start)} the last time`;
-  const program = lack === null ? ", which has its program" : "";
+    : `; that took ${formatMillis(start)} last time`;
+  const program = lack === null ? ", where its program is installed" : "";
   return well("resource", `${id} would start on ${to}${program}${took}`);
 }
 
@@ -120,7 +121,7 @@ export function verdictOf(
     return { result: "failed", said: `would not have worked: ${failure.what}` };
   }
   const times = moves.map(({ id, startedMs }) => startedMs + (starts.get(id) ?? 0));
-  // Without a resource there, the proof of the death is all that takes time.
+  // If the node runs no resources, only proving its death takes time.
   const proof = Math.min(
     ...(node.proofs ?? []).filter((each) => each.proof !== "storage").map(({ in_ms }) => in_ms),
   );

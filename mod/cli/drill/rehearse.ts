@@ -1,4 +1,4 @@
-/** `pentad drill rehearse`: whether a takeover would work, without letting anything fail. @module */
+/** `pentad drill rehearse`: whether a takeover would work, without causing a failure. @module */
 import {
   type DrillSchedule,
   nextInTurn,
@@ -34,8 +34,9 @@ interface Verdict {
 }
 
 /**
- * Rehearses the death of a node; without a name, of the one whose turn it is. `isRecorded`: the
- * result becomes that of the scheduled rehearsal, which all nodes write into their events.
+ * Rehearses the failure of the named node, or by default of the next node in turn. If `isRecorded`
+ * is true, the result is stored as that of the scheduled rehearsal, and every node logs it as an
+ * event.
  */
 export async function rehearseDrill(
   cli: Cli,
@@ -87,7 +88,9 @@ async function judge(cli: Cli, status: StatusDocument, name: string): Promise<Ve
   }
 }
 
-/** Reads what a takeover needs: fence devices, shared disks, and the times of earlier ones. */
+/**
+ * Reads what a takeover needs: fence devices, shared disks, and the durations of earlier takeovers.
+ */
 async function meansOf(
   cli: Cli,
   { node: self }: StatusDocument,
@@ -108,7 +111,7 @@ async function meansOf(
   return { devices, disks: view.disks ?? [], starts: startsIn(events), missing };
 }
 
-/** Stores the result, unless somebody has changed the schedule, or another node was faster. */
+/** Stores the result, unless the schedule has been changed or another node was faster. */
 async function record(cli: Cli, schedule: DrillSchedule, version: number): Promise<void> {
   const what = { bytes: printSchedule(schedule), version, reason: "the scheduled rehearsal" };
   try {

@@ -1,6 +1,7 @@
 /**
- * Carries out a drill from another node: shows what will happen, asks for consent, gives the order,
- * follows what happens, and reports it. If this command ends early, the drill ends all the same.
+ * Carries out a drill from another node: shows what will happen, asks for confirmation, requests
+ * the drill, monitors it, and reports the result. The drill runs to completion even if this command
+ * exits early.
  *
  * @module
  */
@@ -33,9 +34,9 @@ import { type DrillPlan, lengthOf, lossIn, movesIn, obstacleIn, within } from ".
 import { type Away, resultOf, Timeline } from "./timeline.ts";
 
 const LOOK_MS = 200;
-/** How long the node may take to answer the order. */
+/** How long the node may take to respond to the drill request. */
 const ANSWER_MS = 10_000;
-/** How long a node may take to return after a drill: longer if its host starts again. */
+/** How long a node may take to return after a drill: longer if its host reboots. */
 const BACK_MS = { daemon: 120_000, host: 1_800_000 } as const;
 
 /** The options of a drill. */
@@ -58,7 +59,7 @@ export async function runDrill(
   const node = victimIn(status, name);
   const full = await planOf(cli, { status, kind, node }, options.acceptWarnings);
   const seconds = options.seconds ?? Math.min(DRILL_SECONDS.max, lengthOf(status, full.moves));
-  // How long the restart of a whole host takes is not known.
+  // The duration of a host reboot is unknown.
   const plan = kind === "kill" && !options.keepHost ? full : within(full, 1000 * seconds);
   const what = drillText({ kind, node: name, seconds, host: !options.keepHost });
   tellPlan(cli, plan, { what, isReset: kind === "kill" && !options.keepHost });
@@ -69,7 +70,7 @@ export async function runDrill(
   }
   if (!options.yes) throw new ProblemError("ha.drill-consent", what);
   if (options.check !== undefined && !await succeeds(options.check)) {
-    throw new ProblemError("ha.drill-unsafe", `the check fails already: ${options.check}`);
+    throw new ProblemError("ha.drill-unsafe", `the check is already failing: ${options.check}`);
   }
   const drill = await order(cli, {
     ...{ kind, node: name, boot: node.boot ?? "", seconds, host: !options.keepHost },
@@ -81,7 +82,7 @@ export async function runDrill(
   await report(cli, { plan, drill, timeline, outage });
 }
 
-/** The node of a drill; throws if it cannot be one. */
+/** Returns the target node of a drill; throws if the node is not a valid target. */
 function victimIn({ nodes }: StatusDocument, name: string): NodeStatus {
   const node = nodes.find((each) => each.name === name);
   if (node === undefined) {
@@ -92,7 +93,8 @@ function victimIn({ nodes }: StatusDocument, name: string): NodeStatus {
     );
   }
   if (!node.self) return node;
-  const why = `"${name}" is this node, which could not tell what happens: use another node`;
+  const why =
+    `"${name}" is this node, which cannot observe its own failure: run the drill from another node`;
   throw new ProblemError("ha.node-unfit", why);
 }
 
@@ -125,7 +127,10 @@ export async function planOf(
   return { ...plan, moves: movesIn(result), stays: null };
 }
 
-/** True if the witness is reached over the network, which a cut interrupts, too. */
+/**
+ * True if the witness is reached over the network, so that cutting off the node also cuts it off
+ * from the witness.
+ */
 async function hasFarWitness(cli: Cli): Promise<boolean> {
   const { place = null } = await cli.client.get<Partial<WitnessState>>("/v1/storage/witness");
   return place !== null;
@@ -140,13 +145,13 @@ function tellPlan(
   cli.print.line(what);
   if (kind === "hang") {
     cli.print.line(
-      "if systemd or the watchdog brings it back earlier, its resources start there again",
+      "if systemd or the watchdog brings it back earlier, its resources restart there",
     );
   }
   if (isReset) {
     cli.print.line(
       "this is like a power cut for everything on that host; with --keep-host, or if it has no " +
-        "watchdog device, only pentad and its resources end",
+        "watchdog device, only pentad and its resources are killed",
     );
   }
   if (stays !== null) cli.print.line(`nothing moves: ${stays}`);
@@ -158,7 +163,7 @@ function tellPlan(
   );
 }
 
-/** Gives the order, and returns it as the node has accepted it. */
+/** Requests the drill, and returns it as accepted by the node. */
 async function order(cli: Cli, drill: Drill): Promise<Drill> {
   const { text, version } = await readTreeFile(cli, DRILL_FILE);
   const former = parseDrill(encodeText(text));
@@ -173,12 +178,12 @@ async function order(cli: Cli, drill: Drill): Promise<Drill> {
     const now = await readHere(cli);
     const answer = now.drill;
     if (answer?.at !== drill.at || answer.node !== drill.node) {
-      throw new ProblemError("ha.drill-refused", "somebody else has ordered another drill");
+      throw new ProblemError("ha.drill-refused", "another user has requested a different drill");
     }
     if (answer.state === "begun") return answer;
     if (answer.state !== "ordered") throw new ProblemError("ha.drill-refused", answer.said);
     if (performance.now() > end && await withdraw(cli, now.version)) {
-      const why = `"${drill.node}" did not answer; a version that knows no drills never does`;
+      const why = `"${drill.node}" did not answer; its version may not support drills`;
       throw new ProblemError("ha.drill-refused", why);
     }
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
@@ -186,8 +191,8 @@ async function order(cli: Cli, drill: Drill): Promise<Drill> {
 }
 
 /**
- * Reads the file as this node has it: in a cluster of two, the drill may have ended the quorum by
- * now.
+ * Reads this node's local copy of the file: a two-node cluster may already have lost its quorum
+ * because of the drill.
  */
 async function readHere(
   cli: Cli,
@@ -197,7 +202,7 @@ async function readHere(
   return { drill: parseDrill(bytes), version };
 }
 
-/** Removes an order; returns false if the node has answered it meanwhile. */
+/** Withdraws a drill request; returns false if the node has responded in the meantime. */
 async function withdraw(cli: Cli, version: number): Promise<boolean> {
   try {
     const headers = { "If-Match": `"${version}"`, "Pentad-Reason": "the node did not answer" };
@@ -209,7 +214,7 @@ async function withdraw(cli: Cli, version: number): Promise<boolean> {
   }
 }
 
-/** How the node goes away, and what must bring it back. */
+/** How the node fails, and what must bring it back. */
 function awayIn(
   status: StatusDocument,
   { armed }: NodeStatus,
@@ -220,7 +225,7 @@ function awayIn(
   return { ms: 1000 * seconds, boot, restarts: kind === "kill", resetMs };
 }
 
-/** Follows the drill to its end; returns for how long the service did not answer `check`. */
+/** Follows the drill to its end; returns how long the service failed `check`. */
 async function follow(
   cli: Cli,
   { drill, timeline, check }: {
@@ -275,7 +280,7 @@ async function report(cli: Cli, course: Course): Promise<void> {
   const lessons = [
     ...timeline.lessons(),
     ...(outage?.toMs === null
-      ? [{ what: "the service does not answer the check", fix: "pentad explain" }]
+      ? [{ what: "the service still fails the check", fix: "pentad explain" }]
       : []),
   ];
   const result = resultOf(timeline, lessons);
@@ -322,6 +327,6 @@ async function store(cli: Cli, drill: Drill): Promise<void> {
     await writeTreeFile(cli, DRILL_FILE, { bytes, version, reason: "the drill is over" });
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error;
-    cli.print.note(`the result is not in the events of the cluster: ${error.problem.why}`);
+    cli.print.note(`the result was not recorded in the cluster's events: ${error.problem.why}`);
   }
 }

@@ -17,10 +17,10 @@ import { makeFoldersAbove, readTreeFile, writeTreeFile } from "../client/tree_fi
 import { localDate } from "../output/status.ts";
 
 const DAYS = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
-/** Early enough to be read at the beginning of the working day. */
+/** Default time of day: early enough for the result to be ready at the start of the working day. */
 const MINUTE = 4 * 60;
 
-/** What the user asks for; without anything, the schedule is switched on, or stays as it is. */
+/** The options given by the user; with none, the schedule is enabled or left unchanged. */
 export interface ScheduleRequest {
   readonly what: "monthly" | "weekly" | "off" | "show" | undefined;
   readonly day: number | undefined;
@@ -50,7 +50,7 @@ export async function scheduleDrills(cli: Cli, ask: ScheduleRequest): Promise<vo
   show(cli, next);
 }
 
-/** Returns the schedule that follows from a request; the same object if nothing changes. Pure. */
+/** Returns the schedule that results from a request; the same object if nothing changes. Pure. */
 export function scheduleFor(
   { what, day, at }: ScheduleRequest,
   now: DrillSchedule | null,
@@ -80,7 +80,9 @@ function show(cli: Cli, schedule: DrillSchedule | null): void {
     });
   }
   if (schedule === null || next === null) {
-    return cli.print.line("no rehearsal is scheduled; pentad drill schedule monthly changes that");
+    return cli.print.line(
+      "no rehearsal is scheduled; schedule one with pentad drill schedule monthly",
+    );
   }
   const { every, day, minute, last } = schedule;
   const when = every === "month" ? `on day ${day} of each month` : `each ${DAYS[day - 1]}`;

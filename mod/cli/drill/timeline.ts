@@ -1,16 +1,16 @@
-/** Follows a drill from another node, and judges it. Pure. @module */
+/** Monitors a drill from another node, and evaluates it. Pure. @module */
 import { formatMillis, type Millis } from "../../base/time.ts";
 import { isThere } from "../../explain/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { DrillPlan } from "./plan.ts";
 
-/** What went wrong, and what helps. */
+/** What went wrong, and how to fix it. */
 export interface Lesson {
   readonly what: string;
   readonly fix: string;
 }
 
-/** A resource that ran on the node of the drill. */
+/** A resource that ran on the drill's target node. */
 export interface Service {
   readonly id: string;
   /** The node that took over, and when; null if none has. */
@@ -25,7 +25,7 @@ export interface Phases {
   readonly backMs: Millis | null;
 }
 
-/** How a node goes away in a drill. */
+/** How a node fails in a drill. */
 export interface Away {
   readonly ms: Millis;
   /** Its incarnation before the drill. */
@@ -36,7 +36,7 @@ export interface Away {
   readonly resetMs: Millis | null;
 }
 
-/** A phase that took longer than this factor and this time on top was too slow. */
+/** A phase is too slow if it exceeds its expected duration times `factor`, plus `ms`. */
 const SLOW = { factor: 1.25, ms: 3000 } as const;
 
 /** The course of one drill. */
@@ -66,7 +66,7 @@ export class Timeline {
     });
   }
 
-  /** Takes the status at `ms`. */
+  /** Records the status at `ms`. */
   look(status: StatusDocument, ms: Millis): void {
     const { node: name, resources } = this.#plan;
     this.#last = status;
@@ -83,13 +83,13 @@ export class Timeline {
         this.#services.set(id, { to, startedMs: ms });
       }
     }
-    // Its incarnation is unknown while nobody hears it.
+    // Its incarnation is unknown while no node hears from it.
     if ((node?.boot ?? this.#away.boot) !== this.#away.boot) this.#hasRestarted = true;
     const isReturned = this.#hasRestarted || (!this.#away.restarts && ms >= this.#away.ms);
     if (isHere && isReturned) this.#backMs ??= ms;
   }
 
-  /** True once the node is back, and everything that should run does. */
+  /** True once the node is back, and everything that should be running is running. */
   get isOver(): boolean {
     return this.#backMs !== null && this.#last !== null && this.#last.quorate &&
       this.#missing.length === 0;
@@ -109,12 +109,12 @@ export class Timeline {
     if (!this.#hadQuorum) {
       add(
         "the other nodes lost their quorum",
-        "add a third vote: pentad storage witness set PLACE",
+        "add a third vote with pentad storage witness set PLACE",
       );
     }
     for (const { id, to, startedMs, deadMs } of moves) {
       const real = this.#services.get(id);
-      // Whoever is back before its death is proven runs its resources again itself.
+      // A node that returns before its death is proven restarts its own resources.
       if (real === undefined && (this.#backMs ?? Infinity) < deadMs) continue;
       if (real === undefined) {
         add(`${id} did not start on another node`, `pentad explain ${id}`);
@@ -124,7 +124,7 @@ export class Timeline {
       const start = [real.startedMs - proof[0], startedMs - deadMs] as const;
       if (isSlow(...start)) {
         const what = `${id} took ${formatMillis(start[0])} to start on ${real.to ?? to}`;
-        add(what, `look for what it waits for: pentad ha log ${id}`);
+        add(what, `check what it was waiting for with pentad ha log ${id}`);
       }
     }
     const [first] = moves;
@@ -137,14 +137,14 @@ export class Timeline {
     if (moves.length > 0 && this.#detectedMs === null && !this.#hasRestarted) {
       return [{
         what: `${node} did not fail`,
-        fix: `look for the reason: pentad events, on ${node}`,
+        fix: `find the reason with pentad events on ${node}`,
       }];
     }
     if (resetMs !== null && ms > resetMs && this.#backMs !== null && !this.#hasRestarted) {
-      add(`the watchdog of ${node} did not reset it`, `pentad check, on ${node}`);
+      add(`the watchdog of ${node} did not reset it`, `run pentad check on ${node}`);
     }
     if (this.#backMs === null) {
-      add(`${node} is not back`, `look at its console, and at journalctl -u pentad there`);
+      add(`${node} has not come back`, `check its console, and run journalctl -u pentad there`);
     }
     for (const { id, state } of this.#missing) add(`${id} is ${state}`, `pentad explain ${id}`);
     return found;
@@ -161,7 +161,7 @@ export function resultOf(
   lessons: readonly Lesson[],
 ): string {
   const [first] = lessons;
-  if (first !== undefined) return `did not go as it should: ${first.what}`;
+  if (first !== undefined) return `did not go as expected: ${first.what}`;
   const last = Math.max(0, ...services.map(({ startedMs }) => startedMs ?? 0));
   if (last > 0) return `worked, ${Math.round(last / 1000)} s`;
   const seconds = Math.round((phases.backMs ?? 0) / 1000);

@@ -1,7 +1,7 @@
 /**
- * Takes over what another cluster manager runs, where it runs, without a restart. Each node checks by
- * itself that the old manager has ended there, so two managers never run one service. Each step can be
- * repeated: the marks in `ha/resources.cfg` say how far it got.
+ * Takes over another cluster manager's resources in place, without restarting them. Each node
+ * independently checks that the old manager has stopped there, so two managers never run one
+ * service. Every step can be rerun: markers in `ha/resources.cfg` record the progress.
  *
  * @module
  */
@@ -17,16 +17,16 @@ import { askPacemaker, DISCONNECTED } from "../shadow/observe/programs.ts";
 import { applyImport, tryImport } from "./apply.ts";
 import type { Plan } from "./plan.ts";
 
-/** The program that must have ended on each node. */
+/** The program that must have exited on each node. */
 const PROGRAMS = { keepalived: "keepalived", Pacemaker: "pacemakerd" } as const;
 const GUEST = /^(vm|ct):/;
 /** Kinds of resources that can be taken over while they run. */
 const KINDS: readonly string[] = ["ip", "systemd", "ocf"];
-/** Enough for a person to end the old cluster manager on all nodes. */
+/** Long enough for an administrator to stop the old cluster manager on all nodes. */
 const LIMIT_MS: Millis = 15 * 60_000;
 
 const MAINTENANCE = "crm_attribute --name maintenance-mode --update true";
-/** How the old cluster manager ends without ending what it started. */
+/** How to stop the old cluster manager without stopping its resources. */
 const STEPS: Readonly<Record<keyof typeof PROGRAMS, readonly string[]>> = {
   keepalived: [
     "on all hosts but the one that has the addresses: systemctl disable --now keepalived",
@@ -54,8 +54,8 @@ export async function adoptPlan(
 }
 
 /**
- * Says what {@link adoptPlan} would do with each resource, and what a person would have to do for it;
- * changes nothing.
+ * Reports what {@link adoptPlan} would do with each resource, and which steps an administrator
+ * would have to take; changes nothing.
  */
 export async function previewAdoption(
   cli: Cli,
@@ -93,7 +93,7 @@ export interface Previewed {
   readonly would: string;
 }
 
-/** The cluster manager that has to end; throws if the plan has nothing to take over. */
+/** The cluster manager that has to be stopped; throws if the plan has nothing to take over. */
 function formerOf({ origin, resources }: Plan): keyof typeof PROGRAMS {
   if ((origin === "keepalived" || origin === "Pacemaker") && resources.length > 0) return origin;
   const why = `the configuration of ${origin} contains no resource that pentad could run`;
@@ -112,7 +112,9 @@ async function adoptServices(cli: Cli, plan: Plan): Promise<readonly string[]> {
   await arm(cli);
   const { marked: waiting } = await adoptionHere(cli);
   if (waiting.length > 0) {
-    cli.print.note(`${waiting.join(", ")}: taken over as soon as ${origin} has ended on all nodes`);
+    cli.print.note(
+      `${waiting.join(", ")}: will be taken over as soon as ${origin} has stopped on all nodes`,
+    );
     for (const [at, step] of STEPS[origin].entries()) cli.print.note(`${at + 1}. ${step}`);
     await untilDone(cli, () => lookAt(cli, waiting), LIMIT_MS);
     await editTreeFile(cli, RESOURCES_FILE, finishedAdoption, `taken over from ${origin}`);
@@ -121,20 +123,21 @@ async function adoptServices(cli: Cli, plan: Plan): Promise<readonly string[]> {
 }
 
 /**
- * Takes over the guests that Proxmox VE's HA manager has. It keeps no guest from running when it loses
- * it, so HA here stays disarmed only until it has lost them all.
+ * Takes over the guests of Proxmox VE's HA manager. A guest keeps running when it is removed from
+ * that manager, so pentad's HA stays disarmed only until all guests have been removed.
  */
 async function adoptGuests(cli: Cli, plan: Plan, folder: string): Promise<readonly string[]> {
   const file = `${folder}/${RESOURCES_FILE}`;
   if (!await Deno.stat(`${folder}/nodes`).then((found) => found.isDirectory, () => false)) {
-    const why = `"${folder}" is a copy, which does not show what its HA manager still has; ` +
-      "name /etc/pve on a node of Proxmox VE";
+    const why = `"${folder}" is a copy, which does not show what the HA manager still manages; ` +
+      `specify /etc/pve on a Proxmox VE node`;
     throw new ProblemError("import.no-adoption", why);
   }
-  // Only pentad's own decisions have this field. Its resources must not be removed from it.
+  // Only pentad's manager writes this field. The user must not be told to remove resources from
+  // pentad's own tree.
   const status = await Deno.readTextFile(`${folder}/ha/manager_status`).catch(() => "");
   if (/"form":/.test(status)) {
-    const why = `"${folder}" is the tree of this cluster, and not that of Proxmox VE`;
+    const why = `"${folder}" is this cluster's own tree, not Proxmox VE's`;
     throw new ProblemError("import.no-adoption", why);
   }
   const before = await adoptionHere(cli);
@@ -143,7 +146,7 @@ async function adoptGuests(cli: Cli, plan: Plan, folder: string): Promise<readon
   const left = async () => {
     const text = await Deno.readTextFile(file).catch(async (error) => {
       if (!(error instanceof Deno.errors.NotFound)) throw error;
-      // Without this directory, /etc/pve is not mounted, and says nothing.
+      // Without this directory, /etc/pve is not mounted, so the missing file proves nothing.
       await Deno.stat(`${folder}/nodes`);
       return "";
     });
@@ -152,7 +155,7 @@ async function adoptGuests(cli: Cli, plan: Plan, folder: string): Promise<readon
   const steps = (await left()).map((id) => `ha-manager remove ${id}`);
   if (steps.length > 0) {
     cli.print.note(
-      "taken over as soon as Proxmox VE's HA manager has lost them; they keep running:",
+      "to hand over the guests, remove them from Proxmox VE's HA manager; they keep running:",
     );
     for (const step of steps) cli.print.note(step);
   }
@@ -160,7 +163,7 @@ async function adoptGuests(cli: Cli, plan: Plan, folder: string): Promise<readon
     const [first] = await left();
     return first === undefined
       ? { done: "" }
-      : { now: `Proxmox VE's HA manager still has ${first}` };
+      : { now: `Proxmox VE's HA manager still manages ${first}` };
   }, LIMIT_MS);
   await arm(cli);
   const guests = all.filter((id) => GUEST.test(id));
@@ -178,7 +181,10 @@ async function arm(cli: Cli): Promise<void> {
   await cli.client.change("POST", "/v1/ha/arm", { json: {}, limitMs: cli.waitMs });
 }
 
-/** What cannot be taken over, such as a check, starts once everything else runs under pentad. */
+/**
+ * Resources that cannot be taken over, such as checks, start once everything else runs under
+ * pentad.
+ */
 function marked(plan: Plan, former: string): Plan {
   const resources = plan.resources.map((each) => {
     const state = isAdoptable(each.id) ? {} : { state: "stopped" };
@@ -195,15 +201,18 @@ async function lookAt(cli: Cli, ids: readonly string[]): Promise<Look> {
   const { resources } = await cli.client.get<StatusDocument>("/v1/status");
   for (const id of ids) {
     const found = resources.find((each) => each.id === id);
-    if (found === undefined) return { now: `the manager does not know ${id} yet` };
+    if (found === undefined) return { now: `the manager does not know about ${id} yet` };
     const { state, wanted, reason } = found;
     if (wanted !== "started" || state === "started") continue;
-    return { now: `${id} is not taken over yet${reason === "" ? "" : `: ${reason}`}` };
+    return { now: `${id} has not been taken over yet${reason === "" ? "" : `: ${reason}`}` };
   }
   return { done: "" };
 }
 
-/** In maintenance, Pacemaker leaves everything as it is when it ends; here it may have ended already. */
+/**
+ * In maintenance mode, Pacemaker leaves its resources running when it exits. It may already have
+ * exited on this host.
+ */
 async function endsInPeace(): Promise<boolean> {
   const { code, text } = await askPacemaker("maintenance");
   return code === DISCONNECTED || (code === 0 && text.trim() === "true");
@@ -213,6 +222,6 @@ async function mustBeInMaintenance(): Promise<void> {
   if (await endsInPeace()) return;
   throw new ProblemError(
     "import.no-adoption",
-    `Pacemaker would stop its resources when it ends; first run on one node: ${MAINTENANCE}`,
+    `Pacemaker would stop its resources when it exits; first run on one node: ${MAINTENANCE}`,
   );
 }

@@ -20,9 +20,9 @@ async function sendImport(cli: Cli, plan: Plan, isDry: boolean): Promise<string>
 }
 
 /**
- * Writes the resources, rules and files of a plan in one transaction. HA is disarmed before, so that
- * nothing starts while the old cluster manager may still run it. If the cluster refuses the import, HA
- * is as it was.
+ * Writes the resources, rules and files of a plan in one transaction. HA is disarmed first, so that
+ * nothing starts while the old cluster manager may still run it. If the cluster refuses the import,
+ * the HA mode is left unchanged.
  */
 export async function applyImport(cli: Cli, plan: Plan): Promise<string> {
   const order = (verb: "arm" | "disarm") =>

@@ -11,13 +11,13 @@ const DEPTH_MAX = 16;
 
 /**
  * The directories of `/etc/pve` that are links. A copy may contain them as directories, whose files
- * would then be there twice.
+ * would then appear twice.
  */
 const LINKS: readonly string[] = ["local", "qemu-server", "lxc", "openvz"];
 
 /**
- * Reads all files below a directory. It follows no links, and opens no secrets: of a directory
- * `priv`, only the name is in the result, as a file without content.
+ * Reads all files below a directory. Does not follow links or read secrets: a `priv` directory
+ * appears in the result only as an empty file.
  */
 export async function readFolder(root: string): Promise<Folder> {
   const files = new Map<string, Uint8Array>();
@@ -26,7 +26,7 @@ export async function readFolder(root: string): Promise<Folder> {
   const visit = async (folder: string, depth: number): Promise<void> => {
     for (const { name, isDirectory, isFile } of await namesIn(`${root}/${folder}`)) {
       const path = `${folder}${name}`;
-      // At the top, names with a dot are reports that Proxmox VE makes up when they are read.
+      // Top-level dotfiles are virtual files that Proxmox VE generates when they are read.
       const isMadeUp = isPve && folder === "" && (name.startsWith(".") || LINKS.includes(name));
       if (isMadeUp || (!isFile && !isDirectory)) continue;
       if (name === "priv") files.set(path, new Uint8Array(0));
@@ -38,7 +38,7 @@ export async function readFolder(root: string): Promise<Folder> {
       if (files.size > FILES_MAX || bytes > BYTES_MAX) {
         throw new ProblemError(
           "import.unknown-format",
-          `"${root}" has too many or too large files`,
+          `"${root}" contains too many files, or files that are too large`,
         );
       }
     }

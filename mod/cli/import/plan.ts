@@ -15,19 +15,18 @@ import { splitWords } from "../../base/text/words.ts";
 
 /**
  * What becomes of a part. `written`: `--apply` writes it. `built in`: pentad does the same without a
- * setting. `by hand`: a person runs a command. `none`: there is no counterpart.
+ * setting. `by hand`: an administrator runs a command. `none`: there is no counterpart.
  */
 export type Outcome = "written" | "built in" | "by hand" | "none";
 
 /** The program that a configuration belongs to. */
 export type Origin = "Proxmox VE" | "corosync" | "Pacemaker" | "keepalived";
 
-/** What people who come with two nodes have to do. */
-export const THIRD_VOTE =
-  "a pair needs a third vote before one node can take over from the other: " +
-  "pentad storage witness set PLACE";
+/** Advice for users who import a two-node cluster. */
+export const THIRD_VOTE = "two nodes need a third vote before one can take over from the other: " +
+  "run pentad storage witness set PLACE";
 
-/** A place in a configuration; lines are counted from 1. */
+/** A location in a configuration; lines are counted from 1. */
 export interface Place {
   readonly file: string;
   readonly line: number;
@@ -35,10 +34,10 @@ export interface Place {
 
 /** One part of a configuration, and what becomes of it. */
 export interface Part extends Place {
-  /** The part, as it is in the file or in the field's words. */
+  /** The part, quoted from the file or described in the usual terms. */
   readonly found: string;
   readonly outcome: Outcome;
-  /** What it becomes, or why it becomes nothing. */
+  /** What it becomes, or why it has no counterpart. */
   readonly here: string;
 }
 
@@ -76,13 +75,13 @@ const FOUND_MAX = 160;
 /** Names of settings whose values are secrets. */
 const SECRET = /pass|secret|token|(^|_)key$|credential/i;
 
-/** Formats a setting for people; a secret is replaced by dots. */
+/** Formats a setting for display; a secret is replaced by dots. */
 export function setting(name: string, value: string, separator = " "): string {
   const text = SECRET.test(name) && value !== "" ? "…" : value;
   return `${name}${text === "" ? "" : separator}${text}`;
 }
 
-/** Makes the name of a rule from an ID, which may contain more characters. */
+/** Derives a rule name from an ID, which may contain characters that rule names do not allow. */
 export function ruleName(id: string): string {
   const name = id.replace(/[^A-Za-z0-9_-]/g, "-").slice(0, 64);
   return /^[A-Za-z]/.test(name) ? name : `r${name}`.slice(0, 64);
@@ -94,7 +93,7 @@ export interface Found {
   readonly id: string;
   readonly place: Place;
   readonly text: string;
-  /** What is worth knowing about it; empty if nothing is. */
+  /** A note for the user; empty if there is none. */
   readonly remark: string;
 }
 
@@ -144,7 +143,10 @@ export class PlanWriter {
     return fault === null;
   }
 
-  /** Adds properties to a resource that follow from other parts; does nothing if there is none. */
+  /**
+   * Sets resource properties that are derived from other parts; does nothing if the resource does
+   * not exist.
+   */
   set(id: string, more: Readonly<Record<string, string>>): void {
     const draft = this.#resources.get(id);
     if (draft === undefined) return;
@@ -153,12 +155,12 @@ export class PlanWriter {
     this.#resources.set(id, { ...draft, resource: { ...resource, properties } });
   }
 
-  /** Adds a rule. The line about it follows from all resources, see {@link finish}. */
+  /** Adds a rule. Its line is generated once all resources are known; see {@link finish}. */
   rule(place: Place, text: string, rule: ImportedRule, remark = ""): void {
     this.ruleOf([{ id: rule.id, place, text, remark }], rule);
   }
 
-  /** Adds a rule that several parts of the configuration make together. */
+  /** Adds a rule that is derived from several parts of the configuration. */
   ruleOf(found: readonly Found[], rule: ImportedRule): void {
     for (const { place } of found) this.#note(place);
     this.#rules.push({ found, rule });
@@ -170,7 +172,7 @@ export class PlanWriter {
     this.#add(place, found, "written", remark === "" ? file.path : `${file.path}; ${remark}`);
   }
 
-  /** Adds a file that consists of lines of the configuration, and tells each of them. */
+  /** Adds a file that consists of lines of the configuration, and reports each of them. */
   settings(
     lines: readonly { readonly place: Place; readonly found: string }[],
     file: PlannedFile,
@@ -201,7 +203,10 @@ export class PlanWriter {
     };
   }
 
-  /** Leaves out what is not imported from the rules, and rules that would not be in force. */
+  /**
+   * Removes references to anything that is not imported from the rules, and drops rules that would
+   * not be in force.
+   */
   #checkedRules(nodes: readonly string[]): readonly ImportedRule[] {
     const kept: { readonly found: readonly Found[]; readonly rule: ImportedRule; lost: string }[] =
       [];
@@ -214,7 +219,7 @@ export class PlanWriter {
       if (resources.known.length < (RESOURCES_MIN[rule.kind] ?? 1)) {
         const why = others === ""
           ? "no resource uses it"
-          : `it is about ${others}, which is not imported`;
+          : `it refers to ${others}, which is not imported`;
         for (const { place, text } of found) this.#add(place, text, "none", why);
         continue;
       }
@@ -249,7 +254,7 @@ export class PlanWriter {
     this.#note({ file });
     const part = { file, line, found: oneLine(found, FOUND_MAX), outcome, here };
     const key = JSON.stringify(part);
-    // A constraint about many resources would otherwise say the same about each of them.
+    // A constraint on many resources would otherwise produce the same line for each of them.
     if (!this.#told.has(key)) this.#parts.push(part);
     this.#told.add(key);
   }

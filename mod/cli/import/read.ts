@@ -1,4 +1,4 @@
-/** Recognizes whose configuration a path leads to, and imports it. @module */
+/** Detects which cluster manager a configuration belongs to, and imports it. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 import { type Io, unreadable } from "../io.ts";
 import { importCorosync } from "./corosync/corosync.ts";
@@ -20,7 +20,7 @@ export interface ImportOptions {
   readonly byPath: boolean;
 }
 
-/** Imports what the paths lead to; `-` is standard input. */
+/** Imports the configuration at the given paths; `-` is standard input. */
 export async function readImport(
   io: Io,
   paths: readonly string[],
@@ -56,7 +56,7 @@ async function ofFolder(io: Io, path: string, options: ImportOptions): Promise<P
   const [file, other] = KNOWN_FILES.filter((name) => names.has(name));
   if (file === undefined) throw unknown(`the directory "${path}" contains no known file`);
   if (other !== undefined) {
-    throw unknown(`"${path}" contains ${file} and ${other}; name one of them`);
+    throw unknown(`"${path}" contains ${file} and ${other}; specify one of them`);
   }
   return await readImport(io, [`${path}/${file}`], options);
 }
@@ -93,7 +93,7 @@ async function ofText(
     return writer.finish({ origin: "corosync", ...facts });
   }
   if (KEEPALIVED.test(text)) return importKeepalived([await hostOf({ path, name, text })]);
-  throw unknown(`${name} is none of the known files`);
+  throw unknown(`${name} is not in a known format`);
 }
 
 /** Imports the files of several hosts, which only keepalived has. */
@@ -102,7 +102,9 @@ async function ofHosts(io: Io, paths: readonly string[]): Promise<Plan> {
     const path = await isFolder(given) ? `${given}/keepalived.conf` : given;
     const text = textOf(path, await contentOf(io, path));
     if (KEEPALIVED.test(text)) return await hostOf({ path, name: path, text });
-    throw unknown(`only keepalived has a file for each host, and "${path}" is none of its`);
+    throw unknown(
+      `only keepalived has a file for each host, and "${path}" is not a keepalived file`,
+    );
   });
   return importKeepalived(await Promise.all(hosts));
 }
@@ -124,7 +126,7 @@ function unknown(why: string): ProblemError {
   return new ProblemError("import.unknown-format", why);
 }
 
-/** A database that was copied without its log may lack what was written last. */
+/** A database that was copied without its log may be missing the latest changes. */
 function withAgeRemark(plan: Plan, file: string, mayBeOld: boolean): Plan {
   if (!mayBeOld) return plan;
   const here =

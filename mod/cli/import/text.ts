@@ -1,4 +1,4 @@
-/** Decodes configuration files in whatever encoding somebody saved them. @module */
+/** Decodes configuration files in whatever encoding they were saved in. @module */
 import { decodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Place } from "./plan.ts";
@@ -12,7 +12,7 @@ const ENCODINGS = [
 // deno-lint-ignore no-control-regex -- it looks for them
 const ODD = /[\x00-\x08\x0e-\x1f\x7f]/;
 
-/** An error in a configuration that is imported, with its place. */
+/** An error in a configuration that is imported, with its location. */
 export function unreadableAt({ file, line }: Place, why: string): ProblemError {
   return new ProblemError("import.unreadable", `${file} line ${line}: ${why}`);
 }
@@ -30,13 +30,13 @@ export function textOf(file: string, bytes: Uint8Array): string {
   if (at >= 0) {
     const line = text.slice(0, at).split("\n").length;
     // A copy that was interrupted by a power cut often ends with zeros.
-    const what = text[at] === "\0" ? "NUL characters" : "control characters, such as colours";
-    throw unreadableAt({ file, line }, `the file contains ${what}, so it is no exact copy`);
+    const what = text[at] === "\0" ? "NUL characters" : "control characters, such as colour codes";
+    throw unreadableAt({ file, line }, `the file contains ${what}, so it is not an exact copy`);
   }
   return text.replace(/^\ufeff/, "");
 }
 
-/** Splits a text at the line ends of Unix, Windows and old Macintoshes. */
+/** Splits text at Unix, Windows and classic Mac OS line endings. */
 export function linesOf(text: string): string[] {
   return text.split(/\r\n|\n|\r/);
 }

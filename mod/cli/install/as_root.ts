@@ -1,4 +1,8 @@
-/** Reports what the system refuses as specific errors: permissions, and disks that take nothing. @module */
+/**
+ * Maps system errors to specific problems: missing permissions, and full or read-only disks.
+ *
+ * @module
+ */
 import { type Problem, ProblemError } from "../../base/problem/problem.ts";
 import { failureCode } from "../../host/database_failure.ts";
 

@@ -2,11 +2,11 @@
  * Changes the version in use. One link points to the current version, a second one to the previous
  * version.
  *
- * A change may be interrupted at any point; repeating it completes it. First it creates a marker, a
- * link to the version that was in use. Then it changes the program's link and the link to the
- * previous version, restarts the daemon, and finally removes the marker. So after an interruption,
- * the links show how far the change got: if the program's link still points to the same version as
- * the marker, nothing has changed.
+ * A change may be interrupted at any point; running it again completes it. First it creates a
+ * marker, a link to the version that was in use. Then it changes the program's link and the link to
+ * the previous version, restarts the daemon, and finally removes the marker. So after an
+ * interruption, the links show how far the change got: if the program's link still points to the
+ * same version as the marker, nothing has changed.
  *
  * @module
  */
@@ -44,8 +44,8 @@ export function settle(places: Places): CutOff | null {
     const from = isOwnPlace(places, announced[verb]) ? linkAt(announced[verb]) : null;
     return from === null ? [] : [{ verb, from, done: linkAt(places.program) !== from }];
   });
-  // If an upgrade was being rolled back, both markers exist. The rollback counts as soon as it has
-  // changed anything.
+  // If an upgrade was being rolled back, both markers exist. The rollback takes precedence as soon
+  // as it has changed anything.
   const cut = found.find(({ done }) => done) ?? found.at(-1) ?? null;
   if (cut?.done && linkAt(places.previous) !== cut.from) {
     asRoot(() => linkItem(places, places.previous, cut.from).make());
@@ -101,7 +101,7 @@ export async function change(
     );
   }
   const back = before === target ? cut?.from ?? null : from;
-  // Ignore whether systemd reported an error, because it tries again by itself; ask the daemon
+  // Ignore whether systemd reported an error, because it retries automatically; ask the daemon
   // instead.
   if (back === null || await isBack(cli, wasQuorate)) return clear(places);
   asRoot(() => moveBack(places, { target: back, previous }));
@@ -123,8 +123,8 @@ function move(
 }
 
 /**
- * Changes the links back to `target`. `previous` is the version that a rollback led to before the
- * failed change, and does so again: the version that has just failed must not be its target.
+ * Changes the links back to `target`. `previous` is the rollback target from before the failed
+ * change. It is restored so that a rollback never returns to the version that has just failed.
  */
 function moveBack(
   places: Places,
@@ -137,7 +137,8 @@ function moveBack(
 
 /**
  * Replaces the systemd unit before a restart, so that each version runs with its own unit. Does
- * nothing if the existing unit does not belong to pentad, or if the version does not tell its unit.
+ * nothing if the existing unit does not belong to pentad, or if the version does not report its
+ * unit.
  */
 export function renewUnit(places: Places, text: string | null): void {
   if (text === null || linkAt(places.unit) === null || !isOwnFile(places.unit)) return;
@@ -145,7 +146,10 @@ export function renewUnit(places: Places, text: string | null): void {
   if (!item.isDone()) asRoot(() => item.make());
 }
 
-/** Installs the unit of a version that is in use again. A program that does not run tells none. */
+/**
+ * Installs the unit of a version that is in use again. A program that cannot be run reports no
+ * unit.
+ */
 export async function fitUnit(places: Places, target: string): Promise<void> {
   const found = await versionOf(`${places.root}${target}`).catch(() => null);
   renewUnit(places, found?.unit ?? null);
@@ -178,7 +182,7 @@ export async function statusOf(cli: Cli): Promise<StatusDocument | null> {
  */
 export type Served = "done" | "none" | { readonly failure: string };
 
-/** Makes systemd read its units again, and runs a command on the pentad service. */
+/** Makes systemd reload its units, and runs a command on the pentad service. */
 export async function serve(places: Places, ...words: readonly string[]): Promise<Served> {
   if (places.root !== "" || !systemdRuns()) return "none";
   await systemctl("daemon-reload");

@@ -1,7 +1,7 @@
 /**
  * `install` and `uninstall` on a host where a package has installed pentad. The package manager owns
- * the program, the units, completions and manual; these commands do the rest, for the scripts of the
- * package and for people.
+ * the program, the units, completions and manual; these commands do the rest, whether run by the
+ * package's scripts or by an administrator.
  *
  * @module
  */
@@ -16,10 +16,10 @@ import { pagesAt } from "./run.ts";
 import { type Named, planSettings } from "./settings_item.ts";
 import { provideWatchdog } from "./watchdog.ts";
 
-/** How to do with each kind of package what pentad's own commands do without one. */
+/** The package manager commands that install and remove pentad, by package format. */
 const MANAGERS: Readonly<Record<string, string>> = {
-  deb: "apt install ./pentad_VERSION.deb, apt remove pentad",
-  rpm: "dnf install ./pentad-VERSION.rpm, dnf remove pentad",
+  deb: "use apt install ./pentad_VERSION.deb or apt remove pentad",
+  rpm: "use dnf install ./pentad-VERSION.rpm or dnf remove pentad",
 };
 
 /** The kind of package that has installed the running program; null if none has. */
@@ -37,7 +37,7 @@ export function refusePackaged(cli: Parameters<typeof packageKind>[0], mark = PA
   if (kind === null) return;
   throw new ProblemError(
     "install.packaged",
-    `a package (${kind}) has installed it: ${MANAGERS[kind] ?? "use its package manager"}`,
+    `it was installed from a package (${kind}): ${MANAGERS[kind] ?? "use its package manager"}`,
   );
 }
 
@@ -79,8 +79,9 @@ export async function installPackaged(
 }
 
 /**
- * What `pentad install` of a plain executable has left: it would take precedence over the package's
- * files. The completions are at the same path, and belong to the package by now.
+ * Files left by an earlier `pentad install` of the standalone executable, which would take
+ * precedence over the package's files. The completions are at the same path, and now belong to the
+ * package.
  */
 function formerFiles(): readonly string[] {
   const places = placesBelow("");

@@ -79,7 +79,9 @@ export function packagedPlaces(root: string): Places {
   };
 }
 
-/** The file by which a package says that it has installed pentad, and of which kind it is. */
+/**
+ * The marker file that shows that pentad was installed from a package, and in which package format.
+ */
 export const PACKAGE_MARK = "/usr/share/pentad/package";
 
 /** The text of a unit for the program at this path. */
@@ -124,8 +126,8 @@ export function isOwnText(text: string): boolean {
  * The unit of the daemon (systemd.service(5)). It has no mount namespace, because the mounted tree
  * would be visible only inside it. It restricts neither capabilities nor new privileges, because
  * the resources that the daemon starts, and agents that call sudo, would inherit the restrictions.
- * A stop ends only the daemon (KillMode): resources have control groups of their own, and keep
- * running, as does the keeper.
+ * Stopping the unit terminates only the daemon (KillMode): resources have control groups of their
+ * own, and keep running, as does the keeper.
  *
  * At a shutdown, the units in `After` stop later than this one: iSCSI logs out before
  * remote-fs-pre.target, disks of virtual machines may be on remote mounts, and OCF agents add what
@@ -174,10 +176,10 @@ Documentation=man:pentad-witness(8)
 `;
 
 /**
- * The unit of a witness server. It has a user of its own, read-only access to the host's files, and
- * starts no other programs. It does not start on a node of a cluster, because it could not be the
- * third vote there. The single executable may have to unpack itself, which it does in the cache
- * directory.
+ * The unit of a witness server. It runs as a dedicated user, has read-only access to the host's
+ * files, and starts no other programs. It does not start on a node of a cluster, because it could
+ * not be the third vote there. The single executable may have to unpack itself, which it does in
+ * the cache directory.
  */
 export const WITNESS_UNIT = `${WITNESS_UNIT_HEAD}After=network-online.target local-fs.target
 Wants=network-online.target
@@ -216,8 +218,8 @@ WantedBy=multi-user.target
 `;
 
 /**
- * Port of the heartbeat in the settings of a new host. Corosync uses the same one, so there is another
- * one for a host on which it runs.
+ * Port of the heartbeat in the settings of a new host. Corosync uses the same one, so a host that
+ * runs corosync gets a different port.
  */
 export const LINK_PORT = 5405;
 export const OTHER_LINK_PORT = 5415;
@@ -239,7 +241,7 @@ export function settingsOf(
   if (address === null) {
     throw new ProblemError(
       "install.unknown-host",
-      "this host has no address that others could reach",
+      "this host has no address that other hosts could reach",
     );
   }
   const host = address.includes(":") ? `[${address}]` : address;

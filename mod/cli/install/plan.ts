@@ -1,6 +1,6 @@
 /**
  * Describes an installation as items, each of which knows whether it is installed, and how to
- * install it. Installing again repairs missing items; repeating an interrupted installation
+ * install it. Installing again repairs missing items; rerunning an interrupted installation
  * completes it.
  *
  * @module
@@ -89,7 +89,7 @@ export function programItem(path: string, source: string): Item {
 
 /**
  * Describes a link to an installed version. Its target is changed by a single rename, so the link
- * always exists. It may replace the program in `source`, or a link to it, as npm creates one.
+ * always exists. It may replace the program in `source`, or a link to it such as npm creates.
  */
 export function linkItem(places: Places, path: string, target: string, source?: string): Item {
   const isDone = () => linkAt(path) === target;
@@ -169,7 +169,7 @@ export function removeEmpty({ root, versions, man }: Places): void {
     try {
       Deno.removeSync(folder);
     } catch {
-      // The directory does not exist, or somebody keeps other files in it.
+      // The directory does not exist, or it contains other files.
     }
   }
 }
@@ -186,7 +186,7 @@ export function removeRuntime({ root, run, mount }: Places): void {
   try {
     Deno.removeSync(mount);
   } catch {
-    // The directory was never created, or somebody keeps other files in it.
+    // The directory was never created, or it contains other files.
   }
 }
 

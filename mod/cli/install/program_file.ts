@@ -67,7 +67,7 @@ export async function versionOf(file: string): Promise<ProgramVersion> {
 /**
  * False if an executable that unpacks itself is incomplete, for example because copying it was
  * interrupted. It may run nevertheless: if this host has unpacked a complete copy before, only the
- * script at its beginning is needed, until somebody clears the cache.
+ * script at its beginning is needed, until the cache is cleared.
  */
 function isWhole(file: string): boolean {
   const bytes = Deno.readFileSync(file);

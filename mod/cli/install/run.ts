@@ -1,5 +1,5 @@
 /**
- * `install`, `upgrade`, `rollback` and `uninstall`. Each can be repeated, whether it was completed
+ * `install`, `upgrade`, `rollback` and `uninstall`. Each can be run again, whether it was completed
  * or interrupted.
  *
  * @module
@@ -37,7 +37,7 @@ import { stopWitness, upgradeWitness } from "../witness/service.ts";
 import { provideWatchdog } from "./watchdog.ts";
 
 /**
- * Time limit for a keeper to exit: after its daemon has stopped, it first waits some seconds for
+ * Time limit for a keeper to exit: after its daemon has stopped, it first waits a few seconds for
  * another daemon.
  */
 const KEEPER_LIMIT_MS = 15_000;
@@ -74,7 +74,7 @@ export async function install(cli: Cli, ask: InstallOptions): Promise<void> {
     ...ask.manual.map(({ name, section, text }) =>
       fileItem(`${places.man}/man${section}/${name}`, text, {
         mode: 0o644,
-        what: "a page of the manual",
+        what: "a manual page",
       })
     ),
   ];
@@ -96,7 +96,7 @@ export async function install(cli: Cli, ask: InstallOptions): Promise<void> {
   if (!ask.start) {
     await serve(places);
     return cli.print.note(
-      "the service was left as it is; to start it: systemctl enable --now pentad",
+      "the service was left as it is; start it with systemctl enable --now pentad",
     );
   }
   const begun = await serve(places, "enable", "--now");
@@ -108,20 +108,20 @@ export async function install(cli: Cli, ask: InstallOptions): Promise<void> {
   if (served === "done") {
     cli.print.note("pentad is running; see systemctl status pentad");
     if (before !== null && before !== target) {
-      cli.print.note("the running daemon still uses the old version: systemctl restart pentad");
+      cli.print.note("the running daemon still uses the old version: run systemctl restart pentad");
     }
   } else cli.print.note("systemd is not running here: start pentad daemon yourself");
   if (missing.some(({ path }) => path === places.settings) && isAnybody(ask.name ?? hostName())) {
     cli.print.note(
-      `first give this node a unique name: "name" in "${places.settings}"`,
+      `first give this node a unique name: set "name" in "${places.settings}"`,
     );
   }
   cli.print.note("next: pentad init NAME, or pentad join HOST");
 }
 
 /**
- * Throws if this host is a member of a cluster and this program, whose place is `target`, uses
- * other formats than the installed one.
+ * Throws if this host is a member of a cluster and this program, to be installed at `target`, uses
+ * different formats from the installed one.
  */
 async function mustFit(places: Places, target: string): Promise<void> {
   const installed = linkAt(places.program);
@@ -154,7 +154,7 @@ export async function upgrade(cli: Cli, places: Places, file: string): Promise<v
   await change(cli, places, { verb: "upgrade", target, cut });
   const back = linkAt(places.previous) === null
     ? ""
-    : "; to go back to the previous version: pentad rollback";
+    : "; to go back to the previous version, run pentad rollback";
   cli.print.note(`pentad ${version} is in use${back}`);
   cli.print.note("next: pentad install, to update the shell completions and the manual");
 }
@@ -209,7 +209,7 @@ export async function uninstall(
     // directory of this host.
     if (places.root === "") {
       await freeMountPoint(places.state);
-      // Somebody may have removed the state directory, and with it the record of the mount point.
+      // The state directory may have been removed, and with it the record of the mount point.
       await freeFolder(places.mount);
     }
     for (const path of there) asRoot(() => remove(path));
@@ -249,7 +249,7 @@ async function clearCache({ cache }: Places): Promise<void> {
 /**
  * The files of an installation, including the partial ones of an interrupted installation (`.new`),
  * in the order of removal. The program comes last, and its link just before, so that an interrupted
- * removal can be repeated.
+ * removal can be run again.
  */
 function brought(places: Places, purge: boolean): readonly string[] {
   const { unit, witnessUnit, completion, program, settings, state } = places;

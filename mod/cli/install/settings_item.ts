@@ -1,7 +1,7 @@
 /**
- * The settings files that an installation creates. A file that somebody has edited belongs to the
- * administrator and is never changed. One that is still as an installation wrote it is replaced if
- * the command names other values, so that repeating the command can correct a name.
+ * The settings files that an installation creates. An edited file belongs to the administrator and
+ * is never changed. An unedited file is replaced if the command specifies different values, so that
+ * rerunning the command can correct a name.
  *
  * @module
  */
@@ -29,7 +29,7 @@ export interface SettingsPlan {
 }
 
 const NOTHING: SettingsPlan = { items: [], notes: [] };
-const EDITED = "somebody has edited it";
+const EDITED = "it has been edited";
 
 /** Plans the settings of a node. A member's name and addresses are changed by other commands. */
 export function planSettings(places: Places, { name, address }: Named): SettingsPlan {
@@ -58,7 +58,7 @@ export function planSettings(places: Places, { name, address }: Named): Settings
   return isInitial ? write(wanted) : kept(path, EDITED);
 }
 
-/** True if the usual port is taken on this host, and not by a node of pentad. */
+/** True if the usual port is taken on this host, and not by a pentad node. */
 function isBesideCorosync({ root, state }: Places, address: string | null): boolean {
   // An image will be used on another host.
   if (root !== "" || address === null || isThere(`${state}/node.json`)) return false;

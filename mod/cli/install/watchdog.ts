@@ -1,6 +1,6 @@
 /**
- * The watchdog check of `pentad install`: names the host's watchdog, or says what happens without
- * one.
+ * The watchdog check of `pentad install`: reports the host's watchdog, or explains what happens
+ * without one.
  *
  * @module
  */

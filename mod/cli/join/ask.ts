@@ -3,7 +3,7 @@ import { decodeText } from "../../base/codec/bytes.ts";
 
 const ANSWER_BYTES_MAX = 256;
 
-/** One line of standard input without its line end; "" at the end of the input. */
+/** One line of standard input without its line ending; "" at the end of the input. */
 export async function ask(): Promise<string> {
   const buffer = new Uint8Array(ANSWER_BYTES_MAX);
   const count = await Deno.stdin.read(buffer);

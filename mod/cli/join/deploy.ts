@@ -1,7 +1,7 @@
 /**
  * `pentad deploy HOST`: copies this program to another host, installs it, and makes the host a
- * member of this node's cluster. Each step first checks whether it is already done, so a repeated
- * command continues.
+ * member of this node's cluster. Each step first checks whether it is already done, so rerunning
+ * the command resumes the deployment.
  *
  * @module
  */
@@ -38,9 +38,9 @@ const LOOK_MS = 500;
  * expired, and then its resources must first start on other nodes.
  */
 const REPLACE_MS = 120_000;
-/** Problems for which removing a member is tried again, because they are only temporary. */
+/** Transient problems after which removing a member is retried. */
 const BUSY: readonly ProblemCode[] = ["config.member-in-use", "config.membership-busy"];
-/** How many minutes the ticket is valid; it is used at once. */
+/** How many minutes the ticket is valid; it is used immediately. */
 const TICKET_MINUTES = 5;
 interface Step {
   readonly name: string;
@@ -155,7 +155,7 @@ class FarHost {
       if (code !== EXIT.unreachable) return "its daemon answers";
       const { code: none } = await this.#work.ssh.run(["test", "-d", "/run/systemd/system"]);
       if (none !== 0) {
-        throw deployFault("systemd is not running there: start pentad daemon yourself, and repeat");
+        throw deployFault("systemd is not running there: start pentad daemon yourself, then retry");
       }
       if (performance.now() > end) {
         throw deployFault("its daemon does not answer: see journalctl -u pentad there");
@@ -188,14 +188,14 @@ class FarHost {
       );
     }
     if ((await this.#namesake(there.node)) !== null) {
-      // The host has another name than `--name` only if its edited settings were kept.
+      // The host has a name other than `--name` only if its edited settings were kept.
       const { name } = this.#order;
       const rename = name === null || name === there.node
         ? "choose another name with --name"
         : `change "name" in its settings, and restart its daemon`;
       const why =
-        `a member is already called "${there.node}"; if the host replaces it, and the old one ` +
-        `is off for good, use --replace; otherwise ${rename}`;
+        `there is already a member named "${there.node}"; if the host replaces it, and the ` +
+        `old one is off for good, use --replace; otherwise ${rename}`;
       throw deployFault(why);
     }
     const { ticket } = await client.change<{ ticket: string }>("POST", "/v1/join/tickets", {
@@ -255,7 +255,7 @@ class FarHost {
   async #voter(): Promise<string> {
     const { client, waitMs } = this.#cli;
     for (const end = performance.now() + waitMs;; await pause()) {
-      // Ask for the name each time: until the host has received the configuration, it gives its
+      // Ask for the name each time: until the host has received the configuration, it reports its
       // number instead.
       const { node } = await this.#describe();
       const { members } = await client.get<{ members: MemberRow[] }>("/v1/config-members");

@@ -21,10 +21,10 @@ export async function runThere(
   const problem = refusalIn(stderr);
   if (problem !== null) throw problem;
   const last = stderr.trim().split("\n").at(-1) ?? "";
-  throw deployFault(`"${words[0]}" exited there with code ${code}: ${last}`);
+  throw deployFault(`"${words[0]}" on the other host exited with code ${code}: ${last}`);
 }
 
-/** Copies an executable to the other host, and removes it again when `use` has ended. */
+/** Copies an executable to the other host, and removes it again when `use` has finished. */
 export async function withCopy<T>(
   work: Pick<JoinWork, "ssh">,
   file: string,
@@ -44,7 +44,7 @@ export async function withCopy<T>(
   }
 }
 
-/** The error that something on the other host does not let pentad be installed there. */
+/** Returns the error for a problem that prevents installing pentad on the other host. */
 export function deployFault(why: string): ProblemError {
   return new ProblemError("join.deploy", why);
 }

@@ -51,7 +51,7 @@ export function ownFiles(root: string, node: string): readonly OwnFile[] {
       if (big) {
         throw refusal(
           `"${source}" exceeds the limits of a join (1 MiB per file, 2000 files, 32 MiB in ` +
-            "total); move it away",
+            "total); move it elsewhere",
         );
       }
       found.push({ path, source });
@@ -82,13 +82,15 @@ export function refuseConflicts(files: readonly OwnFile[], copy: string): void {
 export function setAside(mount: string): void {
   if (entriesOf(mount).length === 0) return;
   const kept = `${mount}${KEPT}`;
-  if (isThere(kept)) throw refusal(`"${kept}" already exists; check what it is, and move it away`);
+  if (isThere(kept)) {
+    throw refusal(`"${kept}" already exists; check what it is, and move it elsewhere`);
+  }
   Deno.renameSync(mount, kept);
   Deno.mkdirSync(mount, { mode: 0o755 });
 }
 
 /**
- * Moves the content back that {@link setAside} has moved away, unless the mount point has new
+ * Restores the content that {@link setAside} moved aside, unless the mount point has new
  * content.
  */
 export function putBack(mount: string): void {
@@ -106,8 +108,8 @@ export function keptOf(mount: string | null): string | null {
 }
 
 /**
- * Renames the directory that {@link keptOf} returns, once its files are in the tree. Otherwise a
- * repeated join would restore files that have since been removed from the tree.
+ * Renames the directory that {@link keptOf} returns, once its files are in the tree. Otherwise
+ * rerunning the join would restore files that have since been removed from the tree.
  */
 export function retireKept(mount: string): string | null {
   if (keptOf(mount) === null) return null;

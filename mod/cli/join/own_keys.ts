@@ -42,7 +42,7 @@ export async function ownKey(home: string, comment: string): Promise<PublicKey> 
 }
 
 /**
- * Replaces root's key pair. `publish` first tells the cluster the new public key. If an earlier
+ * Replaces root's key pair. `publish` first sends the new public key to the cluster. If an earlier
  * renewal was interrupted, continues it with the key pair that it created. Returns the path of the
  * old key pair, which is kept because the administrator may use it elsewhere.
  */
@@ -84,7 +84,7 @@ export function ownHostKeys(paths: readonly string[] = HOST_KEYS): readonly Publ
 }
 
 /**
- * Makes sshd and ssh also read the keys in the tree. Returns sentences about the files that were
+ * Makes sshd and ssh also read the keys in the tree. Returns messages about the files that were
  * left unchanged.
  */
 export function linkTree(home: string, mount: string): readonly string[] {

@@ -1,8 +1,8 @@
-/** Repeats requests that fail only temporarily. @module */
+/** Retries requests that fail only temporarily. @module */
 import { type ProblemCode, ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
 
-/** Problems of a node that is starting, or whose votes are changing; they pass by themselves. */
+/** Problems of a node that is starting, or whose votes are changing; they are transient. */
 const PASSING: readonly ProblemCode[] = [
   "node.starting",
   "config.no-quorum",
@@ -11,7 +11,7 @@ const PASSING: readonly ProblemCode[] = [
 const LOOK_MS = 100;
 
 /**
- * Runs `body`, and repeats it while it fails with a temporary problem, until the time limit for a
+ * Runs `body`, and retries it while it fails with a temporary problem, until the time limit for a
  * change has passed.
  */
 export async function patiently<T>(cli: Cli, body: () => Promise<T>): Promise<T> {

@@ -1,7 +1,7 @@
 /**
- * The steps of `pentad join HOST`, in order. Each first checks whether it is already done, so a
- * repeated command continues where it was interrupted. Before the step `keys`, nothing is changed
- * on either side.
+ * The steps of `pentad join HOST`, in order. Each first checks whether it is already done, so
+ * rerunning the command resumes where it was interrupted. Before the `keys` step, nothing is
+ * changed on either side.
  *
  * @module
  */
@@ -30,7 +30,7 @@ import type { JoinWork } from "./work.ts";
 const LOOK_MS = 200;
 /** How long to wait until the new member and the other members hear each other's heartbeats. */
 const HEARD_MS = 10_000;
-/** How many minutes the ticket is valid; it is used at once. */
+/** How many minutes the ticket is valid; it is used immediately. */
 const TICKET_MINUTES = 5;
 
 /**
@@ -72,7 +72,7 @@ export const STEPS: readonly Step[] = [
   },
   {
     name: "preconditions",
-    does: "compare versions, clocks, names, addresses and guests of both sides",
+    does: "compare versions, clocks, names, addresses and guests on both sides",
     changes: false,
     async run(work) {
       const took = await work.look();
@@ -93,7 +93,7 @@ export const STEPS: readonly Step[] = [
   },
   {
     name: "keys",
-    does: "make an SSH key pair for root here, and add it and this host's keys to the cluster",
+    does: "create an SSH key pair for root here, and add it and this host's keys to the cluster",
     changes: true,
     async run(work) {
       const { here } = work;
@@ -138,11 +138,11 @@ export const STEPS: readonly Step[] = [
       await trust(cli, await ownTrust(home, here.node, ownAddresses(here)));
       const left = await linked(home, here.mount);
       if (left.length > 0) return left.join("; ");
-      const all = "root of every node can log in to every other node";
+      const all = "root on every node can log in to every other node";
       const others = await untrusted(cli, here.nodes.map(({ name }) => name));
       if (others.length === 0) return all;
-      return `${all} except ${others.join(", ")}, which joined with a ticket; to add them, run ` +
-        "there: pentad join trust --members";
+      return `${all} except ${others.join(", ")}, which joined with a ticket; to add them, ` +
+        `run pentad join trust --members there`;
     },
   },
   {
@@ -153,7 +153,7 @@ export const STEPS: readonly Step[] = [
   },
   {
     name: "links",
-    does: "check that the nodes hear each other on every link",
+    does: "check that the nodes can reach each other on every link",
     changes: false,
     async run({ cli, here }) {
       const others = await heard(cli, here.node);
@@ -261,7 +261,10 @@ async function untilVoter({ cli }: JoinWork): Promise<string> {
   throw new ProblemError("node.timeout", "this node has not caught up with the leader yet");
 }
 
-/** Returns the other members, once all are heard on every link or the time limit has passed. */
+/**
+ * Returns the other members, once all have been heard from on every link or the time limit has
+ * passed.
+ */
 async function heard(cli: JoinWork["cli"], self: string): Promise<StatusDocument["nodes"]> {
   for (const end = performance.now() + HEARD_MS;;) {
     const { nodes } = await cli.client.get<StatusDocument>("/v1/status");

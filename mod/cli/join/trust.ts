@@ -28,7 +28,7 @@ import { linkTree, ownHostKeys, ownKey, renewOwnKey } from "./own_keys.ts";
 
 const KEYS_MAX = 8;
 
-/** What a node tells other nodes so that they trust it. */
+/** The data that a node sends to other nodes so that they trust it. */
 export interface Trusted {
   readonly schema: "pentad.join-trust/1";
   readonly node: string;
@@ -66,7 +66,7 @@ export async function distrust(cli: Cli, node: string, names: readonly string[])
   await editTreeFile(cli, KNOWN_HOSTS, (text) => withHost(text, names, []), why);
 }
 
-/** Returns the nodes for whose root the tree has no key, because they joined with a ticket. */
+/** Returns the nodes whose root key is missing from the tree, because they joined with a ticket. */
 export async function untrusted(cli: Cli, nodes: readonly string[]): Promise<readonly string[]> {
   const { text } = await readTreeFile(cli, AUTHORIZED_KEYS);
   const owners = new Set(text.split("\n").map(ownerOf));
@@ -82,7 +82,7 @@ export async function renewTrust(cli: Cli, node: string): Promise<string> {
   const { text } = await readTreeFile(cli, AUTHORIZED_KEYS);
   if (!text.split("\n").some((line) => ownerOf(line) === node)) {
     const what =
-      `"${AUTHORIZED_KEYS}" in the tree has no key of "${node}", because it joined with a ticket`;
+      `"${AUTHORIZED_KEYS}" in the tree has no key for "${node}", because it joined with a ticket`;
     throw new ProblemError("join.no-ssh-key", what);
   }
   return await renewOwnKey(cli.home, `root@${node}`, async (key) => {
@@ -92,7 +92,7 @@ export async function renewTrust(cli: Cli, node: string): Promise<string> {
 
 /**
  * Updates the SSH keys in the tree after the name or the addresses of a node have changed. Does
- * nothing if the tree has no key of the node.
+ * nothing if the tree has no key for the node.
  */
 export async function retrust(
   cli: Cli,
@@ -134,7 +134,7 @@ export function readTrusted(value: unknown): Trusted {
 }
 
 /**
- * Makes sshd on this host read the keys in the mounted tree; returns sentences about what could not
+ * Makes sshd on this host read the keys in the mounted tree; returns messages about what could not
  * be done.
  */
 export async function linked(home: string, mount: string | null): Promise<readonly string[]> {
@@ -145,15 +145,16 @@ export async function linked(home: string, mount: string | null): Promise<readon
 }
 
 /**
- * Returns a sentence about what to change if sshd reads keys only from `files`; null if nothing
+ * Returns a message about what to change if sshd reads keys only from `files`; null if nothing
  * needs to change.
  */
 export function unreadKeys(files: readonly string[] | null): string | null {
   if (files === null || files.some((file) => /(^|\/)\.ssh\/authorized_keys2$/.test(file))) {
     return null;
   }
-  return "sshd here does not read .ssh/authorized_keys2, so the other nodes' root cannot log in; set " +
-    '"AuthorizedKeysFile .ssh/authorized_keys .ssh/authorized_keys2" in /etc/ssh/sshd_config and reload sshd';
+  return "sshd here does not read .ssh/authorized_keys2, so root on other nodes cannot log " +
+    'in; set "AuthorizedKeysFile .ssh/authorized_keys .ssh/authorized_keys2" in ' +
+    "/etc/ssh/sshd_config and reload sshd";
 }
 
 function readKey(value: unknown): PublicKey | null {

@@ -1,7 +1,7 @@
 /**
- * `pentad upgrade FILE --all`: upgrades all nodes, one after the other, over SSH. The next node has its
- * turn only when the cluster is complete again, so a version that fails reaches one node at most. Nodes
- * that have the version are skipped, so a repeated command continues.
+ * `pentad upgrade FILE --all`: upgrades all nodes, one after the other, over SSH. The next node is
+ * upgraded only once all nodes are back, so a broken version affects at most one node. Nodes that
+ * already have the version are skipped, so rerunning the command resumes the upgrade.
  *
  * @module
  */
@@ -30,14 +30,16 @@ export async function upgradeOthers(
   const { nodes, cluster, ha } = await mustBeWhole(cli);
   const profile = profileOf({ cluster });
   if (profile !== "standard" && ha.mode === "armed") {
-    throw notNow(`with the profile ${profile}, HA must be disarmed first: run pentad ha disarm`);
+    throw notNow(
+      `with the ${profile} profile, HA must be disarmed during the upgrade: run pentad ha disarm`,
+    );
   }
   const others = nodes.filter(({ self }) => !self);
   // On a terminal, the user can confirm a host's key and enter a password when its turn comes.
   const strangers = cli.io.inputTerminal ? [] : await untrusted(cli, nodes.map(({ name }) => name));
   const isStranger = nodes.some(({ name, self }) => self && strangers.includes(name));
   for (const { name } of others.filter((each) => isStranger || strangers.includes(each.name))) {
-    // deno-lint-ignore no-await-in-loop -- the first one that refuses ends the command
+    // deno-lint-ignore no-await-in-loop -- the first refusal aborts the command
     await onNode(cli, name, remotePentad, () => Promise.resolve());
   }
   for (const { name } of others) {
@@ -73,8 +75,8 @@ async function onNode(
 }
 
 /**
- * Explains a failed login by missing SSH keys, if the cluster lacks those of one of the two nodes:
- * nodes that joined with a ticket have exchanged none.
+ * Attributes a failed login to missing SSH keys if the cluster has none for one of the two nodes:
+ * joining with a ticket does not exchange keys.
  */
 async function loginFault(
   cli: Cli,
@@ -84,8 +86,9 @@ async function loginFault(
   if (!isProblem(error, "join.host-key") && !isProblem(error, "join.login")) return error;
   const strangers = await untrusted(cli, here.nodes.map((each) => each.name));
   if (!strangers.includes(name) && !strangers.includes(here.node)) return error;
-  const why = `the cluster has no SSH keys of ${strangers.join(", ")}: a join with a ticket ` +
-    "exchanges none";
+  const why = `the cluster has no SSH keys for ${
+    strangers.join(", ")
+  }: joining with a ticket does not exchange keys`;
   return new ProblemError("install.no-login", why);
 }
 
@@ -105,22 +108,22 @@ async function upgradeNode(
       return there?.version === version;
     };
     isOld = !await isNew();
-    if (!isOld) return cli.print.note(`${name}: has pentad ${version} already`);
+    if (!isOld) return cli.print.note(`${name}: already has pentad ${version}`);
     await mustBeWhole(cli);
     const waits = ["--wait", String(cli.waitMs / 1000)];
     await withCopy(work, file, (path) => {
       return runThere(work, [...remotePentad, "--json", ...waits, "upgrade", path]);
     });
-    await until(cli, `${name} does not run pentad ${version}`, isNew);
+    await until(cli, `${name} is not running pentad ${version}`, isNew);
   });
   if (!isOld) return;
-  await until(cli, `the cluster is not complete since ${name} was upgraded`, async () => {
+  await until(cli, `the cluster has not fully recovered since ${name} was upgraded`, async () => {
     return missing(await settledStatus(cli)) === null;
   });
   cli.print.note(`${name}: pentad ${version} is in use`);
 }
 
-/** Throws if the cluster could not do without a node now. */
+/** Throws if the cluster cannot currently tolerate losing a node. */
 async function mustBeWhole(cli: Cli): Promise<StatusDocument> {
   const status = await settledStatus(cli);
   const why = missing(status);
@@ -134,7 +137,7 @@ function missing({ nodes, quorate, config }: StatusDocument): string | null {
   if (absent !== undefined) return `${absent.name} is ${absent.state}`;
   for (const { name } of nodes) {
     const apart = outOfTouch({ nodes }, name);
-    if (apart.length > 0) return `${name} is not in touch with ${apart.join(", ")}`;
+    if (apart.length > 0) return `${name} is not in contact with ${apart.join(", ")}`;
   }
   return quorate && config.writable ? null : "the configuration cannot be changed";
 }

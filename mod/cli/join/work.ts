@@ -23,7 +23,7 @@ export interface JoinOrder {
   readonly disk: string | null;
 }
 
-/** The signals that end a command: Ctrl-C, kill(1), and the end of its terminal. */
+/** The signals that terminate a command: Ctrl-C, kill(1), and a terminal hangup. */
 const ENDINGS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** One join in progress. */
@@ -118,7 +118,10 @@ export class JoinWork {
     for (const [name, end] of this.#onSignal) Deno.removeSignalListener(name, end);
   }
 
-  /** Cleans up, and then ends this process by the same signal, so that its caller can see why. */
+  /**
+   * Cleans up, and then terminates this process with the same signal, so that its caller can see
+   * why.
+   */
   #endBy(signal: Deno.Signal): void {
     this.close();
     Deno.kill(Deno.pid, signal);
@@ -147,7 +150,7 @@ function removeFolder(path: string): void {
 }
 
 function mustBe(description: Description | null): Description {
-  if (description === null) throw strange("it has not been asked yet");
+  if (description === null) throw strange("it has not been queried yet");
   return description;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Generates manual pages from the command tree, in the macros of man(7): one for the program, and
+ * Generates manual pages from the command tree, using the man(7) macros: one for the program, and
  * one for each command with subcommands. Pure.
  *
  * @module

@@ -1,4 +1,4 @@
-/** Formats manual pages in the macros of man(7): header, sections and lists. Pure. @module */
+/** Formats manual pages using the man(7) macros: header, sections and lists. Pure. @module */
 import { MAN_MARK } from "./man_mark.ts";
 
 /** A manual page and the name of its file. */

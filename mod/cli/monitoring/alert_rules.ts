@@ -1,5 +1,5 @@
 /**
- * Alert rules for Prometheus: what somebody should be told of at night, and what can wait until the
+ * Alert rules for Prometheus: some should page an administrator at night, and others can wait until
  * morning.
  *
  * @module
@@ -29,20 +29,20 @@ const RULES: readonly Rule[] = [
     expression: 'pentad_node_state{state="down"} == 1',
     ...{ lasts: "1m", severity: "critical" },
     summary: "{{ $labels.node }} is down, as seen from {{ $labels.instance }}",
-    next: "pentad status names what becomes of its resources",
+    next: "pentad status shows what happens to its resources",
   },
   {
     name: "PentadNodeFailed",
     expression: "pentad_failed == 1",
     ...{ lasts: "1m", severity: "critical" },
-    summary: "{{ $labels.instance }} does not take part in the cluster: {{ $labels.code }}",
+    summary: "{{ $labels.instance }} is not participating in the cluster: {{ $labels.code }}",
     next: "pentad status on that node",
   },
   {
     name: "PentadResourceFailed",
     expression: "pentad_ha_resource_failed == 1",
     ...{ lasts: "1m", severity: "critical" },
-    summary: "{{ $labels.resource }} is in error; pentad tries again from time to time",
+    summary: "{{ $labels.resource }} is in error; pentad retries periodically",
     next: "pentad ha show {{ $labels.resource }}",
   },
   {
@@ -56,29 +56,30 @@ const RULES: readonly Rule[] = [
     name: "PentadNeedsAttention",
     expression: "pentad_warnings > 0",
     ...{ lasts: "15m", severity: "warning" },
-    summary: "{{ $labels.instance }} has warned of {{ $labels.code }} for a quarter of an hour",
-    next: "pentad status says what it is, and how to fix it",
+    summary: "{{ $labels.instance }} has reported the warning {{ $labels.code }} for 15 minutes",
+    next: "pentad status shows the warning and how to fix it",
   },
   {
     name: "PentadOneMoreLossStopsIt",
     expression: 'pentad_votes{kind="present"} <= ignoring(kind) pentad_votes{kind="needed"} ' +
       'and ignoring(kind) pentad_votes{kind="expected"} > 2',
     ...{ lasts: "5m", severity: "warning" },
-    summary: "The loss of one more vote ends the quorum, as seen from {{ $labels.instance }}",
+    summary: "Losing one more vote would break the quorum, as seen from {{ $labels.instance }}",
     next: "pentad status names the missing node or witness",
   },
   {
     name: "PentadDisarmed",
     expression: 'pentad_ha_mode{mode="disarmed"} == 1',
     ...{ lasts: "1h", severity: "warning" },
-    summary: "HA has been disarmed for an hour: a node that dies is not replaced",
+    summary: "HA has been disarmed for an hour: the resources of a failed node will not be " +
+      "taken over",
     next: "pentad ha arm",
   },
   {
     name: "PentadNoWatchdog",
     expression: "pentad_node_armed == 0 and on (instance) pentad_lease_held == 1",
     ...{ lasts: "15m", severity: "warning" },
-    summary: "No watchdog guards {{ $labels.node }}: waiting never proves its death",
+    summary: "No watchdog guards {{ $labels.node }}: a timeout cannot prove that it is dead",
     next: "pentad check on that node",
   },
   {
@@ -86,14 +87,14 @@ const RULES: readonly Rule[] = [
     expression: "min_over_time(pentad_lease_margin_seconds[5m]) < pentad_lease_seconds / 3 " +
       "and pentad_lease_held == 1",
     ...{ lasts: "0m", severity: "warning" },
-    summary: "{{ $labels.instance }} was close to ending its resources",
-    next: "pentad status and pentad events on that node name the cause",
+    summary: "{{ $labels.instance }} came close to stopping its resources",
+    next: "pentad status and pentad events on that node show the cause",
   },
   {
     name: "PentadLinkDown",
     expression: "pentad_node_links_down > 0",
     ...{ lasts: "5m", severity: "warning" },
-    summary: "A link between {{ $labels.instance }} and {{ $labels.node }} does not work",
+    summary: "A link between {{ $labels.instance }} and {{ $labels.node }} is down",
     next: "pentad heartbeat show",
   },
   {
@@ -108,14 +109,14 @@ const RULES: readonly Rule[] = [
     expression: "pentad_ha_file_faults > 0",
     ...{ lasts: "10m", severity: "warning" },
     summary: "A line of the HA files cannot be read; the previous definition stays in force",
-    next: "pentad ha list names the line",
+    next: "pentad ha list shows the line",
   },
   {
     name: "PentadDiskSpaceLow",
     expression: `pentad_config_free_bytes < ${LOW_SPACE_BYTES}`,
     ...{ lasts: "5m", severity: "warning" },
     summary: "The disk with the state directory of {{ $labels.instance }} is nearly full",
-    next: "free some space: a node whose disk is full ends its resources",
+    next: "free some space: a node whose disk is full stops its resources",
   },
   {
     name: "PentadBackupFailed",
@@ -143,7 +144,7 @@ export function alertRules(): string {
   return ["groups:", "  - name: pentad", "    rules:", ...rules, ""].join("\n");
 }
 
-/** A string in double quotes: those of JSON are also valid in YAML 1.2. */
+/** A string in double quotes: JSON strings are also valid in YAML 1.2. */
 function quoted(text: string): string {
   return JSON.stringify(text);
 }

@@ -1,8 +1,8 @@
-/** A dashboard for Grafana, as its import dialog accepts it. @module */
+/** A Grafana dashboard, in the format that its import dialog accepts. @module */
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** The data source that the user selects at the import. */
+/** The data source that the user selects during import. */
 const SOURCE: Json = { type: "prometheus", uid: "${datasource}" };
 /** Width of the page in the units of Grafana's grid. */
 const COLUMNS = 24;
@@ -52,7 +52,7 @@ const PANELS: readonly Panel[] = [
     ...{ legend: "{{resource}}", words: ["down", "running"] },
   },
   {
-    ...{ title: "Time left of the lease", type: "timeseries", width: 12, height: 8 },
+    ...{ title: "Remaining lease time", type: "timeseries", width: 12, height: 8 },
     expression: "pentad_lease_margin_seconds",
     ...{ legend: "{{instance}}", unit: "s" },
   },
@@ -62,9 +62,9 @@ const PANELS: readonly Panel[] = [
     ...{ legend: "{{instance}} to {{node}}", unit: "s" },
   },
   {
-    ...{ title: "Silence of nodes", type: "timeseries", width: 12, height: 8 },
+    ...{ title: "Time since last heard from", type: "timeseries", width: 12, height: 8 },
     expression: "pentad_node_silence_seconds",
-    ...{ legend: "{{node}} as heard by {{instance}}", unit: "s" },
+    ...{ legend: "{{node}} as seen from {{instance}}", unit: "s" },
   },
   {
     ...{ title: "Free space for the state directory", type: "timeseries", width: 12, height: 8 },

@@ -7,7 +7,7 @@ type Content = FileDiff["before"];
 /** Prints all differences; the plain format is suitable for patch(1). */
 export function printDiffs(print: Printer, { files, omitted }: FileDiffs): void {
   for (const file of files) printFile(print, file);
-  if (omitted > 0) print.note(`${omitted} more paths differ; name one to see it`);
+  if (omitted > 0) print.note(`${omitted} more paths differ; specify a path to see its diff`);
 }
 
 function printFile(print: Printer, { path, change, kind, before, after, diff }: FileDiff): void {

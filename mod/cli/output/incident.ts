@@ -1,4 +1,8 @@
-/** Prints an incident so that it can be understood at once: cause, events, and what to do. @module */
+/**
+ * Prints an incident so that it can be understood at a glance: cause, events, and what to do.
+ *
+ * @module
+ */
 import { type Incident, sentenceOf, summaryOf, timelineOf } from "../../explain/mod.ts";
 import { type TimedEvent, warningsOf } from "../../explain/mod.ts";
 import { formatMillis } from "../../base/time.ts";
@@ -6,7 +10,7 @@ import type { StatusDocument } from "../../node/view.ts";
 import { type Printer, safeText } from "./print.ts";
 import { localDate, localTime } from "./status.ts";
 
-/** Maximum number of events in the timeline; of more, those in the middle are left out. */
+/** Maximum number of events in the timeline; if there are more, those in the middle are omitted. */
 const EVENTS_MAX = 20;
 const WARNINGS_MAX = 3;
 
@@ -37,14 +41,14 @@ export function printIncident(
 
 /** Prints what needs attention now, with its remedy. */
 export function printNow(print: Printer, status: StatusDocument | null): void {
-  if (status === null) return print.line("now       no daemon answers on this node");
+  if (status === null) return print.line("now       no daemon is responding on this node");
   const warnings = warningsOf(status);
   if (warnings.length === 0) print.line("now       all is well");
   for (const { what, fix } of warnings.slice(0, WARNINGS_MAX)) {
     print.line(`now       ${safeText(what)}\n  fix     ${safeText(fix)}`);
   }
   const more = warnings.length - WARNINGS_MAX;
-  if (more > 0) print.line(`          ${more} more: pentad status`);
+  if (more > 0) print.line(`          ${more} more: see pentad status`);
 }
 
 /** The rows of the timeline. */
@@ -59,7 +63,7 @@ function rowsOf(incident: Incident): string[][] {
   if (omitted <= 0) return events.map(row);
   return [
     ...events.slice(0, half).map(row),
-    ["…", "", `${omitted} more events: pentad events`, ""],
+    ["…", "", `${omitted} more events: see pentad events`, ""],
     ...events.slice(-half).map(row),
   ];
 }

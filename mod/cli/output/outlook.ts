@@ -1,4 +1,8 @@
-/** Says whether it helps to wait for a silent node, in the same words for every command. @module */
+/**
+ * Reports whether it helps to wait for a silent node, in the same words for every command.
+ *
+ * @module
+ */
 import { inTime } from "../../base/cluster/death_outlook.ts";
 import type { Millis } from "../../base/time.ts";
 import { timingOf } from "../../base/timing.ts";
@@ -21,7 +25,8 @@ export function silentLines(
         ? "only once there is a quorum"
         : ha.mode === "disarmed"
         ? "only after pentad ha arm"
-        // Another node still hears this one, so a confirmation of its death would be refused.
+        // Another node still hears from the silent node, so a confirmation of its death would be
+        // refused.
         : node.state === "unheard"
         ? whenTaken(node)
         : outlookOf(node);
@@ -30,8 +35,8 @@ export function silentLines(
 }
 
 /**
- * Says when an administrator's confirmation of a silent node's death takes effect: once the node's
- * lease has certainly expired.
+ * Describes when an administrator's confirmation of a silent node's death takes effect: once the
+ * node's lease has certainly expired.
  */
 export function leaseText(status: StatusDocument, name: string): string {
   const { leaseMs, slackMs } = timingOf(profileOf(status));

@@ -1,5 +1,5 @@
 /**
- * Prints output for people and for scripts. A state is shown as a word and a symbol. Colour only
+ * Prints output for humans and for scripts. A state is shown as a word and a symbol. Colour only
  * repeats what the symbol says, and is omitted with NO_COLOR (no-color.org), with `TERM=dumb` or
  * without a terminal.
  *
@@ -7,7 +7,7 @@
  */
 import type { Io } from "../io.ts";
 
-/** `table` for people, `plain` with tabs for scripts, `json` for programs. */
+/** `table` for humans, `plain` with tabs for scripts, `json` for programs. */
 export type Format = "table" | "plain" | "json";
 /** All formats, for validation and help. */
 export const FORMATS: readonly Format[] = ["table", "plain", "json"];
@@ -80,7 +80,7 @@ export class Printer {
     this.#io.out(`${this.#harmless(text)}\n`);
   }
 
-  /** Tells people what was done and what to do next, which is not part of the result. */
+  /** Tells the user what was done and what to do next. Notes are not part of the result. */
   note(text: string): void {
     if (this.format !== "json" && !this.#quiet) this.#io.err(`${this.#harmless(text)}\n`);
   }
@@ -124,7 +124,7 @@ export class Printer {
   }
 
   /**
-   * Prints rows with a header (none with `--quiet`): aligned columns for people, tabs for scripts.
+   * Prints rows with a header (none with `--quiet`): aligned columns for humans, tabs for scripts.
    * On a terminal, a long last column is wrapped within its own width.
    */
   table(head: readonly string[], rows: readonly (readonly string[])[]): void {
@@ -190,7 +190,7 @@ export function safeText(text: string): string {
 }
 
 function bare(cell: string): string {
-  // deno-lint-ignore no-control-regex -- the escapes that paint() makes
+  // deno-lint-ignore no-control-regex -- the escapes that paint() adds
   return cell.replace(/\x1b\[[\d;]*m/g, "").replace(/[\t\n]/g, " ");
 }
 

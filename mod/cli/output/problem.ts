@@ -1,5 +1,6 @@
 /**
- * Formats problems for standard error: four lines for people, or one object with `--json`. Pure.
+ * Formats problems for standard error: four human-readable lines, or one object with `--json`.
+ * Pure.
  *
  * @module
  */
@@ -12,12 +13,12 @@ export function problemText({ code, why }: Problem, form: "text" | "json"): stri
   if (form === "json") {
     return JSON.stringify({ schema: "pentad.problem/1", code, title, why, remedy, exit }) + "\n";
   }
-  // Only a bug has several lines, because it includes a stack trace.
+  // Only the report of a bug has several lines, because it includes a stack trace.
   const lines = why.split("\n").map(safeText).join("\n         ");
   return formatProblem({ code, why: lines }) + "\n";
 }
 
-/** True if the arguments ask for JSON, even if they are invalid otherwise. */
+/** True if the arguments ask for JSON, even if they are otherwise invalid. */
 export function wantsJson(argv: readonly string[]): boolean {
   const end = argv.indexOf("--");
   const options = end < 0 ? argv : argv.slice(0, end);

@@ -69,7 +69,7 @@ export function printStatus(print: Printer, status: StatusDocument): void {
 /** The status omits older incidents. */
 const RECENT_MS = 7 * 86_400_000;
 
-/** Names the newest incident, so that nobody has to ask whether something happened at night. */
+/** Describes the latest incident, so that the user can see whether anything happened overnight. */
 function lastIncident({ at, incident }: StatusDocument): string | null {
   if (incident === undefined) return null;
   const { to, because, moved } = incident;
@@ -141,11 +141,14 @@ export function diskRow(disk: DiskStatus): string[] {
     size_bytes === null ? "–" : formatBytes(size_bytes),
     currentText(disk),
     localDate(Date.parse(since)),
-    waits ? "writes stand still" : faults.length > 0 ? "see below" : workText(disk) || "–",
+    waits ? "writes are blocked" : faults.length > 0 ? "see below" : workText(disk) || "–",
   ];
 }
 
-/** The table cells of a directory of which other nodes receive snapshots; `now`: RFC 3339. */
+/**
+ * The table cells of a directory whose snapshots are sent to other nodes; `now` is an RFC 3339
+ * time.
+ */
 export function copyRow({ name, path, source, copies }: ScheduledStatus, now: string): string[] {
   const times = copies.map(({ as_of }) => as_of === null ? 0 : Date.parse(as_of));
   const oldest = Math.min(...times);
@@ -175,8 +178,8 @@ export function databaseRow(
 }
 
 /**
- * Local date and time, such as `2026-11-22 12:00:01`. The runtime's own function would load its data
- * about languages, which takes half as long as the whole command.
+ * Local date and time, such as `2026-11-22 12:00:01`. The runtime's own function would load its
+ * locale data, which takes half as long as the whole command.
  */
 export function localDate(ms: number): string {
   const at = new Date(ms);

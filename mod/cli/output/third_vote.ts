@@ -11,7 +11,7 @@ import type { Cli } from "../cli.ts";
 
 /**
  * After a join, prints the advice if the cluster now has two nodes and no witness; prints nothing
- * if that cannot be found out.
+ * if that cannot be determined.
  */
 export async function tellThirdVote(cli: Cli): Promise<void> {
   try {
@@ -20,7 +20,7 @@ export async function tellThirdVote(cli: Cli): Promise<void> {
     const { disk, place } = await cli.client.get<WitnessState>("/v1/storage/witness");
     if (disk === null && place === null) {
       cli.print.note(
-        `if one of two nodes dies, the other one cannot take over or change anything; ` +
+        `if one of the two nodes fails, the other cannot take over or change anything; ` +
           `${THIRD_VOTE}`,
       );
     }

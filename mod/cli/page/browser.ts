@@ -3,7 +3,7 @@
  * other and the browser, and nothing else. So there is no second build, and the code is checked like
  * any other.
  *
- * User's texts reach the page only through `textContent`, which interprets nothing.
+ * User-supplied text reaches the page only through `textContent`, which interprets nothing.
  *
  * @module
  */
@@ -14,7 +14,7 @@ interface Element {
   textContent: string | null;
   className: string;
   hidden: boolean;
-  /** What is chosen in a list. */
+  /** The selected value of a list. */
   readonly value?: string;
   append(...children: (Element | string)[]): void;
   replaceChildren(...children: (Element | string)[]): void;
@@ -37,7 +37,7 @@ interface Browser {
   };
 }
 
-/** What the page keeps between two looks. */
+/** The state that the page keeps between polls. */
 interface Memory {
   readonly browser: Browser;
   readonly token: string;
@@ -46,11 +46,11 @@ interface Memory {
   /** The content of each part as it was last drawn, so that focus and selection survive. */
   readonly drawn: Record<string, string>;
   seenAt: number;
-  /** Why the last look failed; empty if it did not. */
+  /** Why the last poll failed; empty if it did not. */
   fault: string;
 }
 
-/** Makes an element with a class and children. */
+/** Creates an element with a class and children. */
 function make(
   { browser }: Memory,
   name: string,
@@ -77,7 +77,7 @@ function draw(
   memory.browser.document.getElementById(id).replaceChildren(...elements());
 }
 
-/** Makes a row of a table. */
+/** Creates a table row. */
 function row(memory: Memory, cells: readonly (Element | string)[]): Element {
   return make(memory, "tr", {
     children: cells.map((cell, at) => {
@@ -88,7 +88,7 @@ function row(memory: Memory, cells: readonly (Element | string)[]): Element {
   });
 }
 
-/** A state as a word with a symbol: colour alone would not reach everybody. */
+/** A state as a word with a symbol: colour alone is not accessible to all users. */
 function mark(memory: Memory, state: string): Element {
   const good = ["online", "ok", "started", "idle", "stopped"].includes(state);
   const bad = ["down", "failed", "error", "unheard"].includes(state);
@@ -97,7 +97,7 @@ function mark(memory: Memory, state: string): Element {
   return make(memory, "span", { style, children: [`${symbol} ${state}`] });
 }
 
-/** Draws the last minutes of a value as a line. */
+/** Draws the last few minutes of a value as a line. */
 function curve(memory: Memory, name: string, value: number | null): Element {
   const space = "http://www.w3.org/2000/svg";
   const values = memory.curves[name] ??= [];
@@ -115,7 +115,7 @@ function curve(memory: Memory, name: string, value: number | null): Element {
   return svg;
 }
 
-/** Makes a button that asks once more before it changes anything. */
+/** Creates a button that asks for confirmation before it changes anything. */
 function button(
   memory: Memory,
   text: string,
@@ -145,7 +145,7 @@ function button(
   return element;
 }
 
-/** The changes that a resource offers. */
+/** The actions available for a resource. */
 function resourceActions(
   memory: Memory,
   { id, state, node }: PageView["resources"][number],
@@ -162,7 +162,7 @@ function resourceActions(
   return [stop, move, list];
 }
 
-/** The changes that a node offers. */
+/** The actions available for a node. */
 function nodeActions(memory: Memory, { name: node, state }: PageView["nodes"][number]): Element[] {
   if (state === "online") return [button(memory, "Drain", () => ({ order: "drain", node }))];
   if (state !== "maintenance") return [];
@@ -179,7 +179,7 @@ function drawResources(memory: Memory, { resources, more, changes, nodes }: Page
         const why = make(memory, "span", { children: [reason, " ", ...actions] });
         return row(memory, [id, mark(memory, state), node, why]);
       }),
-      ...(more === 0 ? [] : [row(memory, [`and ${more} more: pentad ha list`])]),
+      ...(more === 0 ? [] : [row(memory, [`and ${more} more: see pentad ha list`])]),
     ],
   });
 }
@@ -236,7 +236,7 @@ function showAge({ browser: { document }, seenAt, fault }: Memory): void {
     : "live";
 }
 
-/** Looks once a second. */
+/** Polls the server once a second. */
 async function look(memory: Memory): Promise<void> {
   try {
     const answer = await fetch("view", {
@@ -253,7 +253,7 @@ async function look(memory: Memory): Promise<void> {
   setTimeout(() => look(memory), 1000);
 }
 
-/** Begins with the token from the link, and hides it from the address bar. */
+/** Starts the page: takes the token from the link, and removes it from the address bar. */
 function begin(browser: Browser): void {
   const given = browser.location.hash.slice(1);
   if (given !== "") browser.sessionStorage.setItem("token", given);

@@ -1,4 +1,4 @@
-/** The document and the style of the page: static, without anything from anywhere else. @module */
+/** The page's HTML and style sheet: static, with no external resources. @module */
 
 export const DOCUMENT = `<!doctype html>
 <html lang="en">
@@ -18,7 +18,7 @@ export const DOCUMENT = `<!doctype html>
 </header>
 <ul id="advice" aria-label="What needs attention"></ul>
 <section><h2>Nodes</h2><table><tbody id="nodes"></tbody></table></section>
-<section><h2>Streams, last minutes</h2><table><tbody id="streams"></tbody></table></section>
+<section><h2>Streams, last few minutes</h2><table><tbody id="streams"></tbody></table></section>
 <section><h2>Resources</h2><table><tbody id="resources"></tbody></table></section>
 <section id="incident"></section>
 </main>

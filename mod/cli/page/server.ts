@@ -1,7 +1,7 @@
 /**
  * Serves the page on the host where the command runs. Everything that it shows comes from the daemon
- * through the command's own connection, so the daemon opens no further port. To look from
- * elsewhere, forward the port with SSH, which encrypts it.
+ * through the command's own connection, so the daemon opens no further port. To view the page
+ * remotely, forward the port with SSH, which encrypts it.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import { browserScript } from "./browser.ts";
 import { DOCUMENT, STYLE } from "./document.ts";
 import { pageView } from "./view.ts";
 
-/** However many browsers look, the daemon is asked at most this often. */
+/** However many browsers are polling, the daemon is queried at most this often. */
 const FRESH_MS = 800;
 const EVENTS_MS = 5000;
 const EVENTS = "/v1/past-events?limit=1000";
@@ -38,7 +38,7 @@ interface Order {
   readonly node?: unknown;
 }
 
-/** What an order asks of the daemon, and what the page then says. */
+/** The API request for an order, and the confirmation that the page then shows. */
 interface Asked {
   readonly method: string;
   readonly path: string;
@@ -111,31 +111,31 @@ export class PageServer {
     const text = await request.text();
     if (text.length > BODY_BYTES_MAX) return answer("the request is too long", 413);
     const asked = askedBy(orderIn(text));
-    if (asked === null) return answer("the order cannot be read", 400);
+    if (asked === null) return answer("the request is invalid", 400);
     const { method, path, json, said } = asked;
     await this.#client.change(method, path, { json });
     return answer(`requested: ${said}`);
   }
 }
 
-/** Returns null for an order that the page does not make. */
+/** Returns null for an order that the page never sends. */
 function askedBy({ order, id, node }: Order): Asked | null {
   const there = typeof node === "string" ? node : null;
   if (there !== null && (order === "drain" || order === "resume")) {
     const on = order === "drain";
-    const said = on ? `"${there}" is to be emptied` : `"${there}" is to be used again`;
+    const said = on ? `"${there}" will be drained` : `"${there}" will be used again`;
     const path = `/v1/nodes/${encodeURIComponent(there)}/maintenance`;
     return { method: "POST", path, json: { on }, said };
   }
   if (typeof id !== "string") return null;
   const path = addressOf(id);
   if (order === "move" && there !== null) {
-    const said = `${id} is to move to "${there}"`;
+    const said = `${id} will move to "${there}"`;
     return { method: "POST", path: `${path}/migrate`, json: { node: there }, said };
   }
   if (order !== "start" && order !== "stop") return null;
   const state = order === "start" ? "started" : "stopped";
-  return { method: "PATCH", path, json: { state }, said: `${id} is to be ${state}` };
+  return { method: "PATCH", path, json: { state }, said: `${id} will be ${state}` };
 }
 
 const STATIC: Readonly<Record<string, readonly [type: string, text: () => string]>> = {

@@ -1,4 +1,8 @@
-/** What the page shows, made from the same documents as `pentad status` and `pentad explain`. @module */
+/**
+ * What the page shows, built from the same documents as `pentad status` and `pentad explain`.
+ *
+ * @module
+ */
 import {
   type Incident,
   incidentsIn,
@@ -109,12 +113,12 @@ export function pageView(
   };
 }
 
-/** What needs attention comes first. */
+/** Resources that need attention sort first. */
 function rankOf({ state, wanted }: StatusDocument["resources"][number]): number {
   return state === "error" ? 0 : state !== "started" && wanted === "started" ? 1 : 2;
 }
 
-/** The number that tells most about each part of a node. */
+/** The most informative metric for each part of a node. */
 function measureOf(name: string, { nodes, config, guard }: StatusDocument) {
   const most = (values: readonly (number | null)[]) => {
     const known = values.filter((each) => each !== null);

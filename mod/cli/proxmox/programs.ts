@@ -1,3 +1,3 @@
-/** The programs of Proxmox VE whose commands pentad understands. @module */
+/** The Proxmox VE programs whose commands pentad understands. @module */
 export const PROGRAMS = ["ha-manager", "pvecm"] as const;
 export type ProxmoxProgram = typeof PROGRAMS[number];

@@ -1,5 +1,5 @@
 /**
- * Reports in the form in which `ha-manager` and `pvecm` print them, for people and scripts. Pure.
+ * Reports in the output formats of `ha-manager` and `pvecm`, for users and scripts. Pure.
  *
  * @module
  */

@@ -7,10 +7,16 @@
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { ProxmoxProgram } from "./programs.ts";
 
-/** The options of a command: which of ours stands for each, or what it does here. */
+/**
+ * The options of a command: each maps to a pentad option, or to a function that translates its
+ * value.
+ */
 type Options = Readonly<Record<string, string | ((value: string) => readonly string[])>>;
 
-/** A command line after its command: the arguments, and the options with their values. */
+/**
+ * The rest of a command line after the command name: the arguments, and the options with their
+ * values.
+ */
 interface Given {
   readonly rest: readonly string[];
   readonly words: readonly string[];
@@ -20,10 +26,11 @@ function nothing(): readonly string[] {
   return [];
 }
 
-const GROUPS = "groups are rules here: pentad ha rules add node-affinity NAME --resources ID,ID " +
+const GROUPS =
+  "pentad uses rules instead of groups: run pentad ha rules add node-affinity NAME --resources ID,ID " +
   "--nodes NODE:PRIORITY,NODE";
 
-/** What resets a property to its default: `ha-manager set --delete`. */
+/** The options that reset each property to its default, for `ha-manager set --delete`. */
 const DEFAULTS: Readonly<Record<string, readonly string[]>> = {
   comment: ["--comment", ""],
   failback: ["--failback", "1"],
@@ -44,7 +51,7 @@ const RESOURCE: Options = {
   "auto-rebalance": (value) => ["--auto-rebalance", switchWord(value)],
   delete: (value) =>
     value.split(/[,;\s]+/).flatMap((key) =>
-      DEFAULTS[key] ?? (key === "group" ? [] : refuse(`there is no "${key}" that could be deleted`))
+      DEFAULTS[key] ?? (key === "group" ? [] : refuse(`there is no property "${key}" to delete`))
     ),
 };
 
@@ -60,15 +67,17 @@ const RULE: Options = {
 
 /**
  * Returns pentad's words for a command line of Proxmox VE. Commands that only report keep their name,
- * because pentad prints those reports in Proxmox VE's form. Throws `cli.no-counterpart` with pentad's
- * way if there is no such command.
+ * because pentad prints those reports in Proxmox VE's form. Throws `cli.no-counterpart` with
+ * pentad's alternative if there is no such command.
  */
 export function translated(program: ProxmoxProgram, words: readonly string[]): readonly string[] {
   const { own: [command = "help", ...rest], global } = separated(words);
   const known = program === "pvecm" ? PVECM : HA_MANAGER;
   const translate = Object.hasOwn(known, command) ? known[command] : undefined;
   if (translate === undefined) {
-    const why = `${program} has no command "${command}": ${Object.keys(known).join(", ")}`;
+    const why = `${program} has no command "${command}"; the commands are: ${
+      Object.keys(known).join(", ")
+    }`;
     throw new ProblemError("cli.usage", why);
   }
   return [...translate(rest), ...global];
@@ -112,7 +121,7 @@ const HA_MANAGER: Readonly<Record<string, Translation>> = {
   rules: ([command = "list", ...rest]) => ruleCommand(command, rest),
   groupadd: () => refuse(GROUPS),
   groupset: () => refuse(GROUPS),
-  groupremove: () => refuse(`${GROUPS}; to remove one: pentad ha rules remove NAME`),
+  groupremove: () => refuse(`${GROUPS}; to remove one, run pentad ha rules remove NAME`),
   help: () => ["ha-manager", "--help"],
 };
 
@@ -127,7 +136,9 @@ const PVECM: Readonly<Record<string, Translation>> = {
     const { rest: [host] } = given(words, {
       ...{ use_ssh: nothing, votes: onlyOne("votes"), nodeid: nothing },
       fingerprint: () =>
-        refuse("pentad joins over SSH, and --fingerprint is that of the SSH key: pentad join HOST"),
+        refuse(
+          "pentad joins over SSH, and --fingerprint refers to the SSH key: run pentad join HOST",
+        ),
     });
     return ["join", host ?? usage("add <hostname>")];
   },
@@ -136,19 +147,20 @@ const PVECM: Readonly<Record<string, Translation>> = {
     if (command === "remove") return ["storage", "witness", "remove"];
     return refuse(
       "the third vote is a witness: on the third host, run pentad witness install and pentad " +
-        "witness ticket; then, on a node, pentad storage witness set TICKET",
+        "witness ticket; then, on a node, run pentad storage witness set TICKET",
     );
   },
   expected: () =>
     refuse(
-      "the votes that are needed follow from the members; if the other nodes will never come back: " +
-        "pentad config force-single",
+      "the required votes are derived from the membership; if the other nodes will never " +
+        "come back, run pentad config force-single",
     ),
   updatecerts: () => ["pvecm", "updatecerts"],
-  keygen: () => refuse("pentad makes the cluster key itself; to replace it: pentad join renew-key"),
-  addnode: () => refuse("a node is added from the node itself: pentad join HOST"),
-  apiver: () => refuse("no other version has to know: pentad version"),
-  mtunnel: () => refuse("a migration makes its own connection: pentad ha migrate ID NODE"),
+  keygen: () =>
+    refuse("pentad generates the cluster key itself; to replace it, run pentad join renew-key"),
+  addnode: () => refuse("to add a node, run pentad join HOST on that node"),
+  apiver: () => refuse("pentad does not need a join API version; see pentad version"),
+  mtunnel: () => refuse("a migration opens its own connection: run pentad ha migrate ID NODE"),
   help: () => ["pvecm", "--help"],
 };
 
@@ -206,7 +218,7 @@ function moved(command: "migrate" | "relocate", words: readonly string[]): reado
   return ["ha", command, id, node ?? usage(`${command} <sid> <node>`)];
 }
 
-/** Proxmox VE accepts a number alone for a virtual machine. */
+/** Proxmox VE accepts a bare number for a virtual machine. */
 function resourceIn([id]: readonly string[], form: string): string {
   if (id === undefined) return usage(form);
   return /^\d+$/.test(id) ? `vm:${id}` : id;
@@ -226,7 +238,9 @@ function given(words: readonly string[], options: Options): Given {
     if (option === undefined) {
       throw new ProblemError(
         "cli.usage",
-        `"${word}" is unknown here: ${Object.keys(options).map((each) => `--${each}`).join(", ")}`,
+        `"${word}" is not a known option; the options are: ${
+          Object.keys(options).map((each) => `--${each}`).join(", ")
+        }`,
       );
     }
     const next = words[at + 1];
@@ -239,7 +253,7 @@ function given(words: readonly string[], options: Options): Given {
   return { rest, words: found };
 }
 
-/** Options that can stand without a value, before an argument. */
+/** Options that can appear without a value, before an argument. */
 const SWITCHES: ReadonlySet<string> = new Set(["verbose", "purge", "use_ssh"]);
 
 function switchWord(value: string): string {

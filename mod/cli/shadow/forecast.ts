@@ -1,5 +1,6 @@
 /**
- * Says what pentad would have done in an incident: the daemon's own decisions, in the simulator. Pure.
+ * Determines what pentad would have done in an incident, by running the daemon's own decision logic
+ * in the simulator. Pure.
  *
  * @module
  */
@@ -22,7 +23,7 @@ export interface Setup {
 export interface Forecast {
   /** Where it would run in the end; null if nowhere. */
   readonly node: string | null;
-  /** How long it would have run nowhere; null if it would still be down. */
+  /** How long it would have been down; null if it would still be down. */
   readonly downMs: Millis | null;
   /** The manager's reason for its last decision. */
   readonly why: string;
@@ -42,7 +43,7 @@ const EVENTS: Readonly<Record<NodeState, (node: string, from: NodeState) => Simu
   lost: (node) => ({ event: "power", node, to: "off" }),
 };
 
-/** Plays an incident; `idOf` finds the resource of a service. */
+/** Replays an incident; `idOf` finds the resource of a service. */
 export function forecast(
   plan: Omit<Plan, "parts">,
   incident: Incident,
@@ -72,13 +73,13 @@ export function forecast(
   }]));
 }
 
-/** A node that comes back into standby was switched on, and may run nothing. */
+/** A node that comes back into standby was powered on, but must not run anything. */
 function eventsOf({ node, from, to }: NodeChange): readonly SimulatedEvent[] {
   const isBack = to === "idle" && (from === "off" || from === "lost");
   return isBack ? [EVENTS.online(node, from), EVENTS.idle(node, from)] : [EVENTS[to](node, from)];
 }
 
-/** Adds up the times between the end of a resource and its next start. */
+/** Adds up the times between each stop of a resource and its next start. */
 function downMsOf({ lines }: Simulation, id: string, from: Millis): Millis {
   let [on, endedAt, sum]: [string | null, Millis | null, Millis] = [null, null, 0];
   for (const { at, node, text, because } of lines) {

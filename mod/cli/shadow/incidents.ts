@@ -1,14 +1,17 @@
-/** Finds out what happened to the nodes and services, one incident after the other. Pure. @module */
+/** Determines what happened to the nodes and services, incident by incident. Pure. @module */
 import type { Millis } from "../../base/time.ts";
 import type { NodeState } from "./observe/observer.ts";
 import type { Moment } from "./timeline.ts";
 
 /** Changes that follow each other within this time belong to one incident. */
 const QUIET_MS: Millis = 60_000;
-/** A node that comes and goes for hours makes several incidents, because each is simulated. */
+/**
+ * Maximum length of an incident. Incidents are simulated, so hours of flapping are split into
+ * several.
+ */
 const INCIDENT_MS_MAX: Millis = 600_000;
 
-/** A node that came into another state. */
+/** A change in the state of a node. */
 export interface NodeChange {
   readonly at: Millis;
   readonly node: string;
@@ -22,7 +25,7 @@ export interface ServiceChange {
   readonly from: readonly string[];
   /** Where it runs after the last change of the incident. */
   readonly to: readonly string[];
-  /** How long it ran nowhere until then. */
+  /** How long it was down until then. */
   readonly downMs: Millis;
   /** How long it ran on more than one node until then. */
   readonly twiceMs: Millis;
@@ -31,16 +34,16 @@ export interface ServiceChange {
 /** Changes that belong together. */
 export interface Incident {
   readonly at: Millis;
-  /** How it was before. */
+  /** The state before the incident. */
   readonly before: Moment;
   readonly nodes: readonly NodeChange[];
   readonly services: readonly ServiceChange[];
 }
 
-/** Returns all incidents, in their order. */
+/** Returns all incidents, in chronological order. */
 export function incidentsIn(timeline: readonly Moment[]): readonly Incident[] {
   const moments = filled(timeline);
-  /** For each incident, the places of its first and its last change. */
+  /** For each incident, the indexes of its first and its last change. */
   const spans: { readonly first: number; last: number }[] = [];
   for (const [place, { at }] of moments.entries()) {
     if (place === 0 || !differs(moments[place - 1], moments[place])) continue;
@@ -54,7 +57,7 @@ export function incidentsIn(timeline: readonly Moment[]): readonly Incident[] {
   return spans.map(({ first, last }) => incidentOf(moments.slice(first - 1, last + 1)));
 }
 
-/** What is not known at a moment counts as unchanged. */
+/** Fills the gaps in a timeline: a state that is unknown at some moment counts as unchanged. */
 function filled(timeline: readonly Moment[]): readonly Moment[] {
   let [nodes, services]: [Moment["nodes"], Moment["services"]] = [new Map(), new Map()];
   return timeline.map((moment) => {
@@ -87,7 +90,7 @@ function incidentOf([before, ...rest]: readonly Moment[]): Incident {
   const services = [...before.services].flatMap(([id, from]) => {
     const to = last.services.get(id) ?? [];
     const counts = rest.map(({ services: now }) => now.get(id)?.length ?? 0);
-    // What did not run before cannot be interrupted until it has started.
+    // A service that was not running before cannot be interrupted until it has started.
     const begin = from.length > 0 ? 0 : counts.findIndex((count) => count > 0);
     const lasted = (is: (count: number) => boolean) =>
       rest.reduce((sum, { at }, place) => {

@@ -16,7 +16,9 @@ import type { Sight } from "./observe/observer.ts";
 /** The version of the format. */
 const FORM = 1;
 
-/** The configuration that the cluster manager has. The report imports those of all hosts together. */
+/**
+ * The configuration of the watched cluster manager. The report imports those of all hosts together.
+ */
 export type ShadowedConfig =
   | { readonly origin: "keepalived"; readonly lines: readonly ConfigLine[] }
   | { readonly origin: Exclude<Plan["origin"], "keepalived">; readonly plan: Omit<Plan, "parts"> };
@@ -25,19 +27,19 @@ export type ShadowedConfig =
 export interface Start {
   readonly form: typeof FORM;
   readonly node: string;
-  /** Differs after each start of the host. */
+  /** Changes at each boot of the host. */
   readonly boot: string;
   readonly config: ShadowedConfig;
 }
 
-/** One line. `alive`: nothing has changed until then. `ended`: a person has ended the shadow. */
+/** One line. `alive`: nothing changed up to that time. `ended`: the user stopped the shadow. */
 export type Entry =
   & { readonly at: Millis }
   & ({ readonly start: Start } | { readonly sight: Sight } | { readonly alive: true } | {
     readonly ended: true;
   });
 
-/** Writes a journal, and continues one that exists. */
+/** Writes a journal, appending to it if it already exists. */
 export class JournalWriter {
   readonly #file: Deno.FsFile;
   /** Where the line that is rewritten begins; null if the last line must stay. */
@@ -59,7 +61,7 @@ export class JournalWriter {
       throw new ProblemError("shadow.journal", `"${path}": ${why}`);
     }
     if (!await file.tryLock(true)) {
-      throw new ProblemError("shadow.journal", `another shadow writes "${path}"`);
+      throw new ProblemError("shadow.journal", `another pentad shadow is writing to "${path}"`);
     }
     const writer = new JournalWriter(file, (await file.stat()).size);
     // A power cut may have left half a line.
@@ -96,11 +98,12 @@ export function parseJournal(file: string, text: string): readonly Entry[] {
   const entries = lines.map(({ line }) => entryOf(line));
   const [first] = entries;
   if (first === undefined || first === null || !("start" in first) || first.start.form !== FORM) {
-    throw new ProblemError("shadow.journal", `"${file}" is no journal of pentad shadow`);
+    throw new ProblemError("shadow.journal", `"${file}" is not a pentad shadow journal`);
   }
   for (const [place, entry] of entries.entries()) {
     const next = entries[place + 1];
-    // Only what was written last can be damaged, so a new run follows, or nothing.
+    // Only the last line of a run can be damaged, so it must be followed by a new run or by the end
+    // of the file.
     const isLast = next === undefined || (next !== null && "start" in next);
     if (entry !== null || isLast) continue;
     const { line = "", at = 0 } = lines[place] ?? {};
@@ -139,5 +142,5 @@ export async function readJournals(
   );
   const twice = nodes.find((node, at) => nodes.indexOf(node) < at);
   if (twice === undefined) return journals;
-  throw new ProblemError("shadow.journal", `two journals are of the node "${twice}"`);
+  throw new ProblemError("shadow.journal", `two journals belong to the node "${twice}"`);
 }

@@ -8,7 +8,10 @@ import type { Entry, Start } from "./journal.ts";
 import { addressName } from "./observe/keepalived.ts";
 import { MISSED_MS, timelineOf } from "./timeline.ts";
 
-/** How the two agree. `beyond`: it did not follow from the nodes, so there is nothing to compare. */
+/**
+ * Whether the actual and simulated outcomes agree. `beyond`: the change was not caused by a node
+ * event, so there is nothing to compare.
+ */
 export type Verdict = "same" | "differs" | "beyond";
 
 /** One service in one incident. */
@@ -22,9 +25,9 @@ export interface Compared extends ServiceChange {
 export interface ShadowReport {
   readonly origin: Plan["origin"];
   readonly nodes: readonly string[];
-  /** Nodes whose own journal is missing; Pacemaker and Proxmox VE know them all the same. */
+  /** Nodes whose own journal is missing; Pacemaker and Proxmox VE still report their state. */
   readonly unwatched: readonly string[];
-  /** Nodes whose journal ends long before the others: their shadow was not started again. */
+  /** Nodes whose journal ends long before the others: their shadow was not restarted. */
   readonly ended: readonly { readonly node: string; readonly at: Millis }[];
   readonly from: Millis;
   readonly until: Millis;
@@ -35,11 +38,11 @@ export interface ShadowReport {
   }[];
 }
 
-/** A difference in time that nobody notices. */
+/** Time differences up to this value are ignored. */
 const ALIKE_MS: Millis = 5000;
 const LOOK_MS: Millis = 1000;
 
-/** Makes the report from the journals of all hosts. */
+/** Builds the report from the journals of all hosts. */
 export function shadowReport(journals: readonly (readonly Entry[])[], setup: Setup): ShadowReport {
   const starts = journals.flatMap((entries) =>
     entries.findLast((each) => "start" in each)?.start ?? []
@@ -91,7 +94,9 @@ function resourceOf({ origin, resources }: Omit<Plan, "parts">, service: string)
   return found?.id ?? null;
 }
 
-/** True if no rule says on which node a resource should run, or away from which others. */
+/**
+ * True if no rule specifies where a resource should run, or which other resources it must avoid.
+ */
 function isFree({ rules }: Omit<Plan, "parts">, id: string): boolean {
   const about = rules.filter(({ kind }) => kind !== "ordering")
     .map(({ kind, properties }) => ({
@@ -121,54 +126,54 @@ function compare(change: ServiceChange, ours: Forecast | null, free: boolean): C
       ? ours.why
       : ours.node === from[0]
       ? "no rule prefers another node, so pentad leaves it where it runs"
-      : "no rule prefers one of these nodes, so pentad takes the one with the lowest load";
+      : "no rule prefers one of these nodes, so pentad picks the one with the lowest load";
     return { ...change, pentad: ours, verdict: "differs", remark };
   }
   const moreMs = (ours.downMs ?? 0) - downMs;
   const remark = moreMs > ALIKE_MS
-    ? "pentad first waits for the proof that the old node is dead"
+    ? "pentad first waits for proof that the old node is dead"
     : moreMs < -ALIKE_MS
     ? "pentad is faster"
     : "";
   return { ...change, pentad: ours, verdict: "same", remark };
 }
 
-/** Says what may have happened to a service while no node changed. */
+/** Describes what may have happened to a service while no node changed. */
 function causeOf({ from, to }: ServiceChange): string {
-  if (to.length === 0) return "a person stopped it, or it fails everywhere";
-  if (from.length === 0) return "a person started it, or its check works again";
+  if (to.length === 0) return "an administrator stopped it, or it fails on every node";
+  if (from.length === 0) return "an administrator started it, or its check passes again";
   return from.join() === to.join()
-    ? "it was restarted after a failed check, or by a person"
-    : "a failed check or network card, or a person, moved it";
+    ? "it was restarted after a failed check, or by an administrator"
+    : "it was moved after a check or network card failed, or by an administrator";
 }
 
-/** Says what the other cluster manager did with a service. */
+/** Describes what the other cluster manager did with a service. */
 export function observedText({ from, to, downMs }: ServiceChange): string {
-  // Between two looks, a service can end on one node and start on another.
+  // Between two polls, a service can stop on one node and start on another.
   const isMoved = from.length > 0 && to.join() !== from.join();
   return outcomeText(to.join() || null, isMoved ? Math.max(1, downMs) : downMs);
 }
 
-/** Says where a service was in the end, and how long it was interrupted. */
+/** Describes where a service ended up, and how long it was interrupted. */
 export function outcomeText(node: string | null, downMs: Millis | null): string {
   if (node === null) return "down";
-  if (downMs === null || downMs === 0) return `${node}, no break`;
+  if (downMs === null || downMs === 0) return `${node}, no downtime`;
   return `${node} after ${downMs < LOOK_MS ? "< 1 s" : durationText(downMs)}`;
 }
 
-/** Each host looks once a second, so parts of a second would only seem exact. */
+/** Each host polls once a second, so fractions of a second would suggest false precision. */
 function durationText(ms: Millis): string {
   return ms < 60_500 ? `${Math.round(ms / 1000)} s` : formatMillis(ms);
 }
 
 const STATES = {
   online: "is back",
-  idle: "takes no services",
+  idle: "accepts no services",
   off: "was shut down",
   lost: "died",
 } as const;
 
-/** Says what happened to the nodes. */
+/** Describes what happened to the nodes. */
 export function nodesText(changes: readonly NodeChange[]): string {
   if (changes.length === 0) return "no node changed";
   return changes.map(({ node, to }) => `${node} ${STATES[to]}`).join(", ");

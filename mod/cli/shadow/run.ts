@@ -6,7 +6,7 @@ import { type Entry, JournalWriter, type ShadowedConfig } from "./journal.ts";
 import type { Observer, Sight } from "./observe/observer.ts";
 import { giveUpPowers } from "./drop_permissions.ts";
 
-/** The time between two looks. */
+/** The polling interval. */
 const LOOK_MS: Millis = 1000;
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 
@@ -18,7 +18,7 @@ export interface Shadowing {
   readonly journal: string;
 }
 
-/** Watches until a person ends it. */
+/** Watches until the user stops it. */
 export async function shadow(
   cli: Cli,
   { node, config, observer, journal }: Shadowing,
@@ -32,7 +32,7 @@ export async function shadow(
   let last = "";
   let isSilent = false;
   while (!ended.signal.aborted) {
-    // deno-lint-ignore no-await-in-loop -- one look after the other
+    // deno-lint-ignore no-await-in-loop -- polls run sequentially
     const sight = await observer.look().catch((error) => {
       if (!isSilent) cli.print.note(`${config.origin} does not answer: ${String(error)}`);
       return null;
@@ -69,7 +69,7 @@ function print(cli: Cli, { at, sight }: { readonly at: Millis; readonly sight: S
   cli.print.line(`${new Date(at).toISOString()} ${[...nodes, ...services].join(", ")}`);
 }
 
-/** Resolves after {@link LOOK_MS}, or at once if a person ends the shadow. */
+/** Resolves after {@link LOOK_MS}, or immediately if the user stops the shadow. */
 function pause(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = () => {
@@ -83,7 +83,7 @@ function pause(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Aborts when the process is asked to end, so that the journal says who ended it. */
+/** Aborts when the process is asked to terminate, so that the journal records a deliberate stop. */
 function endedByPerson(outer: AbortSignal): AbortController {
   const ended = new AbortController();
   const end = () => ended.abort();

@@ -14,20 +14,22 @@ import { proxmoxObserver } from "./observe/proxmox.ts";
 import type { Shadowing } from "./run.ts";
 
 /**
- * What shows that a cluster manager is installed; the first that exists is watched. For Proxmox VE, it
- * is a program: pentad itself has the same files in /etc/pve.
+ * Paths that show that a cluster manager is installed; the first manager found is watched. For
+ * Proxmox VE, the path is a program, because pentad itself has the same files in /etc/pve.
  */
 const PLACES = {
   pve: "/usr/bin/pveversion",
   pacemaker: "/var/lib/pacemaker/cib/cib.xml",
   keepalived: "/etc/keepalived/keepalived.conf",
 } as const;
-/** Settings of keepalived whose values are passwords, or commands that may contain some. */
+/** Settings of keepalived whose values are passwords, or commands that may contain passwords. */
 const SECRET = /\b(auth_pass|password|script|notify\w*|misc_path)(\s+)("[^"]*"|'[^']*'|[^"'{}]+)/gi;
 
 type Source = Pick<Shadowing, "node" | "config" | "observer">;
 
-/** Returns what to watch on this host. `node` is the name of this node, if a person gave one. */
+/**
+ * Returns what to watch on this host. `node` is the name of this node, if the user specified one.
+ */
 export async function sourceOf(
   io: Io,
   { path, node }: { readonly path: string | undefined; readonly node: string | undefined },
@@ -56,14 +58,14 @@ async function placeHere(): Promise<string> {
   const isThere = (path: string) => Deno.stat(path).then(() => true, () => false);
   if (await isThere(PLACES.pve)) return "/etc/pve";
   for (const path of [PLACES.pacemaker, PLACES.keepalived]) {
-    // deno-lint-ignore no-await-in-loop -- the order counts
+    // deno-lint-ignore no-await-in-loop -- the order matters
     if (await isThere(path)) return path;
   }
-  const why = `there is none of ${Object.values(PLACES).join(", ")}`;
+  const why = `none of these exists: ${Object.values(PLACES).join(", ")}`;
   throw new ProblemError("shadow.no-manager", why);
 }
 
-/** `given`: the configuration, if a person named a file; otherwise Pacemaker is asked. */
+/** `given`: the configuration, if the user specified a file; otherwise Pacemaker is queried. */
 async function pacemaker(node: string | undefined, given: Plan | null): Promise<Source> {
   const ask = async (what: "configuration" | "name") => {
     const { code, text } = await askPacemaker(what);

@@ -1,6 +1,6 @@
 /**
- * Puts the journals of all hosts together: which node was in which state, and which services it ran.
- * The clocks of the hosts should agree. Pure.
+ * Merges the journals of all hosts into one timeline that shows which node was in which state, and
+ * which services it ran. The clocks of the hosts should agree. Pure.
  *
  * @module
  */
@@ -8,12 +8,12 @@ import type { Millis } from "../../base/time.ts";
 import type { Entry } from "./journal.ts";
 import type { NodeState, Sight } from "./observe/observer.ts";
 
-/** What was the case from then on, until the next moment. */
+/** The state of the cluster from one point in time until the next moment. */
 export interface Moment {
   readonly at: Millis;
-  /** A node is missing while nobody watches it. */
+  /** A node is missing while no shadow is watching it. */
   readonly nodes: ReadonlyMap<string, NodeState>;
-  /** The nodes that run each service. It is missing while that is not known. */
+  /** The nodes that run each service. A service is missing while its location is unknown. */
   readonly services: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -23,19 +23,19 @@ export interface NodeJournal {
   readonly entries: readonly Entry[];
 }
 
-/** What a journal shows from then on; null if it shows nothing. */
+/** The state that a journal shows from a given time on; null if it shows nothing. */
 interface Step {
   readonly at: Millis;
   readonly shows: Sight | "off" | "lost" | null;
 }
 
 const GONE: readonly string[] = ["off", "lost"];
-/** After this time, a takeover has nothing to do with the end of a journal. */
+/** A takeover more than this long after the end of a journal is considered unrelated to it. */
 export const MISSED_MS: Millis = 180_000;
-/** A service that moves between two hosts has arrived after this time. */
+/** Maximum time that a service is assumed to take to move between two hosts. */
 const MOVED_MS: Millis = 10_000;
 
-/** Returns the moments at which anything changed, in their order. */
+/** Returns the moments at which anything changed, in chronological order. */
 export function timelineOf(
   journals: readonly NodeJournal[],
   nodes: readonly string[],
@@ -87,8 +87,9 @@ function momentAt(
 }
 
 /**
- * Chooses who tells about a node. If several know the whole cluster, they notice a change one after the
- * other, so one of them tells about all nodes. But a node that is cut off knows best what it runs.
+ * Chooses which observer to trust for a node. Observers that see the whole cluster notice a change
+ * at different times, so a single one is used for all nodes. But a node that is cut off knows best
+ * what it runs.
  */
 function sightFor(
   node: string,
@@ -112,12 +113,12 @@ function stepsOf(journal: NodeJournal, all: readonly NodeJournal[]): readonly St
       ? [{ at, shows: entry.sight }]
       : [];
     if (next !== undefined && !("start" in next)) return own;
-    // The run ends here: either the host went down, or only the shadow ended.
+    // The run ends here: either the host went down, or only the shadow stopped.
     const start = entries.slice(0, place + 1).findLast((each) => "start" in each)?.start;
     const isDown = next === undefined
       ? isMissed(journal, all)
       : "start" in next && next.start.boot !== start?.boot;
-    // A host that shuts down in order ends the shadow first.
+    // A host that shuts down cleanly stops the shadow first.
     const down = "ended" in entry ? "off" : "lost";
     const end: Step = { at: at + 1, shows: isDown ? down : null };
     const backAt = isDown ? returnOf(journal.node, { from: at, to: next?.at }, all) : null;
@@ -126,9 +127,9 @@ function stepsOf(journal: NodeJournal, all: readonly NodeJournal[]): readonly St
 }
 
 /**
- * Returns when a host was back whose shadow was not started again, as far as the others show it: they
- * see the host, or one that had taken over a service loses it to nobody that is watched. From then on,
- * what the host runs is not known from its own journal.
+ * Infers from the other journals when a host came back without restarting its shadow: either the
+ * other hosts see it, or a host that had taken over a service loses it and no watched host gains
+ * it. From then on, the host's own journal does not show what it runs.
  */
 function returnOf(
   node: string,
@@ -157,7 +158,7 @@ function returnOf(
   return times.length === 0 ? null : Math.min(...times);
 }
 
-/** True if a host has this service then, or a moment later. */
+/** True if a host runs this service at `at`, or shortly afterwards. */
 function runsSoon({ node, entries }: NodeJournal, id: string, at: Millis): boolean {
   const sights = entries.filter((each) => "sight" in each);
   const now = sights.findLast((each) => each.at <= at);

@@ -60,7 +60,8 @@ const EVENT = z.discriminatedUnion("event", [
     ...{ at: AT, event: z.literal("maintenance"), node: NODE_NAME, to: ON_OFF },
     stay: z.literal(true).optional()
       .meta({
-        description: "With off: resources that were moved away from the node do not return to it",
+        description: "When maintenance is turned off, resources that were moved away from " +
+          "the node do not return to it",
       }),
   }),
   z.strictObject({
@@ -80,7 +81,7 @@ const SIMULATION_FILE = z.strictObject({
   }),
   witness: z.union([z.boolean(), z.literal("remote")]).default(false).meta({
     description:
-      'What has the third vote: true for a shared disk, "remote" for another host, a folder or ' +
+      'Where the third vote is: true for a shared disk, "remote" for another host, a folder or ' +
       "a bucket",
   }),
   nodes: z.array(z.strictObject({
@@ -94,13 +95,14 @@ const SIMULATION_FILE = z.strictObject({
       memory_bytes: z.number().positive().max(2 ** 50),
       cores: z.number().positive().max(4096),
     }).optional().meta({
-      description: "What the node has; without it, the sizes of resources do not count there",
+      description: "The node's capacity; if omitted, resource sizes are ignored on this node",
     }),
     watchdog: z.boolean().default(true)
-      .meta({ description: "Without a watchdog, waiting never proves the death of the node" }),
+      .meta({ description: "Without a watchdog, a timeout cannot prove that the node is dead" }),
     fence_device: z.boolean().optional()
       .meta({
-        description: "A fence device can switch the node off, which proves its death at once",
+        description: "A fence device can switch the node off, which immediately proves that " +
+          "it is dead",
       }),
     maintenance: z.boolean().optional().meta({
       description: "The node is in maintenance, and runs no resources",
@@ -109,7 +111,7 @@ const SIMULATION_FILE = z.strictObject({
   resources: z.array(z.strictObject({
     id: RESOURCE_ID,
     node: NODE_NAME.optional().meta({
-      description: "The node that has the resource; default: the manager chooses one",
+      description: "The node that the resource is on; default: the manager chooses one",
     }),
     home: NODE_NAME.optional()
       .meta({ description: "The node that the resource was moved away from, and returns to" }),
@@ -137,7 +139,8 @@ export function readSimulation(text: string): SimulationFile {
   try {
     value = JSON.parse(text);
   } catch {
-    // People edit these files by hand, so comments and trailing commas are as welcome as in settings.
+    // Users edit these files by hand, so comments and trailing commas are allowed, as in the
+    // settings.
     const parsed = parseJsonPlaces(text);
     if (!parsed.ok) {
       const why = `the file is not JSON: line ${parsed.line}: ${parsed.why}`;
@@ -225,7 +228,7 @@ function strangerIn({ nodes, resources, events, witness }: SimulationFile): stri
   const ids = new Set(resources.map(({ id }) => id));
   if (names.size < nodes.length) return "nodes: a name occurs twice";
   if (ids.size < resources.length) return "resources: an id occurs twice";
-  if (witness !== false && nodes.length !== 2) return "witness: it needs exactly two nodes";
+  if (witness !== false && nodes.length !== 2) return "witness: requires exactly two nodes";
   const at = (place: string, what: Partial<Pick<Extract<Event, { node: string }>, "node">>) =>
     what.node === undefined || names.has(what.node)
       ? null

@@ -12,8 +12,8 @@ import type { SimulationFile } from "./file.ts";
 const THERE: readonly string[] = ["started", "request_start", "relocate"];
 
 /**
- * How many seconds a node is away in the simulation until it counts as dead; longer than it takes
- * to prove a death by waiting.
+ * How many seconds a node is offline in the simulation before it counts as dead; longer than it
+ * takes to prove a death by waiting.
  */
 const AWAY_SECONDS = { standard: 90, fast: 15, quiet: 15 } as const;
 

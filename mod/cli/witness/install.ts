@@ -27,7 +27,7 @@ export interface WitnessInstallOptions {
 }
 
 /**
- * Installs the witness server. This can be repeated, whether it was completed or interrupted; with
+ * Installs the witness server. This can be run again, whether it was completed or interrupted; with
  * a newer program, it is an upgrade.
  */
 export async function installWitness(cli: Cli, ask: WitnessInstallOptions): Promise<void> {
@@ -64,7 +64,9 @@ export async function installWitness(cli: Cli, ask: WitnessInstallOptions): Prom
   }
   if (failure !== null) throw new ProblemError("witness.no-server", failure);
   if (!await isServing(witnessSettings({}).state, SERVING_MS)) {
-    const why = `it does not answer after ${SERVING_MS / 1000} s: see journalctl -u pentad-witness`;
+    const why = `it did not respond within ${
+      SERVING_MS / 1000
+    } s: see journalctl -u pentad-witness`;
     throw new ProblemError("witness.no-server", why);
   }
   cli.print.note("the witness server is running; see systemctl status pentad-witness");

@@ -1,5 +1,5 @@
 /**
- * Checks whether this host is a member of a cluster. Then it cannot be a witness, and is not
+ * Checks whether this host is a member of a cluster. A member cannot be a witness, and must not be
  * uninstalled by mistake.
  *
  * @module

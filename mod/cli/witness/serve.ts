@@ -1,6 +1,6 @@
 /**
  * `pentad witness serve`: the only command that runs permanently on a small host. It loads nothing
- * that only other commands need, and releases the memory that its start took.
+ * that only other commands need, and releases the memory used during startup.
  *
  * @module
  */
@@ -31,11 +31,11 @@ export function plainOptions(words: readonly string[]): WitnessOptions | null {
   return options;
 }
 
-/** Runs the witness server until a signal ends it; returns the exit code. Throws ProblemErrors. */
+/** Runs the witness server until a signal stops it; returns the exit code. Throws ProblemErrors. */
 export async function serveWitness(io: Io, options: WitnessOptions): Promise<number> {
   const { listen, state } = witnessSettings(options);
   refuseMember();
-  // Log to standard error, because writing to a closed standard output would end the program.
+  // Log to standard error, because writing to a closed standard output would terminate the program.
   const log = (line: string) => io.err(`${line}\n`);
   const files = new VolumeFiles(state);
   const refuse = (why: string) => new ProblemError("witness.no-server", why);
@@ -45,7 +45,7 @@ export async function serveWitness(io: Io, options: WitnessOptions): Promise<num
     Deno.mkdirSync(state, { recursive: true, mode: 0o700 });
     lock = await lockOf(files);
     if (lock === null) throw refuse(`another witness server is using "${state}"`);
-    // The address of an earlier server must not stand for this one, which does not listen yet.
+    // Clear any address left by an earlier server, because this one is not listening yet.
     files.announce(lock, "");
     files.clear();
     server = new WitnessServer({ files, listen, log });
@@ -78,7 +78,7 @@ async function lockOf(files: VolumeFiles): Promise<Deno.FsFile | null> {
   return files.lockServer();
 }
 
-/** Resolves when a signal or the caller ends the server. */
+/** Resolves when a signal or the caller stops the server. */
 function ended(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const end = () => {

@@ -21,7 +21,7 @@ export async function startWitness(root: string): Promise<string | null> {
   return null;
 }
 
-/** Waits until the server with this state directory accepts connections; false if it is late. */
+/** Waits until the server with this state directory accepts connections; false on timeout. */
 export async function isServing(state: string, limitMs: number): Promise<boolean> {
   for (const end = performance.now() + limitMs;;) {
     if (addressIn(state)) return true;

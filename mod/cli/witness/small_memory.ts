@@ -1,7 +1,7 @@
 /**
- * Keeps the memory of a witness server small. Each request leaves some kilobytes of garbage, and
+ * Keeps the memory of a witness server small. Each request leaves a few kilobytes of garbage, and
  * the runtime collects it only after 30 MiB, which on a small host would be most of the server's
- * memory. So the garbage is collected as soon as it is worthwhile. This pauses the server for some
+ * memory. So the garbage is collected as soon as it is worthwhile. This pauses the server for a few
  * milliseconds, which a witness can afford, but a daemon with a lease could not.
  *
  * @module
@@ -12,7 +12,7 @@ const LOOK_MS = 10_000;
 /** Memory use of the process below which collecting garbage would gain nothing. */
 const ENOUGH_BYTES = 28 * 2 ** 20;
 
-/** Starts collecting garbage at once; returns a function that ends this. */
+/** Starts collecting garbage immediately; returns a function that stops the collection. */
 export function keepSmall(): () => void {
   const look = () => {
     if (Deno.memoryUsage().rss >= ENOUGH_BYTES) void giveBackMemory();

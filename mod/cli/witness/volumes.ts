@@ -38,12 +38,14 @@ export function newTicket(
     return cli.print.json({ schema: "pentad.witness-ticket/1", ticket, id, addresses });
   }
   cli.print.line(ticket);
-  cli.print.note(`next, on a node of the cluster, which must reach ${addresses.join(" or ")}:`);
+  cli.print.note(
+    `next, on a node of the cluster, which must be able to reach ${addresses.join(" or ")}:`,
+  );
   cli.print.note("  pentad storage witness set TICKET");
-  cli.print.note(`valid for one cluster within ${minutes} minutes`);
+  cli.print.note(`valid for one cluster; expires in ${minutes} minutes`);
   if (running === null) {
     cli.print.note(
-      "no server is running here yet: pentad witness install, or pentad witness serve",
+      "no server is running here yet: run pentad witness install or pentad witness serve",
     );
   }
 }
@@ -53,7 +55,10 @@ function addressesOf(given: readonly string[] | undefined, port: number): string
   const own = hostAddress();
   const hosts = given ?? (own === null ? [] : [own]);
   if (hosts.length === 0 || hosts.length > ADDRESSES_MAX) {
-    throw new ProblemError("cli.usage", `give 1 to ${ADDRESSES_MAX} addresses: --address HOST`);
+    throw new ProblemError(
+      "cli.usage",
+      `specify 1 to ${ADDRESSES_MAX} addresses with --address HOST`,
+    );
   }
   return hosts.map((host) => {
     if (parseAddress(host) !== null) return host;
@@ -85,7 +90,7 @@ export function listVolumes(cli: Cli, state: string | undefined): void {
   );
   for (const id of damaged) {
     cli.print.note(
-      `"${files.folder}/${id}.json" is damaged; restore it, or delete the volume: ` +
+      `"${files.folder}/${id}.json" is damaged; restore it, or delete the volume with ` +
         `pentad witness remove ${id}`,
     );
   }
@@ -110,13 +115,13 @@ export function removeVolume(cli: Cli, state: string | undefined, id: string): v
   const [only] = found;
   if (only === undefined || found.length > 1) {
     const why = only === undefined
-      ? `no volume begins with "${id}"`
-      : `several volumes begin with "${id}"`;
+      ? `no volume id begins with "${id}"`
+      : `several volume ids begin with "${id}"`;
     throw new ProblemError("witness.no-such-volume", why);
   }
   asRoot(() => files.forget(only));
   if (cli.print.format === "json") {
     return cli.print.json({ schema: "pentad.witness-volumes/1", removed: only });
   }
-  cli.print.note(`volume ${only} is deleted; a running server closes its connections in a moment`);
+  cli.print.note(`volume ${only} was deleted; a running server will close its connections shortly`);
 }

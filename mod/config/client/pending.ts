@@ -1,5 +1,5 @@
 /**
- * Requests that wait at this node: transactions, membership changes, leadership transfers and read
+ * Requests pending on this node: transactions, membership changes, leadership transfers and read
  * barriers. A follower forwards them to the leader. A transaction is sent again whenever that may
  * help, because its request id ensures that it is applied only once. Membership changes and
  * transfers have no such id and are sent once.
@@ -15,7 +15,7 @@ import type { LaterForm } from "../state/dialect.ts";
 import { type FilePatch, planOf } from "../state/patch.ts";
 import { type Answer, type ForwardedRequest, WHY_BYTES_MAX } from "../wire/messages.ts";
 
-/** Maximum number of requests that may wait at this node at the same time. */
+/** Maximum number of requests that may be pending on this node at the same time. */
 export const WAITING_MAX = 4096;
 
 /** A request of a client. */
@@ -65,10 +65,10 @@ export interface Given {
   readonly problem: Problem | null;
 }
 
-/** The requests that wait at this node. */
+/** The requests pending on this node. */
 export class PendingRequests {
   readonly #waiting = new Map<number, PendingRequest>();
-  /** The requests to look at in each step; the others wait for an entry in this node's own log. */
+  /** The requests to check in each step; the others wait for an entry in this node's own log. */
   readonly #open = new Set<PendingRequest>();
   #next: number;
   /** No request expires before this time. */
@@ -128,8 +128,8 @@ export class PendingRequests {
   }
 
   /**
-   * Withdraws a request that has not been sent to any node, so it is certainly in no log. Returns
-   * false if it was sent, or is not waiting.
+   * Withdraws a request that has not been sent to any node, so it is definitely not in any log.
+   * Returns false if it was sent, or is not waiting.
    */
   withdraw(tag: Tag): boolean {
     const waiting = this.all().find((each) => each.tag === tag);
@@ -138,12 +138,12 @@ export class PendingRequests {
     return true;
   }
 
-  /** Drops requests whose outcome no client waits for any more, so that they are not sent again. */
+  /** Drops requests that no client is waiting for any longer, so that they are not sent again. */
   abandon(tags: readonly Tag[]): void {
     for (const { id, tag } of this.all()) if (tags.includes(tag)) this.remove(id);
   }
 
-  /** Sets whether each step must look at a request. */
+  /** Sets whether a request must be checked in each step. */
   setOpen(waiting: PendingRequest, open: boolean): void {
     if (open && this.#waiting.has(waiting.id)) this.#open.add(waiting);
     else this.#open.delete(waiting);
@@ -154,7 +154,7 @@ export class PendingRequests {
     return this.#waiting.size;
   }
 
-  /** True if there is a request that each step must look at. */
+  /** True if there is a request that must be checked in each step. */
   get hasOpen(): boolean {
     return this.#open.size > 0;
   }
@@ -164,7 +164,7 @@ export class PendingRequests {
     return new Set(this.all().map(({ tag }) => tag));
   }
 
-  /** The requests to look at in each step, oldest first. */
+  /** The requests to check in each step, oldest first. */
   open(): readonly PendingRequest[] {
     return [...this.#open];
   }
@@ -199,7 +199,7 @@ export class PendingRequests {
 }
 
 /**
- * Converts a request into the form in which it is sent to the leader. `isRead` tells whether the
+ * Converts a request into the form in which it is sent to the leader. `isRead` reports whether the
  * leader can read a message form that was added in a later version.
  */
 export function askOf(want: ClientRequest, isRead: (form: LaterForm) => boolean): ForwardedRequest {
@@ -242,7 +242,7 @@ export function wantOf(ask: ForwardedRequest): ClientRequest {
 
 /**
  * The problem to report for an expired request. A write that was still waiting in this node's own
- * queue is certainly in no log.
+ * queue is definitely not in any log.
  */
 export function whyExpired(
   { sent, to, want }: PendingRequest,

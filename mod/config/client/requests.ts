@@ -84,7 +84,7 @@ export interface ClientParts {
    */
   readonly toMount: (tag: Tag, outcome: Outcome) => boolean;
   /**
-   * Tells the mount that a barrier has ended. Returns false if another client asked for the
+   * Tells the mount that a barrier has completed. Returns false if another client asked for the
    * barrier.
    */
   readonly barrierToMount: (tag: Tag) => boolean;
@@ -103,7 +103,7 @@ export class ClientRequests {
   readonly #underway = new Set<string>();
   readonly #backlog = new WriteQueue();
   readonly #forecast = new Forecast();
-  /** Knows which newer message forms the leader can read, if another node leads. */
+  /** Tracks which newer message forms the leader can read, if another node leads. */
   readonly dialect: Dialect;
   /** Membership changes that wait for this leader's first commit in its own term. */
   #early: { readonly want: ChangeWant; readonly requester: Requester }[] = [];
@@ -177,7 +177,10 @@ export class ClientRequests {
     }
   }
 
-  /** Moves the waiting requests on: into this node's log if it leads, otherwise to the leader. */
+  /**
+   * Advances the waiting requests: appends them to the log if this node leads, otherwise forwards
+   * them to the leader.
+   */
   advance(): void {
     const raft = this.#parts.raft;
     for (const { waiting, problem: why } of this.proposals.expired(raft.now)) {
@@ -201,7 +204,7 @@ export class ClientRequests {
     const { self } = this.#parts.raft;
     if (waiting.to === self) return;
     waiting.to = self;
-    // The answer now depends on the entry in this node's log, so the next steps need not look at
+    // The answer now depends on the entry in this node's log, so later steps need not check
     // the request.
     this.proposals.setOpen(waiting, false);
     const { id, want } = waiting;
@@ -248,7 +251,7 @@ export class ClientRequests {
   /**
    * Accepts a request for the leader's log and returns null, or returns the reason to refuse it.
    * All writes that are accepted in one step are appended together at the end of the step; those
-   * for which the log has no room wait for their turn.
+   * that do not fit in the log wait for their turn.
    */
   accept(
     want: Extract<ClientRequest, { want: "propose" | "change" }>,
@@ -279,8 +282,8 @@ export class ClientRequests {
   }
 
   /**
-   * Refuses another timing profile unless HA is disarmed at the end of the log. Nodes learn of the
-   * change one after the other, and only then does no node rely on the timeouts of another one.
+   * Refuses a change of timing profile unless HA is disarmed as of the end of the log. Nodes learn
+   * of the change at different times, and while HA is armed they rely on each other's timeouts.
    */
   #profileFault(): Problem | null {
     const { raft, applied, rows } = this.#parts;
@@ -291,7 +294,7 @@ export class ClientRequests {
     return problem("heartbeat.profile-refused", "HA is not disarmed");
   }
 
-  /** Appends an entry to the leader's log at once; usually no client waits for it. */
+  /** Appends an entry to the leader's log immediately; usually no client waits for it. */
   append(entry: Entry, requester: Requester = NOBODY): void {
     const body = encodeEntry(entry);
     this.#backlog.added(body.length);
@@ -359,8 +362,8 @@ export class ClientRequests {
   }
 
   /**
-   * Returns the entry as it is appended at an index. Only now is it known to which content of the
-   * file a patch applies, so the patch is turned into operations here.
+   * Returns the entry to append at an index. A patch is converted into operations here, because the
+   * file content that it applies to is not known any earlier.
    */
   #bodyOf({ body, write }: QueuedWrite, index: number): Uint8Array {
     if (write === undefined) return body;
@@ -395,7 +398,7 @@ export class ClientRequests {
   /** Called when another node forwards a request of its client. */
   onForward(from: NodeId, { id, ask }: MessageOf<"forward">): void {
     const raft = this.#parts.raft;
-    // If this node does not lead, the sender finds that out by itself and asks the new leader.
+    // If this node does not lead, the sender finds that out on its own and asks the new leader.
     if (raft.role !== "leader") return;
     const want = wantOf(ask);
     if (want.want === "barrier") {
@@ -442,8 +445,8 @@ export class ClientRequests {
   }
 
   /**
-   * Ends a request that was refused. The answer "busy" says nothing about earlier attempts, which
-   * may be in a log, so it is final only if no more than `tries` attempts were ever sent.
+   * Completes a request that was refused. The answer "busy" says nothing about earlier attempts,
+   * which may be in a log, so it is final only if no more than `tries` attempts were ever sent.
    */
   #refuseWaiting(waiting: PendingRequest | undefined, refused: Problem, tries = 0): void {
     if (waiting === undefined) return;
@@ -460,7 +463,7 @@ export class ClientRequests {
 
   /**
    * Called when an entry has been applied: counts its bytes as committed, and answers the request
-   * from which it came.
+   * that produced it.
    */
   onApplied({ index, term, body }: StoredEntry, outcome: Outcome): void {
     this.#backlog.committed(body.length);
@@ -469,7 +472,7 @@ export class ClientRequests {
     if (asked === undefined) return;
     this.#askers.delete(index);
     if ("node" in asked.requester) this.#underway.delete(keyOf(asked.requester));
-    // The entry of another leader has replaced the requested one at this index, so this outcome is
+    // Another leader's entry has replaced the requested one at this index, so this outcome is
     // not the answer to the request.
     if (asked.term !== term) return;
     const { requester } = asked;

@@ -13,7 +13,7 @@ import type { FilePatch } from "../state/patch.ts";
 export const UNCOMMITTED_BYTES_MAX = 16 * 1024 * 1024;
 /** Maximum size of the waiting entries, in bytes; further ones are refused. */
 export const BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
-/** Maximum number of waiting entries, however short they are. */
+/** Maximum number of waiting entries, regardless of their size. */
 export const BACKLOG_MAX = 4096;
 
 /**

@@ -1,16 +1,16 @@
 /**
  * Decides which handle may commit a file next. If two handles of one node commit at the same time,
- * they conflict, and the second has to retry. A program that writes without a pause could then
- * always be first, until the others give up.
+ * they conflict, and the second has to retry. A program that writes continuously could then win
+ * every time, until the others give up.
  *
  * @module
  */
 
-/** A queue for each file; the first in it has the turn. */
+/** A queue for each file; the handle at its head may commit. */
 export class Turns<T> {
   readonly #queues = new Map<number, T[]>();
 
-  /** Adds `who` to the queue for a file. Returns true if it has the turn at once. */
+  /** Adds `who` to the queue for a file. Returns true if it may commit immediately. */
   take(file: number, who: T): boolean {
     const queue = this.#queues.get(file);
     if (queue === undefined) this.#queues.set(file, [who]);

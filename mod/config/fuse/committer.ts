@@ -40,7 +40,7 @@ export interface CommitterParts {
 export class Committer {
   readonly #parts: CommitterParts;
   /**
-   * Callbacks that wait for commits to end, each with the files whose commits are still in
+   * Callbacks that wait for commits to finish, each with the files whose commits are still in
    * progress.
    */
   readonly #idle = new Set<{ readonly open: Set<OpenFile>; readonly run: () => void }>();
@@ -51,8 +51,8 @@ export class Committer {
 
   /**
    * FLUSH: commits what was written through a handle, and reports the result to `waiter`. Returns a
-   * function that withdraws the request; that function returns true if the changes are certainly in
-   * no log.
+   * function that withdraws the request; that function returns true if the changes are certainly
+   * not in any log.
    */
   flush(file: OpenFile, waiter: Waiter): () => boolean {
     const bare = !file.draft.written && file.commit === null && file.broken === null;
@@ -63,7 +63,7 @@ export class Committer {
   }
 
   /**
-   * FSYNC: commits everything that was written to the file, through whichever handle (POSIX), and
+   * FSYNC: commits everything that was written to the file, through any handle (POSIX), and
    * reports the first error, if any. Returns a function like that of {@link flush}.
    */
   sync(file: OpenFile, waiter: Waiter): () => boolean {
@@ -78,7 +78,7 @@ export class Committer {
     return () => undo.map((withdraw) => withdraw()).every((undone) => undone);
   }
 
-  /** The other handles through which uncommitted data was written to the same file. */
+  /** The other handles of the same file that have uncommitted data. */
   unsynced(file: OpenFile): readonly OpenFile[] {
     return this.#same(file.node).filter((each) =>
       each !== file && (each.draft.written || each.commit !== null)
@@ -107,7 +107,7 @@ export class Committer {
     if (this.emptied(file.node).length > 0) file.draft.clear();
   }
 
-  /** The handles through which O_TRUNC has emptied a file, if that is not committed yet. */
+  /** The handles of a file that have an uncommitted O_TRUNC. */
   emptied(node: number): readonly OpenFile[] {
     return this.#same(node).filter(({ draft }) => draft.emptied);
   }
@@ -141,8 +141,9 @@ export class Committer {
   }
 
   /**
-   * Calls `run` when the commits of this inode that are now in progress have ended, or at once if
-   * there are none. Commits that begin later are not waited for, because that might never end.
+   * Calls `run` when the commits of this inode that are now in progress have finished, or
+   * immediately if there are none. Does not wait for later commits, because that could take
+   * forever.
    */
   afterCommits(node: number, run: () => void): void {
     const open = new Set(this.#committing(node));
@@ -151,9 +152,9 @@ export class Committer {
   }
 
   /**
-   * Gives up changes that could not be committed, so that no retry commits them later; `run` then
-   * releases the lock that protected them. A commit in progress must end first, even if no program
-   * waits for it any more: otherwise it could be applied after the unlock.
+   * Discards changes that could not be committed, so that no retry commits them later; `run` then
+   * releases the lock that protected them. A commit in progress must finish first, even if no
+   * program waits for it any more: otherwise it could be applied after the unlock.
    */
   abandon(file: OpenFile, why: Errno, run: () => void): void {
     fence(file, why);
@@ -169,7 +170,7 @@ export class Committer {
     const { flights } = this.#parts;
     if (file.commit !== null) {
       if (!file.commit.unknown || file.commit.flight === null) return;
-      // First resend the commit whose result is unknown. What was written since then is committed
+      // First resend the commit whose result is unknown. Data written since then is committed
       // after it.
       file.commit.unknown = false;
       return flights.again(file.commit.flight);
@@ -221,7 +222,7 @@ export class Committer {
       const { ino, version, data: { length } } = place.row;
       const seen = { path, version, length };
       const plan = { ...planOf(patch, seen), reason };
-      // A whole content replaces only the version that it is based on.
+      // A full rewrite may only replace the version that it is based on.
       return isLong ? plan : { ...plan, patch: { ...patch, ino, seen } };
     }
     const written = patch === null ? [] : operationsOf(patch, path, 0);
@@ -255,7 +256,7 @@ export class Committer {
       for (const waiter of waiters) waiter(null);
       const rest = file.closed && !file.draft.empty && file.lost === null;
       if (file.waiting.length > 0 || rest) {
-        // What was written during this commit is committed by the next one. Callbacks that wait for
+        // Data written during this commit is committed by the next one. Callbacks that wait for
         // this commit must not wait for the next one as well, because the program's threads may
         // keep writing forever.
         if (!file.closed) this.#settled(file);
@@ -271,8 +272,8 @@ export class Committer {
   }
 
   /**
-   * Gives up what is left of a closed file after its last commit. No program learns of that, so it
-   * is logged.
+   * Discards the changes that remain in a closed file after its last commit. No program is
+   * notified, so the loss is logged.
    */
   #drop(file: OpenFile): void {
     if (file.commit !== null || this.#hasMore(file)) this.#sayLost(file, file.lost);
@@ -280,8 +281,8 @@ export class Committer {
   }
 
   /**
-   * Called after data or a length has been committed through a handle. Another handle that was
-   * opened with O_TRUNC before, and through which nothing was written, no longer empties the file.
+   * Called after data or a length has been committed through a handle. Cancels the pending O_TRUNC
+   * of any other handle that was opened earlier and has not been written to.
    */
   #overtake(file: OpenFile): void {
     for (const { draft, commit } of this.#same(file.node)) {
@@ -311,7 +312,7 @@ export class Committer {
     return nodes.numbersOf(nodes.inoOf(node)).flatMap((each) => [...handles.on(each)]);
   }
 
-  /** Puts back changes that did not get into the log, so that the program can commit them later. */
+  /** Restores changes that did not reach the log, so that the program can commit them later. */
   #restore(file: OpenFile, commit: Commit): void {
     const { nodes, stat } = this.#parts;
     const base = stat.content(nodes.find(file.node)) ?? NOTHING;
@@ -320,8 +321,8 @@ export class Committer {
   }
 
   /**
-   * Called when a request no longer waits for its commit. Returns true if the changes are in no
-   * log.
+   * Called when a request no longer waits for its commit. Returns true if the changes are not in
+   * any log.
    */
   #withdraw(file: OpenFile, waiter: Waiter): boolean {
     const queued = file.waiting.indexOf(waiter);

@@ -34,7 +34,7 @@ export interface MountParts {
   readonly cluster: () => ClusterState;
   /** Wall clock in whole seconds since 1970, for display and for mtime. */
   readonly wallSeconds: (now: Instant) => number;
-  /** How long a request of the kernel may wait for its answer. */
+  /** How long a kernel request may wait for its answer. */
   readonly callMs: () => Millis;
   /** Returns a new, unique request ID. */
   readonly nextId: () => RequestId;

@@ -5,7 +5,7 @@
  *
  * This difference is called a draft. It keeps the first `keep` bytes of the file and writes ranges
  * over them. The new length is `size` or, if the file was never truncated, whatever results from
- * the writes. Appended data goes to the end that the file has at the commit.
+ * the writes. Appended data goes to the end of the file as of the commit.
  *
  * @module
  */
@@ -177,7 +177,9 @@ export class Draft {
     return this.#extents.count;
   }
 
-  /** A patch that replaces the whole content `base` of the file with what these changes make of it. */
+  /**
+   * A patch that replaces the whole content `base` of the file with the result of these changes.
+   */
   whole(base: Uint8Array): Patch {
     const data = this.view(base);
     const writes = [{ offset: 0, data }];

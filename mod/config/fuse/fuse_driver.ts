@@ -12,11 +12,10 @@ export interface FuseDriverParts {
   readonly fuse: FusePort;
   readonly feed: (event: FuseEvent) => void;
   /**
-   * Called at the end of each batch of the kernel's requests, when work that was put off until then
-   * is due.
+   * Called at the end of each batch of kernel requests, so that deferred work can run.
    */
   readonly onRest: () => void;
-  /** Called when the mount has ended, unless {@link FuseDriver.close} ended it. */
+  /** Called when the file system is unmounted, except by {@link FuseDriver.close}. */
   readonly onLost: (why: string) => void;
 }
 

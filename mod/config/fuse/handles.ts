@@ -54,7 +54,7 @@ export interface OpenFile {
    */
   readonly lockOwners: Set<bigint>;
   /**
-   * True if the lock that protected the written data was lost or is being given up: this data is
+   * True if the lock that protected the written data was lost or is being released: this data is
    * never committed, not even by a commit in progress.
    */
   fenced: boolean;
@@ -87,7 +87,7 @@ export interface Entry {
 }
 
 /**
- * Prevents all further commits of an open file whose lock is being given up: changes that were not
+ * Prevents all further commits of an open file whose lock is being released: changes that were not
  * committed under the lock never will be, not even by a retry.
  */
 export function fence(file: OpenFile, why: Errno): void {
@@ -172,8 +172,8 @@ export class Handles {
   }
 
   /**
-   * Of the open files of a node number that have uncommitted changes, the one that was written to
-   * last; undefined if there is none.
+   * The most recently written open file of a node number that has uncommitted changes; undefined if
+   * there is none.
    */
   writer(node: number): OpenFile | undefined {
     let last: OpenFile | undefined;

@@ -55,7 +55,7 @@ export type Place =
     readonly foreign: boolean;
   };
 
-/** Everything that can be found by name, which an unlinked file cannot. */
+/** Everything that can be found by name, that is, everything except unlinked files. */
 export type Findable = Exclude<Place, { place: "orphan" }>;
 
 /** Maps the kernel's node numbers to inodes. */
@@ -257,7 +257,7 @@ export class Nodes {
   }
 
   /**
-   * Called when the kernel forgets this many LOOKUPs of a node number; `open` tells whether the
+   * Called when the kernel forgets this many LOOKUPs of a node number; `open` indicates whether the
    * file is still open.
    */
   forget(node: number, count: number, open: boolean): void {

@@ -1,6 +1,6 @@
 /**
  * Notices that invalidate the kernel's caches. The kernel may cache names and attributes for a
- * minute, so every change to them, here or on another node, is announced at once.
+ * minute, so every change to them, here or on another node, is announced immediately.
  *
  * While the kernel waits for our reply about a directory, it keeps the directory's inode locked. A
  * notice about a name in that directory would block on the lock, so the notice is held back until
@@ -17,7 +17,7 @@ import { Nodes, ROOT_NODE } from "./inodes.ts";
 import type { FuseNotice } from "./protocol/requests.ts";
 import { SPECIALS } from "./virtual/names.ts";
 
-/** What must be known about a change of an inode to decide which notices are needed. */
+/** The facts about an inode change that determine which notices are needed. */
 export interface EditNews {
   /** True if the reply to the kernel's request reports the changed names. */
   readonly silent: boolean;
@@ -53,7 +53,7 @@ export class Notices {
   }
 
   /**
-   * Called when a name in a directory stands for another file than before, or for a new one. `ino`
+   * Called when a name in a directory now refers to a different file or to a new one. `ino`
    * is the inode of the directory in the tree.
    */
   entry(ino: number, name: string): void {
@@ -112,7 +112,7 @@ export class Notices {
   }
 
   /**
-   * Returns the notices that can be sent now. The others wait until a request of the kernel is
+   * Returns the notices that can be sent now. The others wait until a kernel request is
    * answered, or for the next step.
    */
   take(): MountOutput[] {

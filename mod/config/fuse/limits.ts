@@ -7,22 +7,22 @@ import { LOCKS_PER_NODE_MAX } from "../wire/locks.ts";
 
 /** Maximum number of open files and directories. */
 export const HANDLES_MAX = 4096;
-/** Maximum number of open files and directories of all users except root together. */
+/** Maximum number of open files and directories for all non-root users combined. */
 export const OTHERS_HANDLES_MAX = HANDLES_MAX / 2;
-/** Maximum number of open files and directories of a single user other than root. */
+/** Maximum number of open files and directories per non-root user. */
 export const USER_HANDLES_MAX = 512;
-/** Maximum number of the kernel's requests that may wait for their answer at the same time. */
+/** Maximum number of kernel requests that may await a reply at the same time. */
 export const CALLS_MAX = 1024;
-/** Maximum number of waiting requests of all users except root together. */
+/** Maximum number of waiting requests for all non-root users combined. */
 export const OTHERS_CALLS_MAX = CALLS_MAX / 2;
 /**
- * After a signal, a request may still wait for this share of its time limit: one heartbeat
- * interval, which is many times what a commit takes.
+ * After a signal, a request may still wait for this fraction of its time limit: one heartbeat
+ * interval, which is far longer than a commit takes.
  */
 export const SIGNAL_RATIO = 1 / 5;
 /** Maximum number of programs that wait for a lock; further ones get ENOLCK. */
 export const LOCK_WAITERS_MAX = 512;
-/** Maximum number of programs that wait for a lock, of all users except root together. */
+/** Maximum number of programs waiting for a lock, for all non-root users combined. */
 export const OTHERS_LOCK_WAITERS_MAX = LOCK_WAITERS_MAX / 2;
 /** Once a node has this many locks, only root can take another one. */
 export const OTHERS_LOCKS_MAX = LOCKS_PER_NODE_MAX / 2;
@@ -47,7 +47,7 @@ export const PINNED_BYTES_MAX = 64 * 1024 * 1024;
 /**
  * Maximum number of retries of a transaction after another one changed the file first. That can
  * happen many times in a row: a node closer to the leader is faster, and its programs may write
- * without a pause.
+ * continuously.
  */
 export const RETRIES_MAX = 64;
 /**
@@ -78,10 +78,11 @@ export const LOG_TEXT_MAX = 4000;
  * a notice, so this only matters if a notice is lost.
  */
 export const VALID_MS = 60_000;
-/** A warning is logged when the tree is filled to this share of a limit. */
+/** A warning is logged when the tree reaches this fraction of a limit. */
 export const FULL_WARN = 0.8;
 /**
- * After a warning, the next one is logged only if usage has been below this share in the meantime.
+ * After a warning, the next one is logged only if usage has been below this fraction in the
+ * meantime.
  */
 export const FULL_CALM = 0.75;
 /** Block size reported by statfs(2). */

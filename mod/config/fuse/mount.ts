@@ -81,7 +81,7 @@ export class Mount {
     this.#names = new Names(this.#shared);
   }
 
-  /** Handles a request of the kernel. */
+  /** Handles a kernel request. */
   request(request: FuseRequest, now: Instant): void {
     this.#shared.clock.now = now;
     const { calls, nodes, handles } = this.#shared;
@@ -224,8 +224,8 @@ export class Mount {
   }
 
   /**
-   * Called when a snapshot has replaced the whole tree, because this replica was too far behind for
-   * single entries.
+   * Called when a snapshot has replaced the whole tree, because this replica was too far behind to
+   * catch up entry by entry.
    */
   onReplaced(now: Instant): void {
     this.#shared.clock.now = now;
@@ -242,8 +242,8 @@ export class Mount {
   }
 
   /**
-   * Called at each step: ends requests whose time is over, and has the kernel read all permissions
-   * again if quorum was gained or lost.
+   * Called at each step: times out expired requests, and makes the kernel reread all permissions if
+   * quorum was gained or lost.
    */
   tick(now: Instant): void {
     this.#shared.clock.now = now;
@@ -330,7 +330,9 @@ export class Mount {
     };
   }
 
-  /** Warns once when the tree is nearly full, and again only if it had more room in between. */
+  /**
+   * Warns once when the tree is nearly full, and again only if usage has dropped in the meantime.
+   */
   #warn(): void {
     const { limits, bytes, size } = this.#parts.tree();
     const shares = { bytes: [bytes, limits.bytes], inodes: [size, limits.inodes] } as const;

@@ -43,7 +43,7 @@ const TAG = "fuse:";
 /** Changes the seed, so that the IDs of lock sessions come from a separate random sequence. */
 const LIVES_SALT = 0x10c5;
 
-/** A DESTROY request in place of one that the kernel could not send; it releases all locks. */
+/** A synthetic DESTROY request for when the kernel could not send one; it releases all locks. */
 const ENDED: FuseRequest = {
   ...{ call: "destroy", unique: 0, node: 0, caller: { uid: 0, gid: 0, pid: 0 } },
 };
@@ -76,13 +76,13 @@ export class MountSeat {
   #proposed = false;
   /** Callbacks to call after a read barrier, by the barrier's tag. */
   readonly #barriers = new Map<Tag, () => void>();
-  /** Callbacks whose read barrier has ended; they are called in the same step. */
+  /** Callbacks whose read barrier has completed; they are called in the same step. */
   readonly #passed: (() => void)[] = [];
   #barrierCount = 0;
   /** Tags of writes by earlier mounts whose outcome is unknown; they may still be sent again. */
   #former: readonly Tag[] = [];
   /**
-   * The time from which writes have been waiting for the end of a batch of the kernel's requests,
+   * When writes started waiting for the end of a batch of kernel requests,
    * so that concurrent writes are sent together; `NEVER` if no write is waiting.
    */
   #gathers: Instant = NEVER;
@@ -103,7 +103,7 @@ export class MountSeat {
   }
 
   /**
-   * Handles a request of the kernel. Returns true if it was answered from local state, as most are.
+   * Handles a kernel request. Returns true if it was answered from local state, as most are.
    * Then the step is over, and the core's time is set back to `before`, so that everything else
    * still happens when it is due.
    */
@@ -137,7 +137,7 @@ export class MountSeat {
 
   /**
    * Like {@link onFuse} and {@link turn} for a node that has stopped. Nothing is sent or proposed,
-   * so changes by programs are refused, and calls in progress end at their deadlines.
+   * so changes by programs are refused, and calls in progress time out at their deadlines.
    */
   serveEnded(bytes: Uint8Array | null): void {
     const { now } = this.#parts.raft;
@@ -229,7 +229,7 @@ export class MountSeat {
   }
 
   /**
-   * Takes the outcome of a proposal. Returns false if the proposal does not come from the mount.
+   * Handles the outcome of a proposal. Returns false if the proposal does not come from the mount.
    */
   onOutcome(tag: Tag, outcome: Outcome): boolean {
     if (!tag.startsWith(TAG)) return false;
@@ -238,8 +238,8 @@ export class MountSeat {
   }
 
   /**
-   * Takes the end of a read barrier, successful or not. Returns false if the mount did not request
-   * it.
+   * Handles the completion of a read barrier, successful or not. Returns false if the mount did not
+   * request it.
    */
   onBarrier(tag: Tag): boolean {
     const then = this.#barriers.get(tag);
@@ -291,7 +291,7 @@ export class MountSeat {
   #deliver(advance: () => void): void {
     const isOpen = () => this.#proposed || this.#outcomes.length + this.#passed.length > 0;
     for (let round = 0; isOpen(); round++) {
-      assert(round < ROUNDS_MAX, "The mount's transactions end");
+      assert(round < ROUNDS_MAX, "The mount eventually stops proposing transactions");
       this.#proposed = false;
       for (const then of this.#passed.splice(0)) then();
       for (const { tag, outcome } of this.#outcomes.splice(0)) {
@@ -456,8 +456,8 @@ export class MountSeat {
 }
 
 /**
- * Decodes a request of the kernel; null if it is malformed. Empty bytes mean that the mount has
- * ended.
+ * Decodes a kernel request; null if it is malformed. Empty bytes mean that the file system has been
+ * unmounted.
  */
 function requestOf(bytes: Uint8Array): FuseRequest | null {
   return bytes.length === 0 ? ENDED : decodeRequest(bytes);

@@ -21,7 +21,7 @@ import type { Errno, FuseReply, FuseRequest } from "./protocol/requests.ts";
 import { Stat } from "./stat.ts";
 import { Texts } from "./virtual/contents.ts";
 
-/** A transaction that a request of the kernel waits for. */
+/** A transaction that a kernel request waits for. */
 export interface Transact extends Pick<FlightRequest, "plan" | "retry"> {
   /** Inodes that the kernel keeps locked until it gets the answer. */
   readonly holds: readonly number[];
@@ -134,7 +134,7 @@ export class Shared {
     const flight = flights.start({
       ...{ plan, retry, caller: request.caller, silent: () => !call.ended },
       done: (result) => {
-        // Also if the call has timed out: nobody sends this transaction again.
+        // This transaction is never sent again, so forget it even if the call has timed out.
         if (result.result === "unknown") flights.forget(flight);
         if (call.ended) return;
         if (result.result === "done") return calls.end(call, then(result.index));

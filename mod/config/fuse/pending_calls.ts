@@ -1,6 +1,6 @@
 /**
- * Requests of the kernel that are in progress, each with a deadline by which it is answered in any
- * case. A mount that does not answer hangs every program that merely looks at it.
+ * Kernel requests in progress, each with a deadline by which it is guaranteed a reply. An
+ * unresponsive mount hangs every program that so much as touches it.
  *
  * @module
  */
@@ -19,15 +19,15 @@ import type { Caller, Errno, FuseReply, FuseRequest } from "./protocol/requests.
 /** A waiting request. */
 export class Call {
   readonly request: FuseRequest;
-  /** When the request is answered in any case; `NEVER` if it waits for a lock. */
+  /** The deadline for answering the request; `NEVER` if it waits for a lock. */
   deadline: Instant;
   /** Inodes that the kernel keeps locked until the reply. */
   readonly holds: readonly number[];
   /** Withdraws the work in progress. Returns true if it certainly had no effect. */
   withdraw: () => boolean = () => true;
   /**
-   * The reply if the deadline passes or a signal arrives. If null, the reply is an error that tells
-   * whether the work was done.
+   * The reply if the deadline passes or a signal arrives. If null, the reply is an error that
+   * indicates whether the work was done.
    */
   late: FuseReply | null = null;
   /** True if a signal arrived, so that the reply at the deadline is EINTR. */
@@ -113,10 +113,10 @@ export class Calls {
   }
 
   /**
-   * Called when a signal has arrived for a waiting program. Any signal counts, even the end of a
-   * child process. But programs expect no EINTR from mkdir(2), rename(2) and close(2): a program
-   * that repeats its mkdir(2) would find the very lock that it has just created. So work in
-   * progress gets a little more time. Waiting for another program's lock ends at once.
+   * Called when a signal has arrived for a waiting program. Any signal counts, even SIGCHLD. But
+   * programs do not expect EINTR from mkdir(2), rename(2) or close(2): a program that retries its
+   * mkdir(2) would find the very lock that it has just created. So work in progress gets a little
+   * more time. A wait for another program's lock is aborted immediately.
    */
   interrupt(unique: number): void {
     const call = this.#open.get(unique);
@@ -128,7 +128,7 @@ export class Calls {
   }
 
   /**
-   * Ends a request whose time is over. A transaction that was sent for it may still be committed.
+   * Aborts a request that has timed out. A transaction that was sent for it may still be committed.
    */
   #giveUp(call: Call): void {
     if (call.late !== null) return this.end(call, call.late);
@@ -138,7 +138,7 @@ export class Calls {
     this.fail(call, "EINTR");
   }
 
-  /** Answers requests whose time is over. */
+  /** Answers requests that have timed out. */
   expire(): void {
     for (const call of this.#open.values()) {
       if (call.deadline <= this.#clock.now) this.#giveUp(call);
@@ -191,7 +191,7 @@ export class Calls {
 }
 
 /**
- * Number of requests of all users except root. It is limited, so that root can always send
+ * Number of requests from non-root users. It is limited, so that root can always send
  * requests.
  */
 function ofOthers(calls: Iterable<Call>): number {

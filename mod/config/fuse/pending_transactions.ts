@@ -1,10 +1,10 @@
 /**
  * The mount's transactions that are in progress.
  *
- * A transaction ends when its entry is applied here. Only then do programs on this node see what
- * they wrote, and only then does the local tree contain the cause of a conflict, which the next
- * attempt must take into account. The leader's reply alone ends a transaction only if the
- * transaction never got into a log.
+ * A transaction completes when its entry is applied here. Only then do programs on this node see
+ * what they wrote, and only then does the local tree contain the cause of a conflict, which the
+ * next attempt must take into account. The leader's reply alone completes a transaction only if the
+ * transaction never reached a log.
  *
  * @module
  */
@@ -151,7 +151,7 @@ export class Flights {
 
   /**
    * Passes the turn on to the next transaction of the same file. Thousands of waiting transactions
-   * may have nothing to do, so this is a loop and not a recursion.
+   * may have nothing to do, so this uses a loop rather than recursion.
    */
   #pass(flight: Flight): void {
     const { written } = flight.ask;
@@ -205,8 +205,8 @@ export class Flights {
   }
 
   /**
-   * Ends transactions whose entries were not applied here one by one, because this replica received
-   * a snapshot instead.
+   * Completes transactions whose entries were not applied here one by one, because this replica
+   * received a snapshot instead.
    */
   expire(): void {
     const applied = this.#parts.applied();
@@ -237,7 +237,8 @@ export class Flights {
   #end(flight: Flight, outcome: Outcome): void {
     if (!outcome.ok && isOpen(outcome.problem.code, flight)) {
       flight.isDoubtful = true;
-      // If the transaction is applied here later, its request ID ends it.
+      // If the transaction is applied here later, it is matched by its request ID and completed
+      // then.
       this.#byTag.delete(flight.tag);
       return this.#tell(flight, { result: "unknown" });
     }
@@ -285,8 +286,8 @@ export class Flights {
     flight.transaction = transaction;
     flight.conflict = null;
     flight.committed = null;
-    // The tag is unique, so that the result of an earlier mount's transaction is not taken for the
-    // result of this one.
+    // The tag is unique, so that the result of an earlier mount's transaction is not mistaken for
+    // the result of this one.
     flight.tag = `fuse:${transaction.request}:${++this.#tags}`;
     this.#byTag.set(flight.tag, flight);
     this.#byRequest.set(transaction.request, flight);
@@ -295,7 +296,7 @@ export class Flights {
 }
 
 /**
- * True if a transaction may be committed although it ended with this problem. The last three
+ * True if a transaction may be committed although it failed with this problem. The last three
  * problems say nothing about earlier attempts to send it.
  */
 function isOpen(code: ProblemCode, { isDoubtful }: Flight): boolean {

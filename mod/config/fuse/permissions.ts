@@ -1,4 +1,4 @@
-/** What follows from a path alone: who may read it, and whether it is a lock. @module */
+/** Properties that depend only on the path: who may read it, and whether it is a lock. @module */
 
 /** The directory of the locks that programs take with mkdir(2): each directory in it is a lock. */
 export const LOCKS = "priv/lock";

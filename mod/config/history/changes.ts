@@ -1,5 +1,5 @@
 /**
- * Finds out what a past transaction did to each path, by repeating its operations on the rows that
+ * Finds out what a past transaction did to each path, by replaying its operations on the rows that
  * its undo record contains. Pure functions, which need no tree.
  *
  * @module
@@ -61,7 +61,7 @@ const NOTHING: Omit<StoredRow, "kind"> = {
 };
 
 /**
- * Repeats one operation as the tree applied it. No checks are needed, because the transaction was
+ * Replays one operation as the tree applied it. No checks are needed, because the transaction was
  * not refused.
  */
 function perform(

@@ -1,5 +1,5 @@
 /**
- * Transactions of the history in readable form: pure functions over what the database keeps.
+ * Past transactions in readable form: pure functions over the records in the database.
  * `tree_at.ts` rebuilds the tree at an older index, `undo.ts` undoes a transaction.
  *
  * @module
@@ -19,8 +19,7 @@ export interface HistoryLine {
   readonly time: number;
   readonly diff: readonly string[];
   /**
-   * Null if the transaction was applied; otherwise the code of the problem for which it was
-   * refused.
+   * Null if the transaction was applied; otherwise the problem code that it was refused with.
    */
   readonly problem: string | null;
 }

@@ -1,6 +1,6 @@
 /**
  * Unified diffs of texts, found with Myers' greedy algorithm (An O(ND) Difference Algorithm, 1986).
- * Lines that both texts have in common at their beginnings and ends are skipped. The search is
+ * Common leading and trailing lines are skipped. The search is
  * bounded: if two texts have little in common, one is shown as removed and the other as added.
  *
  * @module
@@ -9,7 +9,7 @@
 /** Number of unchanged lines shown around each change. */
 const CONTEXT = 3;
 /**
- * Maximum number of differing lines; beyond it, the search is given up, because the memory that it
+ * Maximum number of differing lines; beyond it, the search is abandoned, because the memory that it
  * needs grows with the square of this number.
  */
 const EDITS_MAX = 1000;
@@ -35,7 +35,7 @@ export function unifiedHunks(old: string, young: string): string {
   return text;
 }
 
-/** Splits a text into lines with their line ends; the last one may have none. */
+/** Splits a text into lines with their line terminators; the last one may have none. */
 function linesOf(text: string): readonly string[] {
   return text.match(/[^\n]*\n|[^\n]+$/g) ?? [];
 }

@@ -46,7 +46,7 @@ export function undoOf(record: HistoryRecord, ground: UndoGround): Undo | Proble
     return cannot(`transaction ${txnText(record.index)} was refused and changed nothing`);
   }
   if (isForced(record)) {
-    return cannot("members that were removed by force must leave the cluster and join again");
+    return cannot("forcibly removed members must leave the cluster and join again");
   }
   if (transaction === null || record.undo === null) {
     const why = `this node did not keep the content from before transaction ${
@@ -61,7 +61,7 @@ export function undoOf(record: HistoryRecord, ground: UndoGround): Undo | Proble
   const decision = paths.find((path) => DECISIONS.includes(path));
   if (decision !== undefined) {
     return cannot(
-      `"${decision}" belongs to the HA manager: use a command of pentad ha or pentad node instead`,
+      `"${decision}" belongs to the HA manager: use pentad ha or pentad node instead`,
     );
   }
   const touched = touchedSince(paths, record.index, ground);
@@ -90,7 +90,7 @@ interface PathStep {
 
 /**
  * Returns the row to restore at a path. If a file with HA definitions defined nothing before, the
- * row contains a comment that says so: the HA manager would take a missing or blank file for a
+ * row contains a comment that says so: the HA manager would mistake a missing or blank file for a
  * failed save, and keep the definitions.
  */
 function meant(path: string, then: StoredRow | null, now: StoredRow | null): StoredRow | null {
@@ -139,7 +139,8 @@ function touchedSince(
     }
   }
   for (const [path, { first, why }] of changes) {
-    // What that transaction found is what the one to undo had left.
+    // The state before that later transaction is the state that the transaction being undone left
+    // behind.
     const left = recordAt(first)?.undo?.find((each) => each.path === path)?.before;
     if (left === undefined || !isSame(left, tree.find(path))) return cannot(why);
   }
@@ -194,7 +195,8 @@ function boundedUndo(undo: Undo): Undo | Problem {
   for (const each of operations) if (each.op === "write") size += each.data.length;
   if (size > FILE_BYTES_MAX || operations.length > OPERATIONS_MAX) {
     return cannot(
-      `undoing it takes ${operations.length} operations and ${size} bytes, which is too much for one transaction`,
+      `undoing it requires ${operations.length} operations and ${size} bytes, which is too ` +
+        `much for one transaction`,
     );
   }
   return undo;

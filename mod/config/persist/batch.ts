@@ -1,17 +1,17 @@
-/** Joins several database writes that are waiting for the disk into one. Pure functions. @module */
+/** Merges several pending database writes into one. Pure functions. @module */
 import { assert } from "../../base/assert.ts";
 import type { DatabaseBatch, StoredEntry, StoredLocks, StoredRow } from "../../host/ports.ts";
 
 type Applied = NonNullable<DatabaseBatch["applied"]>;
 
-/** Returns one batch that changes the database as these batches would one after the other. */
+/** Returns one batch with the same effect as applying these batches in order. */
 export function joinBatches(batches: readonly DatabaseBatch[]): DatabaseBatch {
   const [only] = batches;
   if (batches.length === 1 && only !== undefined) return only;
   const joined: { -readonly [K in keyof DatabaseBatch]: DatabaseBatch[K] } = {};
   const applied: Applied[] = [];
   for (const batch of batches) {
-    assert(!standsAlone(batch), "A state that is taken over goes alone");
+    assert(!standsAlone(batch), "A snapshot is installed in a batch of its own");
     if (batch.hardState) joined.hardState = batch.hardState;
     if (batch.compact) joined.compact = batch.compact;
     if (batch.sealed) joined.sealed = batch.sealed;

@@ -1,12 +1,12 @@
 /**
  * Writes the replicated configuration to the database (contract: `events.ts`). One commit is in
- * progress at a time; writes that arrive in the meantime are joined into the next one. A frame
+ * progress at a time; writes that arrive in the meantime are merged into the next one. A frame
  * waits for the writes before it, unless the frame is eager or they are lazy. A read of the history
  * waits until everything that was applied before it is in the database.
  *
  * Log entries overtake data that can be rebuilt from the log (`isDerived`), because clients wait
  * for the entries. Derived data touches many more pages of the database, so many writes of it are
- * combined. If the database can do so, entries are also written while derived data is.
+ * combined. If the database supports it, entries and derived data are written concurrently.
  *
  * A failed write is final: nothing is sent or written after it, and the process must exit.
  *
@@ -26,11 +26,12 @@ import type { ConfigEffect, ConfigEvent } from "../events.ts";
 
 /** Maximum time that derived data waits, so that more of it can be written together. */
 export const LAZY_MS = 100;
-/** Once this many writes of derived data are waiting, they start at once. */
+/** Once this many writes of derived data are waiting, they start immediately. */
 export const LATER_MAX = 512;
 /**
- * Once derived data of this size is waiting, it is written at once, and further commits wait for it:
- * SQLite's write-ahead log grows by several times the size of a transaction, and may fill a small disk.
+ * Once derived data of this size is waiting, it is written immediately, and further commits wait
+ * for it: SQLite's write-ahead log grows by several times the size of a transaction, and may fill a
+ * small disk.
  */
 export const LATER_BYTES_MAX = 4 * 1024 * 1024;
 /** Maximum number of writes in one transaction. */
@@ -98,8 +99,8 @@ export class PersistDriver {
   /** Number of the oldest write of the commit in progress; null if there is none. */
   #committing: number | null = null;
   /**
-   * Number of the oldest write of the derived data that the database writes beside log entries; null
-   * if it writes none.
+   * Number of the oldest write of the derived data that the database writes concurrently with log
+   * entries; null if it writes none.
    */
   #deriving: number | null = null;
   /**
@@ -210,7 +211,7 @@ export class PersistDriver {
     const flush = !isBusy &&
       (isMuch || this.#later.length >= LATER_MAX || this.#parts.clock.now() >= this.#lazyDue);
     if (this.#waiting.length === 0 && !flush) return;
-    // Only log entries may be written beside derived data.
+    // Only log entries may be written concurrently with derived data.
     if (isBusy && !this.#waiting.every(({ batch }) => isPlain(batch))) return;
     const group = this.#waiting.splice(0, this.#groupSize());
     const alone = group.some(({ batch }) => standsAlone(batch));
@@ -223,7 +224,7 @@ export class PersistDriver {
     const beside = this.#parts.database.appendsBeside === true &&
       group.every(({ batch }) => isPlain(batch));
     if (!beside) group.push(...due);
-    // The entries go first, because the derived data may already contain what they do.
+    // The entries go first, because the derived data may already include their effects.
     if (group.length > 0) this.#commit(group, false);
     if (beside && due.length > 0) this.#commit(due, true);
   }

@@ -30,7 +30,7 @@ export interface ConfigLimits {
   readonly chunkBytes: number;
 }
 
-/** The limits of a running daemon. */
+/** The limits that the daemon uses. */
 export const CONFIG_LIMITS: ConfigLimits = {
   tailBytes: 16 * 1024 * 1024,
   tailEntries: 1000,
@@ -68,8 +68,9 @@ export interface CompactionInput {
   /** Index of the last applied entry; the entries after it are never dropped. */
   readonly applied: number;
   /**
-   * The entries after this index are kept for other members: for one that receives a snapshot and
-   * continues from there, or for one that is still catching up. Null if no member needs any.
+   * The entries after this index are kept for other members: a member that is receiving a snapshot
+   * and will continue from there, or a member that is still catching up. Null if no member needs
+   * any.
    */
   readonly needed: number | null;
   /** The approximate size of a snapshot taken now. */

@@ -74,7 +74,7 @@ export class Twins {
     }
     progress.diverged = true;
     progress.divergedAt = differs?.index ?? message.applied;
-    // Send a heartbeat at once, because it also tells the peer that its replica differs.
+    // Send a heartbeat immediately, because it also tells the peer that its replica differs.
     raft.beatAt = raft.now;
     const told = differs ?? { index: message.applied, theirs: formatCrc(message.state), mine: "?" };
     const because = reason("config.diverged", { ...told, node: raft.name(from) });
@@ -107,8 +107,8 @@ export class Twins {
 }
 
 /**
- * True if it is this node's replica that is wrong: of three or more voters, a majority differs from
- * it. A replica that reports that it is itself wrong is no evidence against this node's.
+ * True if this node's replica is the wrong one: there are at least three voters, and a majority
+ * differs from it. Replicas that report themselves as wrong are not counted against it.
  */
 function isOdd(raft: Raft): boolean {
   const differs = (id: NodeId) => {

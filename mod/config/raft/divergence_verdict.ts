@@ -6,7 +6,7 @@
  * as wrong. If both verifications succeed, an administrator decides, and nothing is overwritten
  * until then.
  *
- * A wrong replica stops voting at once, its acknowledgements no longer count, and it is rebuilt
+ * A wrong replica stops voting immediately, its acknowledgements no longer count, and it is rebuilt
  * completely.
  *
  * @module
@@ -49,7 +49,7 @@ export function tendDoubt(raft: Raft, node: NodeId, progress: Progress): void {
   if (!sure) doubt(raft, node, index);
 }
 
-/** Called when the leader says that this replica differs from the leader's. */
+/** Called when the leader reports that this replica differs from the leader's. */
 export function onDiffers(raft: Raft, from: NodeId, message: MessageOf<"differs">): void {
   const { term, index, sure } = message;
   if (term !== raft.term || from !== raft.leader || raft.diverged || raft.recovery !== null) return;
@@ -62,7 +62,7 @@ export function onDiffers(raft: Raft, from: NodeId, message: MessageOf<"differs"
 /**
  * Called when a second instance of a member has started, for example from a copied disk, or has
  * gone. The two instances have one vote and one log, and each can make promises that the other does
- * not know of. So nothing that either of them says counts, and what they said before is forgotten.
+ * not know of. So messages from both are disregarded, including those received earlier.
  */
 export function onTwin(raft: Raft, node: NodeId, twin: boolean): void {
   if (twin) raft.twins.add(node);
@@ -78,21 +78,21 @@ export function endDoubt(raft: Raft): void {
 }
 
 /**
- * Tells administrators in one sentence which two replicas differ, and what to do if no majority
- * shows which is wrong; null if no difference is known.
+ * Returns a sentence for administrators that states which two replicas differ, and what to do if no
+ * majority shows which is wrong; null if no difference is known.
  */
 export function doubtText(raft: Raft): string | null {
   const { doubt, self } = raft;
   if (doubt === null) return null;
   return `${raft.name(self)} and ${raft.name(doubt.node)} differ at index ${doubt.index}, and no ` +
     "majority shows which is wrong: compare them (pentad config verify and config export on " +
-    "both), stop the wrong node, move its config.db away, and start that node again, so that it " +
-    "copies the other one";
+    "both), stop the wrong node, move its config.db aside, and restart it so that it copies " +
+    "the data from the other node";
 }
 
 /**
- * Called each time when a difference from another replica shows and nobody knows which of the two is
- * wrong. Until it no longer shows, this node reports it and accepts no writes.
+ * Called whenever this replica is found to differ from another and it is unknown which of the two
+ * is wrong. While the difference persists, this node reports it and accepts no writes.
  */
 export function doubt(raft: Raft, node: NodeId, index: number): void {
   const known = raft.doubt;

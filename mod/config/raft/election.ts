@@ -1,7 +1,7 @@
 /**
  * Elections: Raft with pre-vote, check-quorum and vote withholding (Ongaro's dissertation, 3.4,
  * 4.2.3, 9.6). A node first asks the voters whether it could win, and no voter helps to unseat a
- * leader that it still hears.
+ * leader that it still hears from.
  *
  * A candidate's vote for itself counts only once it is durable, and the witness is asked only then.
  * Otherwise a node could lead, crash, forget its vote, and vote for another node in the same term.
@@ -28,8 +28,8 @@ const LEAVING_ELECTIONS = 10;
 
 /**
  * True if this node may campaign. A node that is shutting down leaves campaigning to the others,
- * but not for ever: they may be unable to win because only this node has the end of the log. If it
- * wins, it hands the leadership over at once.
+ * but not forever: they may be unable to win because only this node has the end of the log. If it
+ * wins, it hands over the leadership immediately.
  *
  * For the same reason, a node may campaign although its own removal is in its log, if that is not
  * known to be committed: perhaps no other node has that entry, and then this node, whose log is
@@ -75,7 +75,7 @@ export function onWitness(raft: Raft, held: boolean, register: WitnessRegister |
       raft.becomeFollower(null, noMajority(raft));
     }
   } else if (raft.role !== "leader") {
-    // Campaign at once: it is already decided that this node gets the witness vote.
+    // Campaign immediately: it is already decided that this node gets the witness vote.
     raft.electionAt = raft.now;
     tickElection(raft);
   }
@@ -93,8 +93,8 @@ export function onVote(raft: Raft, from: NodeId, message: MessageOf<"vote">): vo
   // With `transfer`, the leader is alive but wants the candidate to take over.
   if ((leaderLives && !transfer) || term < raft.term) return reply(false);
   const upToDate = mayVote(raft, from, raft.log.isUpToDate(lastTerm, lastIndex));
-  // If this node lost data, it has no vote. Tell that to a candidate whose log holds at least as
-  // much as this node's: an administrator may want that candidate to go on alone
+  // If this node lost data, it has no vote. Report this to a candidate whose log is at least as up
+  // to date as this node's: an administrator may want that candidate to continue alone
   // (`force_single.ts`).
   const behind = raft.recovery !== null && raft.log.isUpToDate(lastTerm, lastIndex);
   if (pre && behind) sayRecovery(raft, from);
@@ -199,7 +199,7 @@ export function campaign(raft: Raft, transfer = false): void {
       if (raft.role !== "candidate" || raft.term !== term) return;
       raft.voteDurable = true;
       raft.granted.add(raft.self);
-      // In a leadership transfer the old leader votes for this node, so the vote of the witness is
+      // In a leadership transfer the old leader votes for this node, so the witness vote is
       // not needed.
       if (!transfer) askTheWitness(raft);
       winIfElected(raft);
@@ -269,7 +269,7 @@ function winIfElected(raft: Raft): void {
   raft.noteParting();
   raft.beatAt = EPOCH;
   const [first] = raft.append([entryOf(raft, { kind: "noop" })]);
-  assert(first !== undefined, "A leader begins with an entry of its own");
+  assert(first !== undefined, "A new leader starts its term by appending an entry");
   raft.termStart = first.index;
   const because = reason("config.elected", {
     node: raft.name(raft.self),

@@ -1,15 +1,15 @@
 /**
- * Lets one node go on alone, without a majority, on an administrator's command, when the other
- * voters are lost for good. What only they had committed is lost with them, so the command is
- * refused unless a majority really is missing. The node first asks every voter whether it would
- * vote for it. If a majority answers, or a single voter objects (it hears a leader, or holds newer
- * entries), the command is refused.
+ * Lets one node continue alone, without a majority, on an administrator's command, when the other
+ * voters are lost for good. Committed entries that only they hold are lost with them, so the
+ * command is refused unless a majority really is missing. The node first asks every voter whether
+ * it would vote for it. If a majority answers, or a single voter objects (it is in contact with a
+ * leader, or holds newer entries), the command is refused.
  *
  * Otherwise the node writes only itself into the witness register (if there is a witness, and its
  * disk answers), so that no other node can win with the witness. Then it appends to the log a
  * cluster spec that names only itself. From that moment, messages from former members are ignored
  * (`Specs.outBy`). This cannot keep an administrator from forcing both halves of a cluster, or a
- * majority from going on elsewhere; the administrator is told so beforehand.
+ * majority from continuing elsewhere; the administrator is warned about this beforehand.
  *
  * @module
  */
@@ -29,7 +29,7 @@ type ForceSingleRequest = Extract<Request, { request: "config.force-single" }>;
 type Swapped = Extract<Fact, { fact: "storage.swapped" }>;
 
 /**
- * How long the node waits for the answers of the voters, and then for the disk of the witness, in
+ * How long the node waits for the voters' answers, and then for the witness disk, in
  * minimum election timeouts.
  */
 const ASK_ELECTIONS = 2;
@@ -50,7 +50,7 @@ const NO_VERSION = -1;
  */
 type Phase = "idle" | "asking" | "claiming" | "writing";
 
-/** Carries out the command to go on alone; one per node. */
+/** Carries out the command to continue alone; one per node. */
 export class Force {
   readonly #raft: Raft;
   #phase: Phase = "idle";
@@ -60,13 +60,13 @@ export class Force {
   readonly #against = new Set<NodeId>();
   /** Voters that are alive but cannot vote, because they lost their databases. */
   readonly #recovering = new Set<NodeId>();
-  /** Voters that are alive and went on without this node. */
+  /** Voters that are alive and have continued without this node. */
   readonly #without = new Set<NodeId>();
   #swaps = 0;
   #swapTag = "";
   #index = 0;
   /**
-   * The report on what going on alone may cost, as it was when the decision was made; null before
+   * The report on what continuing alone may cost, as it was when the decision was made; null before
    * that.
    */
   #report: ForceReport | null = null;
@@ -75,7 +75,9 @@ export class Force {
     this.#raft = raft;
   }
 
-  /** Called when an administrator tells this node to go on alone, or asks what that would cost. */
+  /**
+   * Called when an administrator tells this node to continue alone, or asks what that would cost.
+   */
   onRequest(ask: ForceSingleRequest): void {
     if (this.#phase !== "idle") {
       return this.#tell(ask, problem("api.busy", "another force-single command is still running"));
@@ -117,15 +119,15 @@ export class Force {
   }
 
   /**
-   * Called when a voter answers that this node was removed. The voter goes on in a cluster without
-   * this node, so forcing would make two clusters.
+   * Called when a voter answers that this node was removed. The voter is still in a cluster that
+   * excludes this node, so forcing would create two clusters.
    */
   onRemoved(from: NodeId): void {
     if (this.#phase === "asking" && this.#raft.electors.includes(from)) this.#without.add(from);
   }
 
   /**
-   * Called when a swap of the witness register has ended. Returns true if this command had
+   * Called when a swap of the witness register has completed. Returns true if this command had
    * requested the swap.
    */
   onSwapped({ tag, ok, register }: Swapped): boolean {
@@ -171,12 +173,14 @@ export class Force {
       return refuse(`this replica lost its database: ${raft.recovery.why}`);
     }
     if (leader !== null && now - heardLeaderAt < 2 * timing.electionMinMs) {
-      return refuse(`this node hears the leader, "${raft.name(leader)}"`);
+      return refuse(`this node is in contact with the leader, "${raft.name(leader)}"`);
     }
     return null;
   }
 
-  /** Called when the voters have had time to answer: decides whether this node may go on alone. */
+  /**
+   * Called when the voters have had time to answer: decides whether this node may continue alone.
+   */
   #judge(ask: ForceSingleRequest): void {
     const raft = this.#raft;
     const here = (id: NodeId) =>
@@ -197,7 +201,7 @@ export class Force {
     if (this.#without.size > 0) {
       const why = `the cluster has continued without this node on ${names(this.#without)}: ` +
         "on this node, run pentad leave, then join again; if this node should continue instead, " +
-        "permanently switch off the others first";
+        "permanently power off the others first";
       return this.#end(problem("config.force-refused", why));
     }
     this.#report = reportOf(raft, this.#answered);
@@ -263,7 +267,7 @@ export class Force {
     this.#index = raft.log.last;
     this.#enter("writing");
     raft.persist({ hardState: raft.hardState(), entries: added });
-    // This node is the only voter now, so it holds an election at once.
+    // This node is the only voter now, so it holds an election immediately.
     raft.electionAt = raft.now;
     const because = reason("config.forced", { author, node: raft.name(raft.self) });
     raft.say(`force-single: removed ${out.map(({ name }) => name).join("+")}`, because);
@@ -287,7 +291,7 @@ export class Force {
   }
 }
 
-/** Reports what going on alone may cost, as far as this node can know. */
+/** Reports what continuing alone may cost, as far as this node can know. */
 function reportOf(raft: Raft, answered: ReadonlySet<NodeId>): ForceReport {
   const { last: lastIndex, lastTerm } = raft.log;
   const others = voters(raft.spec).filter(({ id }) => id !== raft.self)
@@ -298,40 +302,41 @@ function reportOf(raft: Raft, answered: ReadonlySet<NodeId>): ForceReport {
   const { majority, voters: all } = raft.electorates.at(-1) ?? { majority: 1, voters: [] };
   if (others.length >= majority) {
     warnings.push(
-      `${names.join(" and ")} are a majority without this node: if they are still running, ` +
+      `${names.join(" and ")} form a majority without this node: if they are still running, ` +
         "two separate clusters will both accept changes",
     );
   }
   if (register !== null && !register.set.includes(raft.self)) {
     const set = register.set.map((id) => raft.name(id)).join(" and ");
-    warnings.push(`the witness says that only ${set} holds everything that was committed`);
+    warnings.push(`according to the witness, only ${set} has all committed data`);
   }
   if (raft.hasWitness && register?.set.includes(raft.self)) {
     warnings.push(
-      "the witness should give its vote to this node without this command " +
+      "the witness should vote for this node even without this command " +
         "(see pentad storage show)",
     );
   }
   if (raft.hasWitness && register === null) {
     warnings.push(
-      "this node cannot read the witness: another node that reaches the witness may continue too",
+      "this node cannot read the witness: another node that can reach the witness may also " +
+        "keep running",
     );
   }
   warnings.push(
-    `this node's log ends at index ${lastIndex} of term ${lastTerm}; what ` +
-      `${names.join(" or ") || "another node"} committed after that is lost for good`,
+    `this node's log ends at index ${lastIndex} of term ${lastTerm}; anything ` +
+      `${names.join(" or ") || "another node"} committed after that is permanently lost`,
   );
   for (const { name } of others) {
     warnings.push(
       `${name} is removed from the cluster; before it can return, log in to it, run pentad ` +
         "leave, and let it join again",
-      `if ${name} is alive and only cut off, it still runs its services: make sure that it is ` +
-        "switched off",
+      `if ${name} is alive and only cut off, it is still running its services: make sure ` +
+        `that it is powered off`,
     );
   }
   if (all.length > 1) {
     warnings.push(
-      "no resource starts here until you confirm the death of each removed member " +
+      "no resource starts here until you confirm that each removed member is dead " +
         "(pentad node confirm-dead)",
     );
   }

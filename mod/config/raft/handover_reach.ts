@@ -4,7 +4,7 @@
  * still reaches. That member gets no log entries and no HA commands, although it is part of a
  * majority and keeps running. So the leadership goes to a voter that reaches every member that the
  * leader reaches, and at least one more. Each new leader reaches more members than the one before,
- * so the hand-overs come to an end.
+ * so the hand-overs eventually stop.
  *
  * @module
  */
@@ -53,8 +53,8 @@ export class Narrow {
   tend(): void {
     const raft = this.#raft;
     const leads = raft.role === "leader";
-    // A new leader does not hand over at once: the voter that reaches more members may be the last
-    // leader, which is shutting down, or an administrator may have chosen this node.
+    // A new leader does not hand over immediately: the voter that reaches more members may be the
+    // last leader, which is shutting down, or an administrator may have chosen this node.
     if (leads && !this.#leads) this.#since = raft.now;
     this.#leads = leads;
     const to = this.#wider;

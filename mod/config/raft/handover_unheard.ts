@@ -2,8 +2,8 @@
  * Hands the leadership over if no majority receives the leader's heartbeats although its TCP frames
  * arrive, for example because a packet filter drops its datagrams. The leader also manages HA and
  * must be heard, so the leadership goes to the next voter by node id. If the new leader is not
- * heard either, it hands over in turn: the leadership goes round, and never back and forth between
- * two nodes. A voter that did not take over is skipped.
+ * heard either, it hands over in turn: the leadership rotates, and never bounces back and forth
+ * between two nodes. A voter that did not take over is skipped.
  *
  * @module
  */
@@ -21,7 +21,7 @@ import type { Raft } from "./state.ts";
  */
 const DOUBLINGS_MAX = 6;
 
-/** Hands the leadership over while no majority hears this leader; one per node. */
+/** Hands the leadership over while no majority hears from this leader; one per node. */
 export class Unheard {
   readonly #raft: Raft;
   readonly #narrow: Narrow;
@@ -38,7 +38,7 @@ export class Unheard {
    * attempt.
    */
   #tried: number;
-  /** Number of attempts to hand over since a majority last heard this node. */
+  /** Number of attempts to hand over since a majority last heard from this node. */
   #tries = 0;
 
   constructor(raft: Raft) {
@@ -58,8 +58,8 @@ export class Unheard {
   }
 
   /**
-   * Called at each step: hands the leadership over if no majority has heard this leader for long
-   * enough, or if another voter reaches more members.
+   * Called at each step: hands the leadership over if no majority has heard from this leader for
+   * long enough, or if another voter reaches more members.
    */
   tend(): void {
     this.#narrow.tend();
@@ -94,7 +94,7 @@ export class Unheard {
 
   #deadline(): Instant {
     const raft = this.#raft;
-    // A transfer is under way, perhaps to a node that an administrator chose: let it end first.
+    // A transfer is under way, perhaps to a node that an administrator chose: let it finish first.
     if (!this.#alone || this.#since === null || raft.leadTransfer !== null) return NEVER;
     // In a pair without a witness neither node has a majority without the other, so a hand-over
     // would not help.

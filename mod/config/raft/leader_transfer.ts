@@ -1,8 +1,8 @@
 /**
  * Leadership transfer (Ongaro's dissertation, 3.10): the leader accepts no new entries, brings one
- * voter to the end of its log, and tells it to campaign at once, without pre-vote and in spite of
- * vote withholding. If that voter does not take over within an election timeout, the leader goes on
- * as if nothing had happened.
+ * voter fully up to date, and tells it to campaign immediately, without pre-vote and in spite of
+ * vote withholding. If that voter does not take over within an election timeout, the leader
+ * continues as if nothing had happened.
  *
  * @module
  */
@@ -22,7 +22,7 @@ import type { MessageOf } from "../wire/messages.ts";
 const LIMIT_ELECTIONS = 2;
 
 /**
- * Returns the voter that holds the most of the log, of those that could take over the leadership;
+ * Returns the most up-to-date voter that could take over the leadership;
  * null if there is none.
  */
 export function bestSuccessor(raft: Raft): NodeId | null {
@@ -50,10 +50,10 @@ export function startTransfer(
   const refuse = (why: string) => answer(problem("config.cannot-transfer", why));
   if (to === raft.self) return answer(null);
   const target = to ?? bestSuccessor(raft);
-  if (target === null) return refuse("no other voter answers");
+  if (target === null) return refuse("no other voter is responding");
   const why = unfit(raft, target);
   if (why !== null) return refuse(why);
-  if (raft.leadTransfer !== null) return refuse("another transfer is under way");
+  if (raft.leadTransfer !== null) return refuse("another transfer is in progress");
   const until = after(raft.now, LIMIT_ELECTIONS * raft.timing.electionMinMs);
   raft.leadTransfer = { to: target, until, toldAt: null, answer };
   const because = reason("config.hands-over", { node: raft.name(target) });
@@ -63,7 +63,7 @@ export function startTransfer(
 
 /**
  * Called at each step: tells the target of a transfer to campaign once it holds the whole log, and
- * ends a transfer that took too long.
+ * aborts a transfer that took too long.
  */
 export function tendTransfer(raft: Raft): void {
   const transfer = raft.leadTransfer;
@@ -90,7 +90,7 @@ export function tendTransfer(raft: Raft): void {
   const { last: lastIndex, lastTerm } = raft.log;
   if (match < lastIndex) return;
   const { toldAt } = transfer;
-  // Repeat the message while the target does not campaign, because the first one may have been
+  // Resend the message until the target campaigns, because the first one may have been
   // lost.
   if (toldAt !== null && raft.now < after(toldAt, raft.timing.raftBeatMs)) return;
   transfer.toldAt = raft.now;
@@ -110,7 +110,7 @@ export function onTimeoutNow(raft: Raft, from: NodeId, message: MessageOf<"timeo
   // With a shorter log this node would only unseat the leader, because no voter would vote for it.
   if (raft.log.last < lastIndex || raft.log.lastTerm < lastTerm) return;
   if (!mayStand(raft)) return;
-  raft.say("starts an election", reason("config.asked-to-lead", { node: raft.name(from) }));
+  raft.say("starting an election", reason("config.asked-to-lead", { node: raft.name(from) }));
   campaign(raft, true);
   // Otherwise this node's own election timeout could expire in the middle of the campaign.
   raft.electionAt = after(raft.now, LIMIT_ELECTIONS * raft.timing.electionMinMs);
@@ -124,7 +124,7 @@ function unfit(raft: Raft, node: NodeId): string | null {
   const progress = raft.progress.get(node);
   const answers = progress !== undefined &&
     raft.now - progress.ackedAt < raft.timing.electionMinMs;
-  if (!answers) return `"${name}" does not answer`;
+  if (!answers) return `"${name}" is not responding`;
   if (progress.diverged) return `"${name}" differs from its peers`;
   if (progress.recovery !== null) return `"${name}" is recovering lost data`;
   return progress.behind ? `"${name}" is waiting for a snapshot` : null;

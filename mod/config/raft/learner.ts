@@ -1,5 +1,5 @@
 /**
- * Decides whether a learner is fit to vote. It is brought up to date in rounds (Ongaro's
+ * Decides whether a learner is ready to vote. It is brought up to date in rounds (Ongaro's
  * dissertation, 4.2.1): each round covers what the log holds when the round begins. A learner keeps
  * up if its last round took no longer than the minimum election timeout; otherwise the cluster
  * would have to wait for it as soon as it has a vote.

@@ -2,7 +2,7 @@
  * Orderly shutdown of a node. Once nothing runs on it any more, it hands the leadership to a voter
  * that holds the whole log, and stops campaigning, so that the others need no election timeout to
  * notice that it is gone. In a pair with a witness it first waits until the witness register names
- * both nodes again: if it named only this node, the other one could not lead while this node is
+ * both nodes again: if it named only this node, the other node could not lead while this node is
  * away.
  *
  * @module

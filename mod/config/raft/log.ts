@@ -101,7 +101,10 @@ export class Log {
 
   /** Drops the entries from an index on. */
   truncate(from: number): void {
-    assert(from > this.#base.index, "What is up to the base is applied and cannot be taken back");
+    assert(
+      from > this.#base.index,
+      "Entries up to the base have been applied and are never truncated",
+    );
     this.#entries.length = Math.min(this.#entries.length, from - this.#base.index - 1);
   }
 
@@ -120,7 +123,7 @@ export class Log {
    */
   restart(base: LogBase, keep: boolean): void {
     if (keep) {
-      assert(this.chainAt(base.index) === base.chain, "A log that is kept holds the new base");
+      assert(this.chainAt(base.index) === base.chain, "A retained log contains the new base");
       if (base.index > this.#base.index) this.compact(base.index);
       return;
     }

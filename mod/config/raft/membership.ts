@@ -1,8 +1,8 @@
 /**
- * Changes of the members and their votes. One member changes at a time, and the leader first
+ * Changes to the members and their votes. One member changes at a time, and the leader first
  * commits an entry of its own term (Ongaro, raft-dev, 10 July 2015). A change is refused if the
- * voters that answer now could not commit it. A cluster spec is in force as soon as it is in the
- * log.
+ * currently responding voters could not commit it. A cluster spec is in force as soon as it is in
+ * the log.
  *
  * This file also maintains the witness register: as soon as both data nodes hold the whole log, the
  * leader makes the register name both of them again.
@@ -51,7 +51,7 @@ export function changeSpec(raft: Raft, change: SpecChange): SpecAt | Problem {
   };
   switch (change.change) {
     case "add-learner": {
-      if (highest >= NODE_ID_MAX) return problem("join.refused", "no free node id is left");
+      if (highest >= NODE_ID_MAX) return problem("join.refused", "there are no free node ids left");
       const { name, links, peer } = change;
       const id = nodeId(highest + 1);
       const member: Member = { id, name, links, peer, role: "learner", votes: 1 };
@@ -103,7 +103,7 @@ function hasty(raft: Raft, next: ClusterSpec): Problem | null {
   return problem("config.membership-busy", "the last change has not reached a majority yet");
 }
 
-/** Refuses a change that the voters that answer now could not commit. */
+/** Refuses a change that the currently responding voters could not commit. */
 function carried(raft: Raft, spec: ClusterSpec): Problem | null {
   const answers = (id: NodeId) => id === raft.self || isFresh(raft, id);
   const why = shortOf(raft, spec, answers);
@@ -130,8 +130,8 @@ function shortOf(
   }
   const both = needsBoth(raft.spec, spec);
   if (both && !isMajority(raft.electorates, answers, raft.witness.solo && raft.witness.held)) {
-    return "the change adds or removes the witness's vote, so a majority of the present voters " +
-      "must answer too";
+    return "the change adds or removes the witness's vote, so a majority of the current " +
+      "voters must also respond";
   }
   return null;
 }
@@ -179,8 +179,8 @@ export function readyLearner(raft: Raft): Member | null {
 
 /**
  * Called at each step: once both nodes of a pair hold the whole log, the leader makes the witness
- * register name both. If the witness was given up while the leader went on alone, it is enough that
- * all voters hold the whole log.
+ * register name both. If the witness was removed while the leader was running alone, it is enough
+ * that all voters hold the whole log.
  */
 export function tendWitness(raft: Raft): void {
   const { witness } = raft;
@@ -196,7 +196,7 @@ export function tendWitness(raft: Raft): void {
   // the register succeeds.
   witness.solo = false;
   raft.alone = false;
-  // Store it at once: if this node loses its database, it may then vote for another one.
+  // Persist this immediately, so that this node may vote for another node if it loses its database.
   if (!raft.hasWitness) return raft.persist({ hardState: raft.hardState() });
   const { term } = raft;
   const known = witness.register;
@@ -228,8 +228,8 @@ function deposed(raft: Raft): void {
 }
 
 /**
- * Called when a swap of the witness register has ended: either one that asked for the witness's
- * vote, or one that makes the register name both nodes.
+ * Called when a swap of the witness register has completed, whether it requested the witness's vote
+ * or was meant to make the register name both nodes.
  */
 export function onSwapped(
   raft: Raft,

@@ -17,7 +17,7 @@ export interface Recovery {
   /** A ReadIndex round that began after the leader heard of the recovery. */
   readonly round: number;
   /**
-   * True once enough members have answered the round `round`, which proves that the leader was
+   * True once enough members have answered round `round`, which proves that the leader was
    * still the leader after it heard of the recovery.
    */
   confirmed: boolean;
@@ -144,7 +144,7 @@ export interface LeadTransfer {
   /** When the target was last told to campaign; null until it holds the whole log. */
   toldAt: Instant | null;
   /**
-   * Called once, when the transfer has ended: with null if it succeeded, and otherwise with the
+   * Called once, when the transfer has finished: with null if it succeeded, and otherwise with the
    * reason.
    */
   readonly answer: (refused: Problem | null) => void;

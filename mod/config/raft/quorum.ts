@@ -6,15 +6,15 @@
  * the same change as a data node ({A,B,witness} → {A,B,C}). Two such majorities may share no node
  * ({A,witness} and {B,C}). Therefore a spec that changes more than one vote is decided jointly
  * until it is known to be committed: elections, commits and reads need a majority of the old voters
- * and one of the new (Raft's joint consensus, section 4.3 of Ongaro's dissertation, with one log
- * entry instead of two).
+ * and a majority of the new (Raft's joint consensus, section 4.3 of Ongaro's dissertation, with one
+ * log entry instead of two).
  *
  * @module
  */
 import { type ClusterSpec, voters, witnessVotes } from "../../base/cluster/cluster.ts";
 import type { NodeId } from "../../base/id.ts";
 
-/** A group of voters of which a majority must agree. */
+/** A group of voters that decides by majority. */
 export interface Electorate {
   readonly voters: readonly NodeId[];
   /** True if the witness counts as one more voter. */

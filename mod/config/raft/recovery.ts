@@ -3,9 +3,9 @@
  * itself. Such a replica must not vote, because it no longer knows what it helped to commit. With
  * an empty log it would vote for any candidate, even for one that lacks those entries.
  *
- * It has no vote until the leader has given everything back. If its term and vote are known from
- * the database's seal file, its acknowledgements count for what it holds again. If they are not, it
- * may have forgotten a promise to a newer leader, and nothing that it says counts.
+ * It has no vote until the leader has restored all of its data. If its term and vote are known from
+ * the database's seal file, its acknowledgements of restored entries count. If they are not, it may
+ * have forgotten a promise to a newer leader, and none of its replies count.
  *
  * The leader ends the recovery, and must be sure that it leads: after it heard of the loss, a
  * majority *without* this replica must have answered it (if term and vote are lost: every other
@@ -59,10 +59,10 @@ export function maySecond(raft: Raft, candidate: NodeId): boolean {
 }
 
 /**
- * True if a candidate may lead whatever this node's log holds. In a pair whose cluster spec is
- * committed, the other node holds all that was committed, except for what this node committed
- * alone. Without this node's vote the other could not lead, because the witness votes only while
- * one of the two is silent.
+ * True if a candidate may lead regardless of what this node's log holds. In a pair whose cluster
+ * spec is committed, the other node holds all that was committed, except for what this node
+ * committed alone. Without this node's vote the other could not lead, because the witness votes
+ * only while one of the two is silent.
  */
 export function isHeir(raft: Raft, candidate: NodeId): boolean {
   return raft.isSettledPair && !raft.alone && raft.electors.includes(candidate);
@@ -84,13 +84,13 @@ export function announceRecovery(raft: Raft): void {
 /**
  * Called at start if the database is sound but its seal file is damaged, so that the database may
  * be an older copy. The database is kept, and this node has no vote until a leader has seen that
- * nothing is missing. Without peers the node goes on: its database is intact, and there is no other
- * node to ask.
+ * nothing is missing. Without peers the node continues: its database is intact, and there is no
+ * other node to ask.
  */
 export function onUnproven(raft: Raft, why: string): void {
   const others = raft.electors.some((id) => id !== raft.self);
   // Only the seal file recorded whether this node committed alone. Assume that it did, so that it
-  // does not vote for the other node whatever the logs contain.
+  // does not vote for the other node without comparing logs.
   raft.alone ||= others && raft.hasWitness;
   if (others) raft.recovery ??= { nonce: 1 + raft.prng.u32(), known: true, why };
   raft.say("database seal damaged", reason("config.unproven", { why }));
@@ -99,7 +99,7 @@ export function onUnproven(raft: Raft, why: string): void {
 
 /**
  * Handles the messages by which a leader and a recovering member agree that data was lost, or that
- * all of it is back.
+ * all of it has been restored.
  */
 export function onRecoveryWord(
   raft: Raft,
@@ -110,7 +110,7 @@ export function onRecoveryWord(
   return message.kind === "lost" ? onLost(raft, from, message) : onRecovered(raft, from, message);
 }
 
-/** Called when the leader says that this node acknowledged entries that it does not hold. */
+/** Called when the leader reports that this node acknowledged entries that it does not hold. */
 function onLost(raft: Raft, from: NodeId, { term }: MessageOf<"lost">): void {
   if (term !== raft.term || from !== raft.leader || raft.recovery !== null) return;
   const why = "it lacks entries that it had acknowledged";
@@ -122,7 +122,7 @@ function onLost(raft: Raft, from: NodeId, { term }: MessageOf<"lost">): void {
 }
 
 /**
- * Called when the leader says that it has given everything back: this node has recovered once it
+ * Called when the leader reports that it has restored all data: this node has recovered once it
  * has committed all entries up to the index `commit`.
  */
 function onRecovered(raft: Raft, from: NodeId, message: MessageOf<"recovered">): void {
@@ -140,7 +140,9 @@ function onRecovered(raft: Raft, from: NodeId, message: MessageOf<"recovered">):
   raft.send(from, { kind: "recovery", term, nonce: 0, known: true });
 }
 
-/** Called when a member says that it is recovering, or (nonce 0) that it has all its data again. */
+/**
+ * Called when a member reports that it is recovering, or (nonce 0) that it has all its data again.
+ */
 function onRecovery(raft: Raft, from: NodeId, message: MessageOf<"recovery">): void {
   const { term, nonce, known } = message;
   const progress = raft.progress.get(from);
@@ -197,8 +199,8 @@ function isConfirmed(raft: Raft, node: NodeId, { round, known }: Recovery): bool
 
 /**
  * Called when a member refuses entries that follow one that it had acknowledged. The refusal may be
- * an old message that was delayed, so the leader asks again in a new round, to which there can be
- * no old answer. Returns true if the member lost data.
+ * an old message that was delayed, so the leader asks again in a new round, where stale answers are
+ * impossible. Returns true if the member lost data.
  */
 export function noteLoss(
   raft: Raft,
@@ -224,8 +226,8 @@ export function noteLoss(
 }
 
 /**
- * Ends the suspicion that a member lost data, if its new answer shows that it still holds all that
- * it had acknowledged.
+ * Clears the suspicion that a member lost data, if its new answer shows that it still holds all
+ * that it had acknowledged.
  */
 export function endSuspicion(
   progress: Progress,

@@ -26,8 +26,8 @@ export class Standing {
   #blocked: string | null = null;
   #because: Reason = reason("config.no-leader", { ms: 0 });
   /**
-   * The member that says that this node was removed from the cluster, and at which log index. Null
-   * if no member says so, or if this node hears a leader.
+   * The member that reported this node's removal from the cluster, and the log index of the
+   * removal. Null if no member has, or if this node is in contact with a leader.
    */
   #removedBy: { readonly node: NodeId; readonly index: number } | null = null;
 
@@ -60,7 +60,7 @@ export class Standing {
   }
 
   /**
-   * Takes back the spec that was reported at start, if another leader has removed it from this node's
+   * Retracts the spec that was reported at start, if another leader has removed it from this node's
    * log. The other cores must know that before they act on that leader's entries.
    */
   retractSpec(): void {
@@ -77,7 +77,7 @@ export class Standing {
     if (this.#specIndex < 0) this.#tellOpen();
     this.#specIndex = index;
     raft.tell({ fact: "config.spec", spec, index, ...(forced && { forced }) });
-    // A new member that is catching up may see a spec from before it joined: that is no removal.
+    // A new member that is catching up may see a spec from before it joined: that is not a removal.
     if (memberOf(spec, raft.self) !== undefined || raft.self > highest) return;
     const because = reason("config.removed", { node: raft.name(raft.self), index });
     raft.say("removed", because);
@@ -117,7 +117,7 @@ export class Standing {
   get #decidesAlone(): boolean {
     const { leader, vote, self, commit, committedSpec, witness } = this.#raft;
     // After a restart this node uses the newest spec in its log, committed or not. The members that
-    // it removes may still reach a majority by the spec before it.
+    // it removes may still reach a majority under the previous spec.
     if (committedSpec.index > commit) return false;
     if ([leader, vote].some((node) => node !== null && node !== self)) return false;
     const free = !(witness.solo && witness.held);
@@ -125,8 +125,8 @@ export class Standing {
   }
 
   /**
-   * Called when another member says that it ignores this node, because this node was removed from
-   * the cluster. While this node hears a leader, that cannot be true.
+   * Called when another member reports that it ignores this node, because this node was removed
+   * from the cluster. While this node is in contact with a leader, that cannot be true.
    */
   onRemoved(from: NodeId, index: number): void {
     const raft = this.#raft;

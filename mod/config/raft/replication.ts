@@ -1,6 +1,6 @@
 /**
  * Replication of the leader's log. Entries go to the peers before the leader's own disk has stored
- * them. A copy counts for a commit only once it is durable, the leader's own included, and only
+ * them. A copy counts toward a commit only once it is durable, the leader's own included, and only
  * entries of the current term are committed by counting copies (Raft, section 5.4.2).
  *
  * @module
@@ -28,9 +28,9 @@ export const WINDOW_ENTRIES = 4096;
  */
 export const WINDOW_BYTES = 2 * 1024 * 1024;
 /**
- * Maximum number of append messages with entries that may be under way to a member; a further one
+ * Maximum number of non-empty append messages that may be in flight to a member; a further one
  * is sent only if it is full. Entries that arrive in the meantime share one message: a single write
- * is sent at once, and many writes share frames and fsyncs.
+ * is sent immediately, and many writes share frames and fsyncs.
  */
 export const APPENDS_MAX = 2;
 /**
@@ -110,7 +110,7 @@ export function canCommit(raft: Raft): boolean {
   return isMajority(raft.electorates, counts, raft.witness.solo);
 }
 
-/** Sends new entries to every member at once. */
+/** Sends new entries to every member immediately. */
 export function replicateAll(raft: Raft): void {
   for (const [node, progress] of raft.progress) {
     if (hasRoom(raft, progress)) sendAppend(raft, node, progress);
@@ -119,7 +119,7 @@ export function replicateAll(raft: Raft): void {
 
 /**
  * True if more entries may be sent to a member now. A member whose replica differs gets none:
- * otherwise each of its answers would trigger the next append, without end.
+ * otherwise each of its answers would trigger the next append, in an endless loop.
  */
 function hasRoom(raft: Raft, progress: Progress): boolean {
   const { next, match, floor, transfer, diverged, appends } = progress;
@@ -288,7 +288,7 @@ function behindBase(
 /**
  * Called when a leader's log or snapshot differs from this log in a committed entry. One of the two
  * nodes is wrong, perhaps because it was restored to an older state, and no vote shows which. So
- * this node replaces nothing, answers nothing, and tells the administrator. `body`: the leader's
+ * this node replaces nothing, answers nothing, and alerts the administrator. `body`: the leader's
  * entry, if it is known.
  */
 export function contradicted(
@@ -335,8 +335,8 @@ export function onAppendReply(
     beginAt(progress, Math.max(progress.match + 1, Math.min(index, raft.log.last + 1)));
     // If the log no longer holds what this member needs next, the member needs a snapshot.
     if (progress.next <= raft.log.base.index) progress.behind = true;
-    // If the answer leads no further back, another attempt would be refused too, without end. The
-    // next heartbeat asks again.
+    // Retry only if the answer moves `next` back; otherwise the retries would be refused forever.
+    // The next heartbeat tries again.
     else if (progress.next < before) sendAppend(raft, from, progress);
     return;
   }
@@ -396,7 +396,10 @@ export function addBarrier(raft: Raft, answer: Barrier["answer"]): void {
   if (!onItsWay) sendBeat(raft);
 }
 
-/** Answers the barriers whose round a majority has answered and whose index is applied. */
+/**
+ * Answers the barriers whose round has been confirmed by a majority and whose index has been
+ * applied.
+ */
 export function answerBarriers(raft: Raft, applied: number): void {
   if (raft.role !== "leader" || raft.barriers.length === 0) return;
   const roundOf = (id: NodeId) => {

@@ -52,7 +52,7 @@ export class Specs {
   /** The newest spec that this node knows. */
   get newest(): SpecAt {
     const newest = this.#all.at(-1);
-    assert(newest !== undefined, "There is always a description");
+    assert(newest !== undefined, "There is always a cluster spec");
     return this.#newer(newest);
   }
 
@@ -75,8 +75,8 @@ export class Specs {
   }
 
   /**
-   * The newest committed spec. Entries that the log held at start are taken as committed, because
-   * an older spec could count a majority that is no longer one.
+   * The newest committed spec. Entries that the log held at start are treated as committed, because
+   * a majority under an older spec may no longer be a real majority.
    */
   committed(commit: number): SpecAt {
     return this.#newer(this.before(Math.max(commit, this.#inherited)));
@@ -87,7 +87,7 @@ export class Specs {
    */
   before(index: number): SpecAt {
     const found = this.#all.findLast((each) => each.index <= index);
-    assert(found !== undefined, "The description at the log's base is kept");
+    assert(found !== undefined, "The cluster spec at the log's base is kept");
     return found;
   }
 
@@ -146,10 +146,10 @@ export class Specs {
   }
 
   /**
-   * The cluster spec that shows that a node was removed for good; null if no spec shows that. Node
-   * ids are never reused, so an id that was once assigned, but that no member has now, belongs to a
-   * former member. Only a spec that is known to be committed, or that an administrator forced, is
-   * proof of that.
+   * The cluster spec that shows that a node was permanently removed; null if no spec shows that.
+   * Node ids are never reused, so an id that was once assigned, but that no member has now, belongs
+   * to a former member. Only a spec that is known to be committed, or that an administrator forced,
+   * is proof of that.
    */
   outBy(node: NodeId, commit: number): SpecAt | null {
     const sure = this.#all.findLast(({ index, forced }) => index <= commit || forced);
@@ -202,7 +202,7 @@ export class Specs {
 /** Decodes a spec from the database. */
 export function specAtOf({ index, body }: StoredSpec): SpecAt {
   const entry = decodeEntry(body);
-  assert(entry?.kind === "spec", "A stored description is one");
+  assert(entry?.kind === "spec", "A stored cluster spec decodes to a spec entry");
   return { spec: entry.spec, index, highest: entry.highest, forced: false };
 }
 

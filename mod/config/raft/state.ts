@@ -2,7 +2,7 @@
  * The state that election, replication, membership and the witness share, with the few operations
  * that keep it consistent: appending to the log, writing to the database, changing term and role.
  *
- * The rules of Raft are in the other files of this folder, each named after its subject.
+ * The rules of Raft are in the other files of this directory, each named after its subject.
  *
  * @module
  */
@@ -72,7 +72,7 @@ export class Raft {
   doubt: Doubt | null = null;
   /**
    * The newest term whose leader lacks something that this replica has committed; null if there was
-   * none. This replica takes nothing from that leader, and answers nothing.
+   * none. This replica accepts nothing from that leader and does not reply to it.
    */
   contradictedIn: number | null = null;
   /**
@@ -95,7 +95,7 @@ export class Raft {
   /** True once the candidate's vote for itself is durable; until then it does not count. */
   voteDurable = false;
   readonly progress = new Map<NodeId, Progress>();
-  /** Index of the no-op entry with which this leader's term began. */
+  /** Index of the no-op entry that began this leader's term. */
   termStart = 0;
   beatAt: Instant = EPOCH;
   /** When the leader sends the commit index to the members, unless a write carries it earlier. */
@@ -108,7 +108,7 @@ export class Raft {
   round = 0;
   barriers: Barrier[] = [];
   /**
-   * The transfer of the leadership that is under way; until it ends, the leader accepts no new
+   * The leadership transfer in progress; until it finishes, the leader accepts no new
    * entries.
    */
   leadTransfer: LeadTransfer | null = null;
@@ -117,7 +117,9 @@ export class Raft {
    * campaigning to others.
    */
   leaving = false;
-  /** Members of which two instances are running: neither knows what the other has promised. */
+  /**
+   * Members that have two instances running: neither instance knows what the other has promised.
+   */
   readonly twins = new Set<NodeId>();
   /**
    * Former members that must still be told about their removal, each with the time at which the
@@ -215,7 +217,9 @@ export class Raft {
     return this.#specs;
   }
 
-  /** The cluster spec that shows that a node was removed for good; null if no spec shows that. */
+  /**
+   * The cluster spec that shows that a node was permanently removed; null if no spec shows that.
+   */
   outBy(node: NodeId): SpecAt | null {
     return this.#specs.outBy(node, this.commit);
   }
@@ -226,8 +230,8 @@ export class Raft {
   }
 
   /**
-   * The electorates of which a majority must agree now: normally one, but two while several votes
-   * change at once.
+   * The electorates in which a majority is currently required: normally one, but two while several
+   * votes change at once.
    */
   get electorates(): readonly Electorate[] {
     return this.#specs.inForce(this.commit).map(electorateOf);
@@ -277,7 +281,7 @@ export class Raft {
 
   /** Drops the log up to an applied index, in memory and in the database. */
   compact(index: number): void {
-    assert(index <= this.applied, "What is not applied stays in the log");
+    assert(index <= this.applied, "Only applied entries are compacted");
     this.log.compact(index);
     const first = this.#specs.compact(index);
     this.persist({ compact: { base: this.log.base, spec: storedSpecOf(first) } }, { lazy: true });
@@ -373,7 +377,7 @@ export class Raft {
    * any node.
    */
   enterTerm(term: number): void {
-    assert(term > this.term, "Terms only rise");
+    assert(term > this.term, "The term only increases");
     this.term = term;
     this.vote = null;
     this.becomeFollower(null, reason("config.deposed", { node: this.name(this.self), term }));
@@ -454,7 +458,7 @@ export class Raft {
   }
 }
 
-/** Makes a log entry of the current term. */
+/** Creates a log entry of the current term. */
 export function entryOf(raft: Raft, entry: Entry): { term: number; body: Uint8Array } {
   return { term: raft.term, body: encodeEntry(entry) };
 }

@@ -2,8 +2,8 @@
  * Schedules the verification of this node's database, in which everything is read back and checked:
  * soon after start, every hour, when another replica differs and nothing shows which is wrong, and
  * when an administrator asks. The database does this in slices between its commits, which costs a
- * third of the throughput of heavy writes. So a verification on schedule waits for a burst of
- * writes to end, though not for ever. This file also decides what follows from the result.
+ * third of the throughput of heavy writes. So a scheduled verification waits for a burst of
+ * writes to end, though not forever. This file also decides how to act on the result.
  *
  * Data that is damaged on disk is still intact in memory: it was read when it was sound, and peers
  * agree with its content hash. So all data is written again from memory, in one transaction, before
@@ -79,7 +79,7 @@ export class Verification {
     this.#lateAt = after(this.#dueAt, VERIFY_PATIENCE_MS);
   }
 
-  /** The result of the last verification; null until the first one has ended. */
+  /** The result of the last verification; null until the first one has finished. */
   get last(): Verified | null {
     return this.#last;
   }
@@ -207,7 +207,7 @@ export class Verification {
   }
 }
 
-/** True if another voter can lead, and can give this node all its data back. */
+/** True if another voter can lead, and can restore all of this node's data. */
 function mayBeRebuilt(raft: Raft): boolean {
   if (raft.diverged || raft.recovery !== null) return false;
   if (raft.role !== "leader") return raft.leader !== null && raft.leader !== raft.self;

@@ -1,5 +1,5 @@
 /**
- * When a pair may get a witness, lose it, or change to another. A witness on another disk is
+ * Decides when a pair may add, remove or replace its witness. A witness on another disk is
  * another voter: {A,B,W1} → {A,B,W2} would change two votes, and {A,W1} and {B,W2} are majorities
  * that share no node. So W1 is removed first and W2 added afterwards, one vote at a time. Two
  * things must be true before W2 is added:
@@ -31,7 +31,7 @@ export function witnessFault(raft: Raft, next: ClusterSpec): Problem | null {
   if (after === null) {
     if (!raft.witness.solo && !raft.alone) return null;
     const why =
-      "the other node may still lack changes that this node committed with only the witness";
+      "the other node may still lack changes that this node committed with only the witness's vote";
     return problem("config.membership-busy", why);
   }
   const late = voters(spec).find(({ id }) => id !== raft.self && !goesBy(raft, id, index));

@@ -1,7 +1,7 @@
 /**
  * Assembles a snapshot from its chunks without trusting their content. It enforces the limits of a
- * tree, checks in the end that the rows form a tree, and allocates no memory for sizes and counts
- * that are only claimed.
+ * tree, checks at the end that the rows form a tree, and allocates no memory for sizes and counts
+ * that the sender merely claims.
  *
  * @module
  */
@@ -73,16 +73,18 @@ export class SnapshotReader {
     return this.#next;
   }
 
-  /** Takes the chunk that is needed next. Returns what is wrong with it, as a clause, or null. */
+  /**
+   * Consumes the chunk that is needed next. Returns what is wrong with it, as a clause, or null.
+   */
   take({ at, last, crc, whole, body }: Chunk): string | null {
     if (at !== this.#next) return `chunk ${at} arrived instead of chunk ${this.#next}`;
-    if (crc32(body) !== crc) return `chunk ${at} fails its CRC-32`;
+    if (crc32(body) !== crc) return `chunk ${at} failed its CRC-32 check`;
     this.#whole = crc32(body, this.#whole);
-    if (this.#whole !== whole) return `the chunks up to ${at} fail their CRC-32`;
+    if (this.#whole !== whole) return `the chunks up to ${at} failed their CRC-32 check`;
     const parts = decodeParts(body);
     if (parts === null) return `chunk ${at} is malformed`;
     for (const part of parts) {
-      const fault = this.#ended ? "the snapshot continues after its end" : this.#part(part);
+      const fault = this.#ended ? "the snapshot has data after its end marker" : this.#part(part);
       if (fault !== null) return fault;
     }
     this.#next++;
@@ -100,7 +102,7 @@ export class SnapshotReader {
 
   #part(part: Part): string | null {
     if (part.kind === "more") return this.#more(part.data);
-    if (this.#open !== null) return `the content of inode ${this.#open.row.ino} is cut short`;
+    if (this.#open !== null) return `the content of inode ${this.#open.row.ino} is truncated`;
     switch (part.kind) {
       case "spec":
         return this.#onSpec(part);
@@ -196,7 +198,9 @@ class TreeCheck {
   /** The inode of each directory's parent, by the inode of the directory. */
   readonly #directories = new Map<number, number>();
 
-  /** Returns why this row cannot be in one tree with the rows before it, as a clause, or null. */
+  /**
+   * Returns why this row cannot be in the same tree as the rows before it, as a clause, or null.
+   */
   add({ ino, parent, name, kind }: StoredRow): string | null {
     if (this.#inodes.has(ino)) return `inode ${ino} appears twice`;
     this.#inodes.add(ino);

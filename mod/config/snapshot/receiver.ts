@@ -28,7 +28,7 @@ interface Incoming {
 }
 
 /**
- * How many chunks ahead of the one that is needed next a chunk may arrive: twice the number that a
+ * How far a chunk may arrive ahead of the next expected one: twice the number of chunks that a
  * leader has in flight.
  */
 const EARLY_MAX = 8;

@@ -9,8 +9,8 @@ import type { Instant } from "../../base/time.ts";
 import { type Chunk, type Snapshot, SnapshotEncoder } from "./encoder.ts";
 
 /**
- * Maximum number of chunks that are sent and not acknowledged. Together they have about a megabyte,
- * which is enough to keep a connection busy.
+ * Maximum number of chunks that are sent and not acknowledged. Together they total about a
+ * megabyte, which is enough to keep a connection busy.
  */
 export const WINDOW_CHUNKS = 4;
 
@@ -23,7 +23,7 @@ export interface TransferOptions {
   readonly number: number;
   readonly snapshot: Snapshot;
   readonly chunkBytes: number;
-  /** True if the receiver must install the snapshot whatever state it has. */
+  /** True if the receiver must install the snapshot regardless of its current state. */
   readonly forced: boolean;
 }
 
@@ -93,7 +93,7 @@ export class Transfer {
   acknowledge(next: number, now: Instant): void {
     if (next === 0 && this.#acknowledged > 0) return this.#begin(now);
     const arrived = next - this.#acknowledged;
-    // The receiver has got a later chunk than the one that it needs, so the needed one was lost or
+    // The receiver has received a later chunk than the one it needs, so the needed one was lost or
     // overtaken.
     if (arrived === 0 && next > this.#doubled) this.#repeat();
     // Ignore a late reply, and the number of a chunk that was never sent.

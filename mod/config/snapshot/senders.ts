@@ -3,8 +3,8 @@
  * arrived.
  *
  * A member needs a snapshot if its log ends before the leader's begins, or if its state was found
- * to differ from that of its peers. A member that differs is rebuilt whatever state it has, but
- * only when nothing can be lost by that: the member itself reports that it is wrong
+ * to differ from that of its peers. A member that differs is rebuilt regardless of its state, but
+ * only when this cannot lose data: the member itself reports that it is wrong
  * (`raft/divergence_verdict.ts`); an entry of the leader's own term is committed, so the leader's
  * state contains everything that was ever committed; and every other voter that answers was
  * compared with the leader.
@@ -25,7 +25,7 @@ import type { MessageOf } from "../wire/messages.ts";
 /** Chunks that are not acknowledged for this many heartbeats are sent again. */
 const RESEND_BEATS = 4;
 /**
- * The leader gives up a transfer to a member that has been silent for this many minimum election
+ * The leader abandons a transfer to a member that has been silent for this many minimum election
  * timeouts. When the member is back, it reports what it needs.
  */
 const SILENT_ELECTIONS = 30;
@@ -56,8 +56,8 @@ export class Transfers {
     const { raft } = this.#parts;
     let needed = false;
     for (const [node, progress] of raft.progress) {
-      // Also ends an ordinary snapshot whose receiver turns out to differ: it would be overwritten
-      // before anyone knows which of the two replicas is wrong.
+      // Also abort an ordinary snapshot if its receiver turns out to differ: the receiver would be
+      // overwritten before it is known which of the two replicas is wrong.
       if (progress.diverged && progress.transfer?.forced !== true) {
         Object.assign(progress, { behind: mayRebuild(raft, node, progress), transfer: null });
       }

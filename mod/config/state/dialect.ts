@@ -1,6 +1,5 @@
 /**
- * Tells which message forms the leader can read, among those that were added after the first
- * release.
+ * Tracks which of the message forms added after the first release the leader can read.
  *
  * Clusters are upgraded node by node, and an older version drops a message that it does not know.
  * So a node sends a later form only to a leader that has reported, in its current term, that it

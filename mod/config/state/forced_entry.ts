@@ -2,7 +2,7 @@
  * Records in the tree which members a forced cluster spec removed. These members may be running
  * resources that this node's log knows nothing about, so the HA manager starts nothing until an
  * administrator has confirmed that each of them is dead. The log entry of the spec itself writes
- * this list, whatever is at its path, so a crash cannot separate the two.
+ * this list, replacing whatever is at its path, so a crash cannot separate the two.
  *
  * @module
  */

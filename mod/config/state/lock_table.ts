@@ -5,7 +5,7 @@
  *
  * Locks belong to a *lock session* of their node, which lasts from one mount to the next. The first
  * entry of a session names the session before it, as the node saw it in the table, so late commands
- * of an older session are void. The entries of a session are numbered, so a repeated one is applied
+ * of an older session are void. The entries of a session are numbered, so a duplicate is applied
  * only once.
  *
  * @module

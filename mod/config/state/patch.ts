@@ -1,5 +1,5 @@
 /**
- * Changes of one file that do not depend on its version. A program that appends a line or
+ * Changes to one file that do not depend on its version. A program that appends a line or
  * overwrites a file does not care what other programs wrote in the meantime. So its node sends only
  * the difference, and the leader applies that to the content that the file has when its turn comes.
  * The log contains only ordinary operations.
@@ -10,7 +10,7 @@ import type { Operation, Proposal, Transaction } from "../../streams.ts";
 import type { RowsView } from "./rows.ts";
 import { FILE_BYTES_MAX } from "../wire/messages.ts";
 
-/** A change of a file's content. */
+/** A change to a file's content. */
 export interface Patch {
   /** Number of bytes at the start of the old content that are kept; null: all of them. */
   readonly keep: number | null;
@@ -143,7 +143,7 @@ export class Forecast {
     let now = { path, version: row.version, length: row.data.length };
     for (const { index, step } of this.#steps.get(path) ?? []) {
       // This operation creates, removes or renames the path, which may then stand for another file.
-      // If so, the patch is refused, and its author looks at the tree again.
+      // If so, the patch is refused, and its author checks the tree again.
       if (step === null) break;
       const length = step(now.length);
       // The tree refuses an entry that makes a file too long, so the file stays as it is.

@@ -25,7 +25,7 @@ export function pathFault(path: string): string | null {
     if (textLength(name) > NAME_BYTES_MAX) {
       return `a name in the path is longer than ${NAME_BYTES_MAX} bytes`;
     }
-    // deno-lint-ignore no-control-regex -- control characters are what is looked for
+    // deno-lint-ignore no-control-regex -- this check is meant to match control characters
     if (/[\u0000-\u001f\u007f]/.test(name)) {
       return "a name in the path contains a control character";
     }

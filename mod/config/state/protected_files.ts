@@ -31,8 +31,9 @@ export function isDisarmed(tree: Pick<RowsView, "find">): boolean {
 }
 
 /**
- * The lock of the HA manager: an empty directory. The manager takes and releases it by transactions
- * that expect a certain version of it. With anything else in its place, no node could take it.
+ * The lock of the HA manager: an empty directory. The manager takes and releases it with
+ * transactions that expect a certain version of it. With anything else in its place, no node could
+ * take it.
  */
 export const MANAGER_LOCK = "priv/lock/ha_manager_lock";
 

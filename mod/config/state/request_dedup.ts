@@ -24,8 +24,8 @@ export class RequestMemory implements Iterable<[request: string, Remembered]> {
   /** Outcomes by request id, in log order. */
   readonly #known = new Map<string, Remembered>();
   /**
-   * This one iterator is kept, because a new one would first have to skip the slots of all entries
-   * that were deleted from the map.
+   * A single iterator is reused, because a new one would first have to skip the slots of all
+   * entries that were deleted from the map.
    */
   readonly #walk = this.#known.entries();
   #oldest: [request: string, Remembered] | undefined;

@@ -161,7 +161,7 @@ export class Rows {
   renew(old: StoredRow, row: StoredRow): void {
     assert(
       old.parent === row.parent && old.name === row.name,
-      "A row that moves is displaced first",
+      "A row that is replaced in place keeps its directory and name",
     );
     this.#rows.set(row.ino, row);
     this.#bytes += row.data.length - old.data.length;
@@ -179,7 +179,7 @@ export class Rows {
     this.#bytes -= row.data.length;
   }
 
-  /** Drops the contents of a directory that was removed for good. */
+  /** Drops the contents of a directory that was permanently removed. */
   forget(ino: number): void {
     this.#children.delete(ino);
   }

@@ -3,8 +3,8 @@
  * every replica that applies the same transactions at the same indexes gets the same rows.
  *
  * Inode numbers are derived from the log index, not from a counter: a replica that restarted, and
- * never saw a file that is deleted by now, must give the next file the same number as the others
- * do.
+ * never saw a file that has since been deleted, must give the next file the same number as the
+ * others do.
  *
  * @module
  */
@@ -165,8 +165,8 @@ export class Tree {
       const refused = this.#one(operation, { ...stamp, time, ino: inoOf(stamp.index, at) });
       if (refused !== null) return refused;
     }
-    // A forced entry may have made the tree too large. Then a change that makes it no larger passes:
-    // otherwise nothing could be removed.
+    // A forced entry may have made the tree too large. In that case, allow changes that do not make
+    // it larger: otherwise nothing could be removed.
     if (!stamp.forced && this.#rows.bytes > Math.max(this.limits.bytes, bytes)) {
       return problem(
         "config.full",
@@ -277,7 +277,7 @@ export class Tree {
     if (row === null) return missing(path);
     // The directory would contain itself, and could no longer be reached.
     if (to.startsWith(`${path}/`)) {
-      return problem("config.bad-path", `"${path}" cannot be moved to "${to}", which is below it`);
+      return problem("config.bad-path", `"${path}" cannot be moved to "${to}", which is inside it`);
     }
     const parent = this.#parentOf(to);
     if (typeof parent !== "number") return parent;

@@ -34,7 +34,7 @@ export function guestOf(path: string): Guest | null {
 }
 
 /**
- * Tells which file configures which VMID. Files are identified by inode, so that a moved file can
+ * Tracks which file configures which VMID. Files are identified by inode, so that a moved file can
  * be removed from the index without its old path.
  */
 export class GuestIndex {

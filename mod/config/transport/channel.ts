@@ -146,16 +146,19 @@ export class Channel {
   /** Returns the initiator's first message. Called once, when the connection is established. */
   start(): ChannelOutput[] {
     const options = this.#options;
-    assert(options.role === "initiator" && this.#state === "new", "An initiator starts once");
+    assert(
+      options.role === "initiator" && this.#state === "new",
+      "Only an initiator starts the handshake, and only once",
+    );
     const named = nameKey(options.mode, options.id);
     this.#handshake = handshakeOf(options.psk, named, options.secret);
     const message = this.#handshake.write(introduce(options.self));
-    assert(message !== null, "The first message agrees on nothing yet");
+    assert(message !== null, "Writing the first handshake message cannot fail");
     this.#state = "answer";
     return [{ kind: "write", bytes: withLength(concat(named, message)) }];
   }
 
-  /** Takes bytes as they arrive from the connection. */
+  /** Consumes bytes as they arrive from the connection. */
   receive(bytes: Uint8Array): ChannelOutput[] {
     const out: ChannelOutput[] = [];
     let at = 0;
@@ -169,8 +172,14 @@ export class Channel {
 
   /** Encrypts one frame for the connection. The channel must be open, and the payload must fit. */
   seal(stream: number, payload: Uint8Array): Uint8Array {
-    assert(this.#state === "open" && this.#sending !== null, "Frames go over an open channel");
-    assert(payload.length <= FRAME_BYTES_MAX, `A payload of ${payload.length} bytes fits a frame`);
+    assert(
+      this.#state === "open" && this.#sending !== null,
+      "Frames are sent only on an open channel",
+    );
+    assert(
+      payload.length <= FRAME_BYTES_MAX,
+      `A payload of ${payload.length} bytes fits in a frame`,
+    );
     const plain = new Uint8Array(1 + payload.length);
     plain[0] = stream;
     plain.set(payload, 1);
@@ -190,7 +199,7 @@ export class Channel {
     return at - from;
   }
 
-  /** Takes the available bytes of a body; a body that arrives whole is read without copying. */
+  /** Consumes the available bytes of a body; a body that arrives whole is read without copying. */
   #takeBody(
     bytes: Uint8Array,
     from: number,
@@ -271,7 +280,7 @@ export class Channel {
 
   #onAnswer(body: Uint8Array, out: ChannelOutput[]): void {
     const { mode, id, psk } = this.#options as Extract<ChannelOptions, { role: "initiator" }>;
-    assert(this.#handshake !== null, "An answer follows a hello");
+    assert(this.#handshake !== null, "The handshake reply is read only after the hello was sent");
     const peer = this.#meet(this.#handshake.read(body), out);
     if (peer === null) return;
     if (peer.node === 0) return this.#close("malformed", out);
@@ -286,7 +295,7 @@ export class Channel {
     const stream = plain?.[0];
     if (plain === null || stream === undefined) return this.#close("unsealed", out);
     if (this.#state === "proof") {
-      assert(this.#opening !== null, "A proof follows a hello");
+      assert(this.#opening !== null, "The initiator's proof frame is read only after its hello");
       if (stream !== STREAM_ALIVE) return this.#close("wrong-stream", out);
       this.#state = "open";
       out.push(this.#opening);
@@ -330,7 +339,7 @@ export class Channel {
   }
 }
 
-/** Decrypts the initiator's first message with the first key that fits; null if no key does. */
+/** Decrypts the initiator's first message with the first key that works; null if no key does. */
 function readWith(
   keys: readonly Uint8Array[],
   begin: (psk: Uint8Array) => Handshake,

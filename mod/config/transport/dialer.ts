@@ -1,6 +1,6 @@
 /**
  * Keeps a connection open to one cluster member: dials the member again after each failure, with
- * growing pauses, until it leaves the cluster.
+ * increasing delays, until it leaves the cluster.
  *
  * @module
  */
@@ -12,9 +12,9 @@ import type { TimerHandle } from "../../host/ports.ts";
 import type { Introduction } from "./channel.ts";
 import { PeerSession, type SessionEnd, type SessionPorts } from "./session.ts";
 
-/** Pause before the second attempt; it doubles up to {@link RETRY_MAX_MS}. */
+/** Delay before the second attempt; it doubles up to {@link RETRY_MAX_MS}. */
 export const RETRY_MIN_MS = 100;
-/** Longest pause between two attempts, before up to a quarter is added at random. */
+/** Maximum delay between two attempts, not counting up to 25% of random jitter. */
 export const RETRY_MAX_MS = 2000;
 
 /**
@@ -60,7 +60,7 @@ export class Dialer {
   /** The key of the latest attempt. */
   #psk: Uint8Array | null = null;
   #failures = 0;
-  /** Index of the next attempt's address; after the last address comes the first again. */
+  /** Index of the next attempt's address; wraps around after the last address. */
   #way = 0;
   /** Index of the next attempt's key. */
   #key = 0;
@@ -81,7 +81,7 @@ export class Dialer {
     return this.#session?.isOpen ? this.#session : null;
   }
 
-  /** Called when the member has just been seen alive: dials its best address at once. */
+  /** Called when the member has just been seen alive: dials its best address immediately. */
   nudge(): void {
     if (this.#closed || this.#session !== null) return;
     this.#way = this.#key = 0;
@@ -99,7 +99,7 @@ export class Dialer {
     this.nudge();
   }
 
-  /** Stops for good; no event follows. */
+  /** Stops permanently; no event follows. */
   close(): void {
     this.#closed = true;
     this.#timer.set(NEVER);
@@ -112,7 +112,10 @@ export class Dialer {
     const { node, addresses, self, cluster } = this.#options;
     const psk = this.#keys[this.#key % this.#keys.length];
     const address = addresses[this.#way % addresses.length];
-    assert(psk !== undefined && address !== undefined, "There is a key and an address");
+    assert(
+      psk !== undefined && address !== undefined,
+      "A dialer has at least one key and one address",
+    );
     this.#psk = psk;
     const { tcp, clock, random } = this.#ports;
     const secret = random.bytes(KEY_BYTES);

@@ -9,7 +9,7 @@ import { PeerSession, type SessionPorts } from "./session.ts";
 const NO_BOOT = "0".repeat(16) as BootId;
 
 /**
- * How long to say nothing on a new connection. A relay, such as a forwarded port, also accepts
+ * How long to stay silent on a new connection. A relay, such as a forwarded port, also accepts
  * connections for a host that is down, but soon closes them. A member waits for the first message.
  */
 const SILENT_MS = 1000;
@@ -21,9 +21,9 @@ const SILENT_MS = 1000;
 export type Answerer = "member" | "unknown" | "nobody";
 
 /**
- * Calls `done` with what answers at the address of a member. This end gives the member's own node
- * id, which the member refuses only after both ends are authenticated. If it gave another node's
- * id, this session would replace that node's session.
+ * Calls `done` with what answers at the address of a member. This end identifies itself with the
+ * member's own node id, which the member refuses only after both ends are authenticated. If it used
+ * another node's id, this session would replace that node's session.
  */
 export function greet(
   { tcp, clock, random }: SessionPorts,

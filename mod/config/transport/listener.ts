@@ -1,7 +1,7 @@
 /**
  * The listening side of the peer channel. It holds the sessions that are not authenticated yet
- * (few: a new one may close the oldest), those of members (only the newest of each member counts),
- * and those of joining hosts.
+ * (limited in number, so a new one may evict the oldest), those of members (only the newest of each
+ * member counts), and those of joining hosts.
  *
  * @module
  */
@@ -81,7 +81,7 @@ export class Acceptor {
     return this.#joins.get(session)?.send(JOIN_STREAM, bytes) ?? false;
   }
 
-  /** Ends each member's session that was opened with a key other than these. */
+  /** Closes each member's session that was opened with a key other than these. */
   keep(keys: readonly Uint8Array[]): void {
     for (const session of this.#members.values()) {
       const psk = this.#keys.get(session);

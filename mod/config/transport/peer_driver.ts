@@ -1,9 +1,9 @@
 /**
  * The peer channel of a node. It has two connections with every other member: one that this node
  * dialed, and one that the member dialed. Frames go out on the connection that this node dialed.
- * While that one is not open, for example because this node was away and does not know the member's
- * new address yet, frames go out on the accepted one. Best effort: a frame is dropped and counted
- * if no session is open or too many bytes are queued.
+ * While that connection is not open, for example because this node was offline and does not know
+ * the member's new address yet, frames go out on the connection that the member dialed. Best
+ * effort: a frame is dropped and counted if no session is open or too many bytes are queued.
  *
  * @module
  */
@@ -37,7 +37,7 @@ export interface PeerDriverOptions extends SessionPorts, KeyRing {
 /** The events of the driver. */
 export interface PeerEvents {
   onFrame(from: NodeId, stream: number, bytes: Uint8Array): void;
-  /** Called for each frame that this node sends, or drops for this reason. */
+  /** Called for each frame that this node sends, or drops for the given reason. */
   onSend?(
     to: NodeId,
     stream: number,
@@ -124,7 +124,7 @@ export class PeerDriver {
     }
   }
 
-  /** Replaces the cluster's keys; sessions that were opened with another key end. */
+  /** Replaces the cluster's keys; sessions that were opened with any other key are closed. */
   setKeys(ring: KeyRing): void {
     if (this.#closed) return;
     this.#keys = keysOf(ring).map(peerKey);
@@ -132,7 +132,7 @@ export class PeerDriver {
     this.#acceptor.keep(this.#keys);
   }
 
-  /** Stops accepting connections, and ends those that were accepted. */
+  /** Stops accepting connections, and closes those that were accepted. */
   deafen(): void {
     this.#acceptor.close();
   }

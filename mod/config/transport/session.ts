@@ -1,5 +1,5 @@
 /**
- * An encrypted channel on a TCP connection, with its timeouts: the handshake must end in time,
+ * An encrypted channel on a TCP connection, with its timeouts: the handshake must complete in time,
  * keepalives are sent while there is nothing else to send, and the session ends if the other end
  * sends nothing.
  *
@@ -135,7 +135,7 @@ export class PeerSession implements TcpEvents {
     return true;
   }
 
-  /** Ends the session at once. */
+  /** Closes the session immediately. */
   close(why: SessionEnd): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -184,7 +184,7 @@ export class PeerSession implements TcpEvents {
       if (now >= after(this.#heardAt, IDLE_MS)) return this.close("idle");
       if (now >= after(this.#saidAt, ALIVE_MS)) {
         this.send(STREAM_ALIVE, new Uint8Array(0));
-        // Even if the keepalive was dropped, the queued data shows the other end that this one is
+        // Even if the keepalive was dropped, the queued data shows the other end that this end is
         // alive.
         this.#saidAt = now;
       }

@@ -22,7 +22,7 @@ export const OFFSET_MAX = 2n ** 63n - 1n;
 export const COMMANDS_MAX = 64;
 /** Maximum number of locks on one inode. */
 export const LOCKS_PER_FILE_MAX = 1024;
-/** Maximum number of locks of one node, so that a node that wants more harms only itself. */
+/** Maximum number of locks per node, so that a node that takes too many affects only itself. */
 export const LOCKS_PER_NODE_MAX = 1024;
 /**
  * Maximum number of nodes whose lock sessions are remembered: members that have ever locked a file.
@@ -34,8 +34,8 @@ export const LOCKS_BYTES_MAX = 128 * 1024;
 export const NO_INCARNATION = "0".repeat(16);
 
 /**
- * A 64-bit integer as a bigint, because a number holds only 53 bits: owners are hashes made by the
- * kernel, and ranges end at {@link OFFSET_MAX}.
+ * A 64-bit integer as a bigint, because a number holds only 53 bits: owners are hashes computed by
+ * the kernel, and ranges end at {@link OFFSET_MAX}.
  */
 const wide: Schema<bigint> = {
   shape: { is: "hex", length: 8 },
@@ -69,7 +69,9 @@ export const LOCKS_ENTRY = struct({
    * sent. The entry is void if the table contains another one by now.
    */
   before: hex(8),
-  /** Rises with each entry of a lock session, so that a repeated entry is applied only once. */
+  /**
+   * Increases with each entry of a lock session, so that a duplicate entry is applied only once.
+   */
   seq: u64,
   commands: list(COMMAND, COMMANDS_MAX),
 });

@@ -106,7 +106,7 @@ const ENTRY = union({
   transaction: [1, struct({ writer: u16, transaction: TRANSACTION })],
   /** `highest` is the highest node id ever assigned; ids are never reused. */
   spec: [SPEC_TAG, struct({ spec: CLUSTER_SPEC, highest: u16 })],
-  /** One voter goes on alone on an administrator's command (`raft/force_single.ts`). */
+  /** One voter continues alone on an administrator's command (`raft/force_single.ts`). */
   forced: [
     FORCED_TAG,
     struct({
@@ -188,7 +188,7 @@ export const MESSAGE = union({
         APPEND_ENTRIES_MAX,
       ),
       commit: u64,
-      /** Number of the ReadIndex round; the reply repeats it. */
+      /** Number of the ReadIndex round; the reply echoes it. */
       round: u64,
     }),
   ],
@@ -256,7 +256,7 @@ export const MESSAGE = union({
    */
   unlock: [16, struct({ path: PATH, version: u64 })],
   /**
-   * Asks the leader to append this entry of lock commands to the log. The sender repeats the
+   * Asks the leader to append this entry of lock commands to the log. The sender resends the
    * request until it sees the entry applied.
    */
   locks: [17, LOCKS_ENTRY],
@@ -268,7 +268,7 @@ export const MESSAGE = union({
   /** Entries of `.clusterlog` that the receiver may not have yet; not answered. */
   log: [19, struct({ entries: list(LOG_ENTRY, LOG_SHOWN_MAX) })],
   /**
-   * The message forms that the sender can read, of those that were added after the first release
+   * The message forms added after the first release that the sender can read
    * (`state/dialect.ts`). `ask`: the sender wants to know which of them the receiver can read.
    */
   reads: [20, struct({ term: u64, forms: list(text(31), FORMS_MAX), ask: bool })],
@@ -287,7 +287,9 @@ export const MESSAGE = union({
       chain: u32,
       /** Rolling CRC of all changes to the state, up to `index`. */
       state: u32,
-      /** True if the receiver differs from its peers, and must replace its state by this one. */
+      /**
+       * True if the receiver differs from its peers, and must replace its state with this snapshot.
+       */
       forced: bool,
       /** Number of the chunk, from 0. */
       at: u64,
@@ -320,8 +322,8 @@ export const MESSAGE = union({
    */
   recovery: [11, struct({ term: u64, nonce: u64, known: bool })],
   /**
-   * The receiver has recovered from the loss that this nonce identifies once it holds everything up
-   * to `commit`.
+   * Once the receiver holds everything up to `commit`, it has recovered from the loss that this
+   * nonce identifies.
    */
   recovered: [12, struct({ term: u64, nonce: u64, commit: u64 })],
   /** The receiver's log holds less than the receiver has acknowledged, so it has lost data. */

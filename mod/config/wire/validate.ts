@@ -37,11 +37,11 @@ export const TERM_MAX = 2 ** 48;
 export const INDEX_MAX = 2 ** 42;
 const U32_MAX = 2 ** 32 - 1;
 const ADDRESS_BYTES_MAX = 255;
-/** Maximum number of bytes of one operation or expectation, besides its path and data. */
+/** Maximum encoded size in bytes of one operation or expectation, excluding its path and data. */
 const FRAME_BYTES = 16;
 /**
- * Maximum number of bytes of a transaction besides its operations: author and reason at three bytes
- * for each code unit, and the other fields.
+ * Maximum encoded size in bytes of a transaction, excluding its operations: author and reason at
+ * three bytes for each code unit, and the other fields.
  */
 const HEAD_BYTES = 3 * (AUTHOR_LENGTH_MAX + REASON_LENGTH_MAX) + 64;
 
@@ -62,12 +62,12 @@ export function transactionFault(transaction: Transaction): string | null {
     for (const path of pathsOf(each)) size += textLength(path);
   }
   if (data > FILE_BYTES_MAX) {
-    return `the transaction writes ${data} bytes, and the maximum is ${FILE_BYTES_MAX}`;
+    return `the transaction writes ${data} bytes, but the maximum is ${FILE_BYTES_MAX}`;
   }
   // Check the size here and not only on the leader: a forwarded transaction must fit into one
   // frame.
   if (size > ENTRY_BYTES_MAX) {
-    return `the transaction is ${size} bytes long, and the maximum is ${ENTRY_BYTES_MAX}`;
+    return `the transaction is ${size} bytes long, but the maximum is ${ENTRY_BYTES_MAX}`;
   }
   if (author.length > AUTHOR_LENGTH_MAX || reason.length > REASON_LENGTH_MAX) {
     return "the author or the reason is too long";

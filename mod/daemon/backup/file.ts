@@ -1,7 +1,7 @@
 /**
- * The backup file: the database as it was at one moment and, in an additional table, what makes a
- * host a member: the cluster key and the cluster spec. Anyone who can read the file can act as the
- * cluster, so it has mode 0600 from its first byte on.
+ * The backup file: a snapshot of the database, plus an additional table with the data that makes a
+ * host a member (the cluster key and the cluster spec). Anyone who can read the file can act as the
+ * cluster, so it has mode 0600 from the moment it is created.
  *
  * The file gets its final name only once it is complete, verified and synced to disk.
  *
@@ -61,7 +61,7 @@ export interface BackupContent {
 }
 
 /**
- * Makes a backup, and returns its size and the log index of its state. A failure leaves no file
+ * Creates a backup, and returns its size and the log index of its state. A failure leaves no file
  * behind.
  */
 export function makeBackup(
@@ -119,13 +119,13 @@ export function readBackup(path: string, named = path): BackupContent {
     if (row === null) throw bad("the file is a database, but not a backup");
     if (row.format !== BACKUP_FORMAT) {
       throw bad(
-        `the backup has format ${String(row.format)}, and this version reads ${BACKUP_FORMAT}`,
+        `the backup has format ${String(row.format)}, but this version reads ${BACKUP_FORMAT}`,
       );
     }
     const [clusterKey, spec] = [bytesOf(row.key), bytesOf(row.spec)];
     const [node, at] = [Number(row.node), String(row.at)];
     if (rowCrc(node, at, clusterKey, spec) !== row.crc) {
-      throw bad("the identity in the backup fails its CRC-32");
+      throw bad("the identity in the backup fails its CRC-32 check");
     }
     const entry = specIn(view) ?? decodeEntry(spec);
     const whole = entry?.kind === "spec" && specFault(entry.spec) === null &&

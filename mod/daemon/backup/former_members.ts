@@ -1,6 +1,6 @@
 /**
- * The other members of the cluster that a backup came from. While one of them runs, the resources
- * in the backup must not be started here, because they could run twice.
+ * The other members of the cluster that a backup came from. While any of them is running, the
+ * resources in the backup must not be started here, because they could run twice.
  *
  * @module
  */
@@ -22,7 +22,7 @@ export interface FormerCluster {
   readonly id: string;
   /**
    * The cluster key at the time of the backup, in hex. Members reject it if the key has been
-   * renewed since; then only their open port shows that they run.
+   * renewed since; then only their open port shows that they are running.
    */
   readonly key: string;
   readonly members: readonly FormerMember[];
@@ -31,16 +31,16 @@ export interface FormerCluster {
 type FormerMember = Pick<Member, "id" | "name" | "links" | "peer">;
 
 /**
- * The file of the tree that describes the former clusters if a backup was restored with HA
- * disarmed: one {@link FormerCluster} per line. It is there until HA is armed, through whichever
- * member that happens.
+ * The file in the tree that describes the former clusters after a backup was restored with HA
+ * disarmed: one {@link FormerCluster} per line. It is kept until HA is armed, no matter on which
+ * member.
  */
 export const FORMER_FILE = "priv/former-clusters";
 
 /**
  * Throws a ProblemError if a member of the former cluster may still be running, because something
- * waits for messages at one of its addresses. The members of the present cluster (`ours`) may have
- * inherited such an address; there, only somebody who has the former cluster's key counts.
+ * is listening at one of its addresses. A member of the current cluster (`ours`) may have inherited
+ * such an address; in that case, only a peer that has the former cluster's key counts.
  */
 export async function mustBeSilent(
   { id, key, members }: FormerCluster,
@@ -89,7 +89,10 @@ export function formerLine(former: FormerCluster): Uint8Array {
   return encodeText(`${JSON.stringify(former)}\n`);
 }
 
-/** Parses {@link FORMER_FILE}. Throws if it is damaged, because then nobody knows whom to ask. */
+/**
+ * Parses {@link FORMER_FILE}. Throws if it is damaged, because the members to check are then
+ * unknown.
+ */
 function formerIn(text: string | null): readonly FormerCluster[] {
   try {
     if (text === null) throw new Error("The file is not UTF-8");

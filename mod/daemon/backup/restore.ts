@@ -61,16 +61,16 @@ export interface Restored {
 
 /**
  * Restores the backup as a new cluster. The cluster gets a new id, so that members of the old
- * cluster are never taken for its own, and its node gets a number that was never assigned before.
- * The cluster also gets a new key, because the old key may have leaked and been replaced since the
- * backup.
+ * cluster are never mistaken for its own, and its node gets a number that was never assigned
+ * before. The cluster also gets a new key, because the old key may have leaked and been replaced
+ * since the backup.
  */
 export function restoreBackup(
   { file, directory, self, alone, disarmed = false }: RestoreInto,
 ): Restored {
   const copy = `${directory}/${DATABASE_NAME}.new`;
   try {
-    // Verify and use a private copy, so that a change of the original file has no effect.
+    // Verify and use a private copy, so that changes to the original file have no effect.
     copyFile(file, copy);
     const { entry, at, applied, tree, clusterKey: formerKey } = readBackup(copy, file);
     const others = entry.spec.members.filter(({ name }) => name !== self.name);
@@ -116,17 +116,17 @@ export function restoreBackup(
 
 /**
  * Files that are outdated in the new cluster. The old manager's decisions name nodes that are no
- * longer members, so their resources would wait forever for proof of those nodes' death. Commands
- * that the old manager had not carried out yet were not meant for this cluster: one of them may arm
- * HA. The witness belongs to the old cluster, which may still use it. The state of a key renewal
- * concerns the old key only.
+ * longer members, so their resources would wait forever for proof that those nodes are dead.
+ * Commands that the old manager had not carried out yet were not meant for this cluster: one of
+ * them may arm HA. The witness belongs to the old cluster, which may still use it. The state of a
+ * key renewal concerns the old key only.
  */
 const OUTDATED: readonly string[] = [STATUS_FILE, COMMANDS_FILE, WITNESS_FILE, KEY_FILE];
 
 /**
  * Returns operations that remove what is outdated in the new cluster. The SSH keys of former
- * members must go, because some of those members may have been removed since, or their disks may be
- * in other hands.
+ * members must be removed, because some of those members may have been removed since, or their
+ * disks may have changed hands.
  */
 function outdated(tree: BackupContent["tree"]): readonly Operation[] {
   const gone = [...tree.keys()].filter((path) =>
@@ -139,10 +139,11 @@ function outdated(tree: BackupContent["tree"]): readonly Operation[] {
   return keys === null ? operations : [...operations, ...writeWhole(path, keys, true)];
 }
 
-/** Returns operations that disarm HA until no member of the former cluster answers any more. */
+/** Returns operations that disarm HA for as long as any member of the former cluster responds. */
 function disarming(tree: BackupContent["tree"], former: FormerCluster): readonly Operation[] {
   const word = printMode("disarmed") ?? new Uint8Array(0);
-  // A backup of a cluster that was restored and never armed describes the clusters before it.
+  // A backup of a cluster that was restored and never armed also lists the clusters that preceded
+  // it.
   const known = tree.get(FORMER_FILE)?.data ?? new Uint8Array(0);
   const files = [[DISARM_FILE, word], [FORMER_FILE, concat(known, formerLine(former))]] as const;
   return files.flatMap(([path, data]) => {

@@ -1,6 +1,6 @@
 /**
- * Makes the backups of this node, scheduled and requested ones, and reports the outcome of the last
- * one. Only a limited number of each kind is kept.
+ * Creates this node's scheduled and on-demand backups, and reports the outcome of the last one.
+ * Only a limited number of each kind is kept.
  *
  * @module
  */
@@ -55,7 +55,7 @@ export interface BackupFor {
   readonly sudoer?: Account | null;
 }
 
-/** Makes the backups of one member, on schedule and on request. */
+/** Creates the backups of one member, on schedule and on request. */
 export class Backups {
   readonly #parts: BackupParts;
   #since = Date.now();
@@ -71,7 +71,7 @@ export class Backups {
     this.#arm();
   }
 
-  /** Returns the section about backups in the output of `pentad status`. */
+  /** Returns the backup section of `pentad status`. */
   status(): BackupStatus {
     const next = this.#next();
     return {
@@ -84,8 +84,8 @@ export class Backups {
   }
 
   /**
-   * Makes a backup now, at the path `file`, or in the directory of the scheduled backups if `file`
-   * is null. Backups run one at a time.
+   * Creates a backup now, at the path `file`, or in the directory of the scheduled backups if
+   * `file` is null. Backups run one at a time.
    */
   make(file: string | null, whom: BackupFor = {}): Promise<BackupReport> {
     const made = this.#busy.then(() => this.#make(file, whom));
@@ -160,7 +160,7 @@ export class Backups {
       const problem = error instanceof ProblemError
         ? error
         : new ProblemError("config.backup-failed", String(error), { cause: error });
-      // A caller that named a file gets the error as the answer, so only the other failures must
+      // A caller that named a file gets the error in the response, so only other failures need to
       // appear in the status.
       if (file === null) this.#failed = { at: Date.now(), why: problem.problem.why };
       if (!this.#stopped) this.#say(recorder, problem.message, problem.problem.code);

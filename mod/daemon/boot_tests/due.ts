@@ -1,7 +1,7 @@
-/** When a copy of a virtual machine is to be tested. @module */
+/** Decides when a copy of a virtual machine is due for a boot test. @module */
 import type { BootTestPlan } from "../../base/cluster/boot_tests.ts";
 
-/** True if a machine is to be tested now. `now` is in milliseconds since 1970. */
+/** True if a machine is due for a boot test. `now` is in milliseconds since 1970. */
 export function isBootTestDue(
   { minute, since, asked, results }: BootTestPlan,
   id: string,
@@ -12,7 +12,7 @@ export function isBootTestDue(
   return minute !== null && lastTime(minute, now) > Math.max(last, since);
 }
 
-/** Returns when it was this time of day last, in local time. */
+/** Returns the most recent occurrence of this time of day, in local time. */
 function lastTime(minute: number, now: number): number {
   const date = new Date(now);
   date.setHours(Math.floor(minute / 60), minute % 60, 0, 0);

@@ -1,6 +1,7 @@
 /**
- * Copies of a virtual machine's disks on this host that do not change while a test uses them: a
- * snapshot of a logical volume with a replicated disk, or the newest snapshot of a scheduled copy.
+ * Frozen copies of a virtual machine's disks on this host, which do not change during a boot test:
+ * a snapshot of the logical volume that backs a replicated disk, or the newest snapshot of a
+ * scheduled copy.
  *
  * @module
  */
@@ -17,7 +18,7 @@ export interface CopyRecords {
   readonly scheduled: ReadonlyMap<string, ScheduledCopy>;
 }
 
-/** Where a path in a machine's definition has copies. */
+/** Describes the copies of a disk path in a machine's definition. */
 type Copied =
   | { readonly kind: "replicated"; readonly name: string; readonly nodes: readonly string[] }
   | {
@@ -28,9 +29,11 @@ type Copied =
   };
 
 const REPLICATED = "disk:";
-/** Begins the names of the snapshots, so that one that was left behind can be told apart. */
+/** Prefix of the snapshot names, so that leftover snapshots can be recognized. */
 const SNAPSHOT = "pentad-boot-test-";
-/** Room for what the machine itself writes during the test, as a part of the volume. */
+/**
+ * Snapshot space for the running machine's writes during the test, as a percentage of the volume.
+ */
 const ROOM = "20%ORIGIN";
 
 /** Returns which nodes have a usable copy of a disk; null if the disk has no copies. Pure. */
@@ -49,8 +52,8 @@ export function copiesOf(path: string, { replicated, scheduled }: CopyRecords): 
 }
 
 /**
- * Returns the nodes that can boot a copy of a machine with these disks: all but the one on which it
- * runs; or why there is none. Pure.
+ * Returns the nodes that can boot a copy of a machine with these disks: all except the node that
+ * runs it. If there are none, returns the reason. Pure.
  */
 export function holdersOf(
   paths: readonly string[],
@@ -68,7 +71,7 @@ export function holdersOf(
   return nodes.toSorted();
 }
 
-/** A disk's copy that does not change. */
+/** A copy of a disk that does not change during the test. */
 export interface FrozenDisk {
   readonly file: string;
   release(): Promise<void>;
@@ -104,7 +107,7 @@ async function freezeVolume(name: string): Promise<FrozenDisk> {
   const file = `/dev/${group}/${snapshot}`;
   const release = async () =>
     void await must("lvremove", ...WITHOUT_DRBD, "--yes", `${group}/${snapshot}`);
-  // An interrupted test may have left it.
+  // An interrupted test may have left the snapshot behind.
   if (isThere(file)) await release();
   const taken = ["--snapshot", "--extents", ROOM, "--name", snapshot, device];
   await must("lvcreate", ...WITHOUT_DRBD, ...taken);

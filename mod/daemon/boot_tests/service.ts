@@ -1,6 +1,6 @@
 /**
- * Boots this host's copies of virtual machines that run elsewhere, at night or when somebody asks, and
- * tells whether they would have started. One machine at a time.
+ * Boots this host's copies of virtual machines that run elsewhere, nightly or on request, and
+ * reports whether they would have started. Tests one machine at a time.
  *
  * @module
  */
@@ -38,10 +38,10 @@ import { type CopyRecords, freeze, type FrozenDisk, holdersOf } from "./frozen_d
 import { SkippedError, testBoot } from "./test_boot.ts";
 
 const LOOK_MS = 60_000;
-/** How long a guest may take: a large server with a slow disk. */
+/** Time limit for a guest to boot; long enough for a large server with a slow disk. */
 const LIMIT_MS = 10 * 60_000;
 const WATCH_MS = 60_000;
-/** An older result was read late, or belongs to a file that was put back. */
+/** Results older than this are not logged: they were read late, or come from a restored file. */
 const NEWS_MS = 20 * 60_000;
 
 export interface BootTestsParts {
@@ -52,7 +52,7 @@ export interface BootTestsParts {
   readonly now: () => number;
 }
 
-/** A machine that runs somewhere. */
+/** A virtual machine that is running on some node. */
 interface RunningMachine {
   readonly id: string;
   readonly vmid: number;
@@ -101,12 +101,12 @@ export class BootTests {
     }
   }
 
-  /** The machines whose newest test has failed. */
+  /** The machines whose latest boot test failed. */
   get failed(): readonly BootTestStatus[] {
     return this.#failed;
   }
 
-  /** Tests the first machine that is due and whose turn it is here; the others follow. */
+  /** Tests the first machine that is due for a test on this node; the others are tested later. */
   async #testNext(): Promise<void> {
     const { running, now } = this.#parts;
     const { runtime } = running() ?? {};
@@ -127,7 +127,7 @@ export class BootTests {
       const read = readTestMachine(text ?? "");
       const holders = "why" in read ? read : holdersOf(read.paths, records, machine.runner);
       if ("why" in holders || "why" in read) {
-        // Only who asked wants to know that a machine has no copy.
+        // Report that a machine has no copy only if the test was explicitly requested.
         if (machine.runner !== self || plan.asked[machine.id] === undefined) continue;
         const why = "why" in holders ? holders.why : "";
         return await this.#record(machine.id, this.#result(self, "skipped", `not tested: ${why}`));
@@ -171,12 +171,12 @@ export class BootTests {
       return {
         ...(error instanceof SkippedError
           ? this.#result(self, "skipped", `not tested: ${why}`)
-          : this.#result(self, "failed", `would not have come back: ${why}`)),
+          : this.#result(self, "failed", `would not have started: ${why}`)),
         at,
       };
     } finally {
       for (const { release } of frozen.values()) {
-        await release().catch((error) => this.#say(`a snapshot is left: ${error.message}`));
+        await release().catch((error) => this.#say(`a snapshot was left behind: ${error.message}`));
       }
     }
   }
@@ -185,7 +185,7 @@ export class BootTests {
     return { at: this.#parts.now(), node, result, said };
   }
 
-  /** The virtual machines that run according to the manager's decisions. */
+  /** The virtual machines that are running, according to the manager's decisions. */
   #machines(): readonly RunningMachine[] {
     const { runtime } = this.#parts.running() ?? {};
     if (runtime === undefined) return [];

@@ -1,4 +1,4 @@
-/** Boots a copy of a virtual machine, and finds out whether the guest gets ready. @module */
+/** Boots a copy of a virtual machine, and checks whether the guest becomes ready. @module */
 import { formatBytes } from "../../base/size.ts";
 import type { Millis } from "../../base/time.ts";
 import { healthOfMachine, monitorPath, type QmpPorts, statusIn, talk } from "../../ha/mod.ts";
@@ -6,7 +6,7 @@ import { isThere } from "../../host/linux/fs/files.ts";
 import { readableText } from "../../host/linux/fs/readable.ts";
 import { textOf } from "../../host/linux/system/command.ts";
 
-/** Memory that must be left besides that of the test. */
+/** Memory that must remain free in addition to what the test needs. */
 const SPARE_BYTES = 512 * 1024 ** 2;
 const LOOK_MS = 500;
 const ANSWER_MS = 5000;
@@ -21,15 +21,15 @@ export interface BootTest {
   readonly sockets: string;
   readonly memoryMib: number;
   readonly hasAgent: boolean;
-  /** How long the guest may take until its agent answers. */
+  /** How long to wait for the guest agent to respond. */
   readonly limitMs: Millis;
-  /** For how long a guest without an agent is watched. */
+  /** How long to watch a guest that has no agent. */
   readonly watchMs: Millis;
 }
 
 /**
- * Runs the test and ends the machine. Resolves with the result in words; throws an Error with the
- * reason if the machine did not get ready.
+ * Runs the test, then stops the machine. Resolves with a description of the result; throws an Error
+ * with the reason if the machine did not become ready.
  */
 export async function testBoot(test: BootTest, ports: QmpPorts): Promise<string> {
   const { command, sockets, hasAgent, limitMs, watchMs } = test;
@@ -37,7 +37,7 @@ export async function testBoot(test: BootTest, ports: QmpPorts): Promise<string>
   const files = [monitorPath(sockets), agentPath(sockets)];
   for (const path of files) if (isThere(path)) Deno.removeSync(path);
   const began = performance.now();
-  // Everything else on this host comes first, also if memory runs out.
+  // Everything else on this host takes priority, including when memory runs out.
   const child = new Deno.Command("sh", {
     args: [
       "-c",
@@ -51,7 +51,7 @@ export async function testBoot(test: BootTest, ports: QmpPorts): Promise<string>
   const ended = child.status.then(() => hasEnded = true);
   try {
     await until(limitMs, async () => {
-      if (hasEnded) throw new Error(`QEMU has ended: ${lastLine(await said)}`);
+      if (hasEnded) throw new Error(`QEMU exited: ${lastLine(await said)}`);
       return await letRun(sockets, ports);
     });
     while (hasAgent || performance.now() - began < watchMs) {
@@ -65,10 +65,11 @@ export async function testBoot(test: BootTest, ports: QmpPorts): Promise<string>
         return `would have been back in ${seconds(performance.now() - began)}`;
       }
       if (hasAgent && performance.now() - began > limitMs) {
-        throw new Error(`its guest agent has not answered within ${seconds(limitMs)}`);
+        throw new Error(`its guest agent did not respond within ${seconds(limitMs)}`);
       }
     }
-    return `starts, and still runs after ${seconds(watchMs)}; it has no guest agent to say more`;
+    return `started, and was still running after ${seconds(watchMs)}; it has no guest agent ` +
+      `for further checks`;
   } finally {
     if (!hasEnded) child.kill("SIGKILL");
     await Promise.all([ended, said]);
@@ -82,7 +83,7 @@ function mustHaveMemory(memoryMib: number): void {
   const needed = memoryMib * 1024 ** 2 + SPARE_BYTES;
   if (free >= needed) return;
   throw new SkippedError(
-    `it needs ${formatBytes(needed)} of memory, and ${formatBytes(free)} is free`,
+    `it needs ${formatBytes(needed)} of memory, but only ${formatBytes(free)} is free`,
   );
 }
 
@@ -93,7 +94,7 @@ async function letRun(sockets: string, ports: QmpPorts): Promise<boolean> {
 
 async function mustRun(sockets: string, ports: QmpPorts): Promise<void> {
   const result = await ask(sockets, "query-status", ports);
-  // A busy host may be late with an answer. If QEMU has ended, the next look notices.
+  // A busy host may respond late. If QEMU has exited, the next poll detects that.
   if ("why" in result) return;
   const health = healthOfMachine(statusIn(result.answers[0]));
   if (health.state === "failed") throw new Error(health.why);
@@ -128,9 +129,9 @@ async function agentAnswers(sockets: string): Promise<boolean> {
 
 async function until(limitMs: Millis, look: () => Promise<boolean>): Promise<void> {
   const end = performance.now() + limitMs;
-  // deno-lint-ignore no-await-in-loop -- each look follows the last one.
+  // deno-lint-ignore no-await-in-loop -- polls run one at a time.
   while (!await look()) {
-    if (performance.now() > end) throw new Error("QEMU's monitor does not answer");
+    if (performance.now() > end) throw new Error("QEMU's monitor is not responding");
     // deno-lint-ignore no-await-in-loop
     await pause();
   }

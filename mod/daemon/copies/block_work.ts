@@ -1,6 +1,6 @@
 /**
- * What this host's DRBD does with all blocks of a disk: measures how far the copying is, and compares
- * both copies when somebody has asked for it, and weekly.
+ * Tracks DRBD's whole-disk operations on this host: measures the progress of a resync, and compares
+ * the two copies weekly and on request.
  *
  * @module
  */
@@ -18,25 +18,25 @@ import {
 import { must } from "./programs.ts";
 import type { CopyRecords } from "./records.ts";
 
-/** Copying or comparing that is under way, as `pentad status` shows it. */
+/** A resync or comparison in progress, as `pentad status` shows it. */
 export interface BlockWork extends DrbdProgress {
   readonly leftMs: number | null;
 }
 
-/** The beginning of some work, from which its speed is known. */
+/** The starting point of an operation, used to compute its speed. */
 interface Begun {
   readonly doing: DrbdProgress["doing"];
   readonly at: number;
   readonly percent: number;
 }
 
-/** A comparison that this daemon has begun. */
+/** A comparison that this daemon has started. */
 interface Comparing {
   /** Identifies the request. */
   readonly asked: number;
-  /** DRBD's events until it began. */
+  /** DRBD's event counts at the start of the comparison. */
   readonly counts: ComparisonCounts;
-  /** How many bytes differed; null until it is complete. */
+  /** How many bytes differed; null until the comparison is complete. */
   differed: number | null;
 }
 
@@ -45,7 +45,7 @@ export class BlockWorks {
   readonly #say: (text: string, code: string) => void;
   readonly #begun = new Map<string, Begun>();
   readonly #now = new Map<string, BlockWork>();
-  /** The newest comparison that this daemon has begun of each disk. */
+  /** For each disk, the latest comparison that this daemon has started. */
   readonly #comparing = new Map<string, Comparing>();
   #isBusy = false;
 
@@ -54,12 +54,12 @@ export class BlockWorks {
     this.#say = say;
   }
 
-  /** What DRBD does with a disk; null if nothing is under way. */
+  /** Returns the DRBD operation in progress on a disk; null if there is none. */
   of(name: string): BlockWork | null {
     return this.#now.get(name) ?? null;
   }
 
-  /** Looks at these disks, and does what is due; only once at a time. */
+  /** Checks these disks and does whatever is due. Only one check runs at a time. */
   async lookAt(names: readonly string[]): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
@@ -79,7 +79,7 @@ export class BlockWorks {
       this.#begun.delete(name);
     }
     const { disk } = this.#records.read(name);
-    // The writer's copy is the right one, so only the writer compares.
+    // The writer's copy is authoritative, so only the writer runs comparisons.
     const mayCompare = state?.isPrimary === true && state.isConnected && disk?.current.length === 2;
     if (!mayCompare) return;
     const { comparison } = disk;
@@ -95,7 +95,7 @@ export class BlockWorks {
     const { disk, version } = this.#records.read(name);
     if (disk === null) return;
     const reason = comparison.ended === null
-      ? "the copies are compared"
+      ? "the copies are being compared"
       : "the copies were compared";
     await this.#records.change(name, { version, disk: { ...disk, comparison }, reason });
   }
@@ -110,7 +110,7 @@ export class BlockWorks {
     this.#now.set(name, { ...progress, leftMs: timeLeft(begun, now) });
   }
 
-  /** Begins a comparison, again if it was interrupted, or ends one that DRBD has completed. */
+  /** Starts a comparison, restarts an interrupted one, or finalizes one that DRBD has completed. */
   async #compare(name: string, { asked }: DiskComparison): Promise<void> {
     const known = this.#comparing.get(name);
     const begun = known?.asked === asked ? known : null;
@@ -121,25 +121,26 @@ export class BlockWorks {
       if (outcome === "interrupted") return await this.#beginComparison(name, asked);
       begun.differed = await this.#heal(name);
     }
-    // Healing changes the disk's file, too. If that gets in the way, the next look records the result.
+    // A repair also changes the disk's file. If the two writes conflict, the next check records the
+    // result.
     await this.#note(name, { asked, ended: Date.now(), differed: begun.differed });
   }
 
   async #beginComparison(name: string, asked: number): Promise<void> {
     const counts = this.#records.states.comparisonsOf(name);
-    // Without a start, DRBD would continue where an earlier comparison has stopped.
+    // Without `--start`, DRBD would resume where an earlier comparison stopped.
     await must("drbdadm", "--", "--start=0", "verify", name);
     this.#comparing.set(name, { asked, counts, differed: null });
   }
 
-  /** Has the blocks that differ copied again, and returns their size. */
+  /** Resynchronizes the blocks that differ, and returns their total size. */
   async #heal(name: string): Promise<number> {
     const bytes = differing(await statusOf(name));
     if (bytes === 0) return 0;
     const size = formatBytes(bytes);
-    const text = `disk ${name}: ${size} differed between the copies, and are copied again`;
+    const text = `disk ${name}: ${size} differed between the copies and will be copied again`;
     this.#say(text, "storage.copies-differed");
-    // Connected again, DRBD copies the blocks that it has found, from the copy that is in use.
+    // After reconnecting, DRBD resynchronizes the differing blocks from the copy that is in use.
     for (const verb of ["disconnect", "connect"]) await must("drbdadm", verb, name);
     return bytes;
   }

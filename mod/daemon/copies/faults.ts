@@ -1,4 +1,4 @@
-/** Reports the errors of a service that tries everything again at its next tick. @module */
+/** Reports the errors of a service that retries all its work on the next tick. @module */
 import type { Recorder } from "../recorder/event_log.ts";
 
 export class RepeatedFaults {
@@ -12,7 +12,7 @@ export class RepeatedFaults {
     this.#what = what;
   }
 
-  /** Reports an error, unless it is the last one again. */
+  /** Reports an error, unless it is the same as the previous one. */
   report(error: unknown): void {
     const why = error instanceof Error ? error.message : String(error);
     if (why === this.#last) return;

@@ -1,31 +1,32 @@
 /**
- * The program that DRBD runs before one copy of a disk is used without the other: it asks the daemon,
- * and waits as long as it takes. DRBD holds back all writes meanwhile, or the copying.
+ * The program that DRBD runs before one copy of a disk is used without the other: it queries the
+ * daemon and waits as long as necessary. In the meantime, DRBD suspends all writes, or delays the
+ * resync.
  *
  * It is a shell script that starts no process and writes only to the run directory, so it works on a
- * host whose disk is full or whose memory is swapped out. The question is a file with the id of the
- * process and the time; the answer comes through a pipe, with the same words, so that an answer to an
- * earlier question is never taken for a new one.
+ * host whose disk is full or whose memory is swapped out. The query is a file that contains the
+ * process id and the time. The reply comes through a pipe and repeats both values, so that a reply
+ * to an earlier query is never mistaken for the current one.
  *
  * @module
  */
 import { PROMOTION } from "../../base/cluster/replicated_disk.ts";
 import type { CopyQuestion } from "../../storage/mod.ts";
 
-/** What DRBD asks before it does it. */
+/** The handlers through which DRBD asks for permission before it acts. */
 export const HANDLERS = ["fence-peer", "before-resync-source", "before-resync-target"] as const;
-/** All questions about disks; one of them comes from pentad itself. */
+/** All kinds of queries about disks: DRBD's handlers, plus one that comes from pentad itself. */
 export const DISK_EVENTS = [...HANDLERS, PROMOTION] as const;
 
-/** The path below the run directory to the pipe for answers about one disk. */
+/** Returns the path, under the run directory, of the pipe for replies about one disk. */
 export function answersPath(folder: string, disk: string): string {
   return `${folder}/${disk}.answers`;
 }
 
 /**
- * Returns the script. The kernel names the disk in some events by its number, for which both
- * directories have an entry, too: `folder` for questions and answers, `known` for the disks of this
- * host. Events of other disks go to the program that DRBD runs by default.
+ * Returns the script. In some events the kernel identifies the disk by its number, so both
+ * directories also have an entry for that number: `folder` holds queries and replies, and `known`
+ * lists the disks of this host. Events for other disks are passed to DRBD's default helper.
  */
 export function helperScript(folder: string, known: string): string {
   return `#!/bin/sh
@@ -40,8 +41,8 @@ ${askLines(folder)}`;
 }
 
 /**
- * Returns the part of a shell script that asks the question `$1` about `$2`, and exits with the answer.
- * `$answers` is the path of the pipe.
+ * Returns the part of a shell script that sends the query `$1` about `$2`, and exits with the
+ * status in the reply. `$answers` is the path of the pipe.
  */
 export function askLines(folder: string): string {
   return `read -r up _ < /proc/uptime
@@ -54,13 +55,15 @@ done
 `;
 }
 
-/** The content of a file with a question. An answer must begin with the `id`. */
+/** The content of a query file. The reply must begin with the `id`. */
 export interface WrittenQuestion<Event extends string> extends Pick<CopyQuestion, "id"> {
   readonly event: Event;
   readonly pid: number;
 }
 
-/** Reads the file with one of these questions; null while it is not completely written. */
+/**
+ * Parses a query file for one of these events; returns null if the file is not fully written yet.
+ */
 export function parseQuestion<Event extends string>(
   text: string,
   events: readonly Event[],

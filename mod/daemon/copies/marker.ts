@@ -1,7 +1,7 @@
 /**
- * What this host remembers of its copies of replicated disks: a file for each disk, which outlasts a
- * reboot. Beside it are empty ones: `minor-N`, by which the kernel names a disk in some events, and those
- * of scheduled copies.
+ * This host's persistent state for its copies of replicated disks: one file per disk, which
+ * survives a reboot. The same directory holds empty marker files: one for each scheduled copy, and
+ * `minor-N`, the name that the kernel uses for a disk in some events.
  *
  * @module
  */
@@ -13,13 +13,13 @@ interface Known {
   readonly known: string;
 }
 
-/** What a host remembers of a disk; each path is empty if there is none. */
+/** A host's persistent state for one disk. A path that does not apply is empty. */
 export interface CopyMarker {
-  /** Where this host has made a copy. */
+  /** Where this host has created a copy. */
   readonly made: string;
-  /** The volume that goes if the disk cannot be made. */
+  /** The volume to delete if the disk cannot be created. */
   readonly goes: string;
-  /** The device that was empty before, and is to be empty again if the disk cannot be made. */
+  /** The device that was empty before, and must be wiped again if the disk cannot be created. */
   readonly blank: string;
 }
 

@@ -1,4 +1,4 @@
-/** What the services for copies and databases know of the other nodes. @module */
+/** What the services for copies and databases know about the other nodes. @module */
 import type { NodeId } from "../../base/id.ts";
 import type { Fact, MemberState } from "../../streams.ts";
 import type { TreeParts } from "../members/edit_tree_file.ts";
@@ -16,7 +16,9 @@ export class Peers {
     if (fact.fact === "heartbeat.member") this.#states.set(fact.health.node, fact.health.state);
   }
 
-  /** A node of which this one knows nothing yet may be alive; one that has left the cluster is not. */
+  /**
+   * A node whose state is not known yet counts as alive; a node that has left the cluster does not.
+   */
   isAlive(name: string): boolean {
     const { spec, self } = this.#runtime;
     const member = spec.members.find((each) => each.name === name);

@@ -1,4 +1,8 @@
-/** The questions of waiting programs on this host, and the pipes for the answers. @module */
+/**
+ * Reads the queries of programs that are waiting on this host, and replies through pipes.
+ *
+ * @module
+ */
 import { encodeText } from "../../base/codec/bytes.ts";
 import { isThere, smallText } from "../../host/linux/fs/files.ts";
 import { runBounded } from "../../host/linux/system/command.ts";
@@ -6,28 +10,30 @@ import type { CopyEvent, CopyQuestion } from "../../storage/mod.ts";
 import { answersPath, parseQuestion, type WrittenQuestion } from "./helper.ts";
 
 const MKFIFO = { limitMs: 10_000, bytesMax: 1000 };
-/** Name of a file with a question: the disk and the process. */
+/** Name of a query file, which consists of the disk name and the process id. */
 const ASKED = /^(.+)\.\d+\.asks$/;
 
 /**
- * An answer is repeated this often without a pause, then ever less often. So a process that does not read
- * never fills the pipe, in which the daemon would then stand still.
+ * A reply is resent this many times without a delay, then at growing intervals. This way, a process
+ * that never reads cannot cause the pipe to fill up, which would block the daemon.
  */
 const REPEATS = 8;
 
-/** A question, and the path of its file. */
+/** A query, and the path of its file. */
 export interface AskedQuestion<Event extends string = CopyEvent> extends WrittenQuestion<Event> {
   readonly about: string;
   readonly path: string;
 }
 
-/** Reads questions from a directory, and writes answers into the pipe of each disk or database. */
+/** Reads queries from a directory, and writes replies to the pipe of each disk or database. */
 export class AnswerPipes<Event extends string = CopyEvent> {
   readonly #folder: string;
   readonly #events: readonly Event[];
   readonly #pipes = new Map<string, Deno.FsFile>();
   #waiting: readonly AskedQuestion<Event>[] = [];
-  /** The answers to questions of processes that still wait, and how often each was to be given. */
+  /**
+   * The replies for processes that are still waiting, and how many times each reply has been due.
+   */
   readonly #answers = new Map<string, { readonly status: number; readonly times: number }>();
 
   constructor(folder: string, events: readonly Event[]) {
@@ -36,8 +42,8 @@ export class AnswerPipes<Event extends string = CopyEvent> {
   }
 
   /**
-   * Opens the pipe of a disk. An existing one is kept, because processes may already wait for it. It
-   * is opened for reading, too: then it never blocks, and keeps what nobody has read yet.
+   * Opens the pipe of a disk. An existing one is kept, because processes may already be waiting on
+   * it. The pipe is also opened for reading, so that it never blocks and retains unread data.
    */
   async open(disk: string): Promise<void> {
     const path = answersPath(this.#folder, disk);
@@ -58,7 +64,9 @@ export class AnswerPipes<Event extends string = CopyEvent> {
     this.#pipes.get(disk)?.writeSync(encodeText(`${id} ${status}\n`));
   }
 
-  /** Returns the questions of all living processes, and forgets those of all others. */
+  /**
+   * Returns the queries of all running processes, and discards those of processes that have exited.
+   */
   waiting(): readonly AskedQuestion<Event>[] {
     const found: AskedQuestion<Event>[] = [];
     for (const { name } of Deno.readDirSync(this.#folder)) {
@@ -76,8 +84,8 @@ export class AnswerPipes<Event extends string = CopyEvent> {
   }
 
   /**
-   * Reads all questions, and repeats the answers of those who still wait: another process may have read
-   * an answer, because all that ask about a disk share its pipe.
+   * Reads all queries, and resends the replies to processes that are still waiting. All processes
+   * that ask about a disk share its pipe, so one may have consumed another's reply.
    */
   repeat(): void {
     for (const { about, id } of this.waiting()) {
@@ -86,7 +94,7 @@ export class AnswerPipes<Event extends string = CopyEvent> {
     }
   }
 
-  /** The questions about a disk or database that were read last, and have no answer yet. */
+  /** Returns the unanswered queries about a disk or database, as of the last read. */
   unanswered(name: string): readonly AskedQuestion<Event>[] {
     return this.#waiting.filter(({ about, id }) => about === name && !this.#answers.has(id));
   }

@@ -1,4 +1,4 @@
-/** Where the parts of replicated disks and scheduled copies are on a host. @module */
+/** The paths that replicated disks and scheduled copies use on a host. @module */
 import { ASK_COMMAND } from "../../base/cluster/replicated_disk.ts";
 import type { Settings } from "../../base/settings.ts";
 import { bytesDurable } from "../../host/linux/fs/atomic_write.ts";
@@ -7,13 +7,13 @@ import { runPaths } from "../../host/linux/process/run_directory.ts";
 import { helperScript } from "./helper.ts";
 
 export interface CopyPlaces {
-  /** Directory for questions, answers and roles, on a tmpfs. */
+  /** Directory for queries, replies and roles, on a tmpfs. */
   readonly run: string;
-  /** Directory that lists the disks of this host; it outlasts a reboot. See `marker.ts`. */
+  /** Directory that lists the disks of this host; it survives a reboot. See `marker.ts`. */
   readonly known: string;
-  /** The program that asks the daemon. */
+  /** The helper program that queries the daemon. */
   readonly helper: string;
-  /** Directory in which drivers find commands before all others. */
+  /** Directory that drivers search first for commands. */
   readonly commands: string;
 }
 
@@ -24,7 +24,7 @@ export function copyPlaces({ run, state }: Pick<Settings, "run" | "state">): Cop
   };
 }
 
-/** Makes the directories, and the program that asks the daemon, where the drivers of resources find it. */
+/** Creates the directories, and installs the helper program where resource drivers can find it. */
 export function installHelper({ run, known, helper, commands }: CopyPlaces): void {
   for (const path of [run, known, commands]) {
     Deno.mkdirSync(path, { recursive: true, mode: 0o700 });
@@ -33,14 +33,14 @@ export function installHelper({ run, known, helper, commands }: CopyPlaces): voi
   link(helper, `${commands}/${ASK_COMMAND}`);
 }
 
-/** Writes a program unless it is there already, because processes may be reading it. */
+/** Writes a program unless it already exists, because processes may be reading it. */
 export function writeProgram(path: string, text: string): void {
   if (isThere(path) && smallText(path) === text) return;
   bytesDurable(path, new TextEncoder().encode(text));
   Deno.chmodSync(path, 0o700);
 }
 
-/** Makes a symbolic link unless there is one. */
+/** Creates a symbolic link unless it already exists. */
 export function link(to: string, at: string): void {
   try {
     Deno.symlinkSync(to, at);

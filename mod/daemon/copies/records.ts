@@ -47,7 +47,7 @@ export class CopyRecords {
     return nameOf(spec, self);
   }
 
-  /** What DRBD on this host says. */
+  /** The states that DRBD reports on this host. */
   get states(): DrbdStates {
     return this.#decisions.states;
   }
@@ -63,7 +63,9 @@ export class CopyRecords {
     return { disk: bytes === null ? null : parseDisk(bytes), version };
   }
 
-  /** Stores a disk's file if it still has this version; returns whether a majority has done so. */
+  /**
+   * Stores a disk's file if it still has this version; returns whether a majority has stored it.
+   */
   async change(name: string, { version, disk, reason }: DiskChange): Promise<boolean> {
     const path = diskPath(name);
     const outcome = await this.#parts.member.change({
@@ -74,12 +76,12 @@ export class CopyRecords {
     return outcome.ok;
   }
 
-  /** Answers all questions that can be answered now. */
+  /** Answers all queries that can be answered now. */
   async answerAll(): Promise<void> {
     await this.#carryOut(this.#decisions.answerAll(this.#pipes.waiting()));
   }
 
-  /** Records what DRBD shows: that the copies are equal again, or that one is old. */
+  /** Records what DRBD reports: that the copies are in sync again, or that one is old. */
   async record(name: string): Promise<void> {
     await this.#carryOut(this.#decisions.record(name));
   }
@@ -106,7 +108,8 @@ export class CopyRecords {
         await useOldCopy(step.name);
         return true;
       case "command":
-        // DRBD may ask before the command ends, and is answered only if nobody waits for that here.
+        // Do not wait for the command: DRBD may send a query before it exits, and waiting here
+        // would block the reply.
         runBounded(["drbdadm", step.verb, step.name], COMMAND).catch(() => {});
         return true;
       case "answer":

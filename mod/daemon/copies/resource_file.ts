@@ -1,9 +1,11 @@
-/** Writes DRBD's configuration of a replicated disk: drbd.conf(5). Pure. @module */
+/** Writes the DRBD configuration for a replicated disk: drbd.conf(5). Pure. @module */
 import { isDevicePath } from "../../base/cluster/disk_place.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { HANDLERS } from "./helper.ts";
 
-/** The device of a peer whose copy is in a file: DRBD wants a name there, and does not use it. */
+/**
+ * The device of a peer whose copy is in a file: DRBD requires a device name, but does not use it.
+ */
 const ELSEWHERE = "/dev/null";
 
 const HERE = "# The copy of this host: ";
@@ -13,13 +15,13 @@ export function deviceIn(text: string): string {
   return text.split("\n").find((line) => line.startsWith(HERE))?.slice(HERE.length) ?? "";
 }
 
-/** What the file needs to know besides the disk. */
+/** The inputs for the file, other than the disk itself. */
 export interface ResourceParts {
   /** The IP address of each node. */
   readonly hosts: Readonly<Record<string, string>>;
-  /** The program that asks pentad. */
+  /** The helper program that queries pentad. */
   readonly helper: string;
-  /** The node whose file this is, and the block device with its copy. */
+  /** The node that the file is for, and the block device that holds its copy. */
   readonly self: string;
   readonly device: string;
 }
@@ -27,8 +29,8 @@ export interface ResourceParts {
 /**
  * Returns the text of the file.
  *
- * The node that DRBD finds under its address is its own, so the names of the hosts do not matter. DRBD
- * never solves a conflict between two copies by itself, because that would discard one of them.
+ * DRBD identifies the local node by its address, so host names do not matter. DRBD never resolves a
+ * conflict between two copies automatically, because that would discard one of them.
  */
 export function resourceText(
   name: string,

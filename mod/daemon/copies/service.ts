@@ -1,6 +1,7 @@
 /**
- * Keeps the copies of replicated disks from going apart: sets up this host's copies, and follows DRBD,
- * which asks before one copy is used without the other. A host without such disks does nothing here.
+ * Keeps the copies of replicated disks from diverging: sets up this host's copies, and follows
+ * DRBD, which asks before one copy is used without the other. Does nothing on a host without such
+ * disks.
  *
  * @module
  */
@@ -21,9 +22,9 @@ import { CopyRecords } from "./records.ts";
 import { disksHere } from "./marker.ts";
 import { EmptyDeviceError, prepareHost, type SetUpCopy, setUpCopy, takeDownCopy } from "./setup.ts";
 
-/** How often unanswered questions and failed changes are tried again. */
+/** Retry interval for unanswered queries and failed changes. */
 const AGAIN_MS = 1000;
-/** How often a copy that could not be set up is tried again: its device may appear later. */
+/** Retry interval for a copy that could not be set up: its device may appear later. */
 const REPAIR_MS = 10_000;
 
 /** The line of `drbdsetup events2` that follows the state of all resources. */
@@ -41,18 +42,20 @@ export class ReplicatedDisks {
   readonly #pipes: AnswerPipes;
   readonly #records: CopyRecords;
   readonly #work: BlockWorks;
-  /** The disks of which this host has a copy, with the current copies that were reported last. */
+  /**
+   * The disks that have a copy on this host, each with the last reported list of current copies.
+   */
   readonly #own = new Map<string, string>();
-  /** Those whose copy here is not, or not completely, as it should be. */
+  /** The disks whose local copy is not fully set up yet. */
   readonly #unfinished = new Set<string>();
   #repairedAt = 0;
-  /** Work on the disks of this host, one piece after the other. */
+  /** Serializes the work on this host's disks. */
   #lane: Promise<void> = Promise.resolve();
   #events: Deno.ChildProcess | null = null;
   #watcher: Deno.FsWatcher | null = null;
   #timer: ReturnType<typeof setInterval> | undefined;
   #isBusy = false;
-  /** True if something happened while this was busy. */
+  /** True if something happened while the service was busy. */
   #isBehind = false;
   #isClosed = false;
   #lastFault = "";
@@ -109,7 +112,7 @@ export class ReplicatedDisks {
     const { self } = this.#records;
     const { disk, version } = this.#records.read(name);
     if (disk?.nodes.includes(self) !== true) {
-      // Nothing is taken down because of a file that cannot be read.
+      // An unreadable file is no reason to take the copy down.
       if (version > 0) return;
       this.#own.delete(name);
       this.#unfinished.delete(name);
@@ -160,8 +163,8 @@ export class ReplicatedDisks {
   }
 
   /**
-   * Follows the state of DRBD; starts its program again if that ends. Returns once the state of all
-   * resources is known.
+   * Follows the state of DRBD; restarts `drbdsetup events2` if it exits. Returns once the state of
+   * all resources is known.
    */
   async #follow(): Promise<void> {
     const known = Promise.withResolvers<void>();
@@ -192,13 +195,13 @@ export class ReplicatedDisks {
     }
   }
 
-  /** Notices each new question at once, because all writes wait for the answer. */
+  /** Detects each new query immediately, because all writes wait for the answer. */
   async #watch(): Promise<void> {
     this.#watcher = Deno.watchFs(this.#places.run, { recursive: false });
     for await (const { kind } of this.#watcher) if (kind === "modify") this.#look();
   }
 
-  /** Looks at everything that may need an answer or another record. */
+  /** Checks for queries to answer and records to update. */
   #look(): void {
     this.#isBehind = this.#isBusy;
     if (this.#isBusy || this.#isClosed) return;
@@ -217,11 +220,14 @@ export class ReplicatedDisks {
     if (this.#events === null) return;
     await this.#records.answerAll();
     for (const name of this.#own.keys()) await this.#records.record(name);
-    // Questions never wait for this.
+    // Runs in the background, so that it never delays the reply to a query.
     this.#work.lookAt([...this.#own.keys()]).catch((error) => this.#fail(error));
   }
 
-  /** Reports an error once. Without a majority, everything is tried again until there is one. */
+  /**
+   * Reports an error once. Without a majority, everything is retried until the cluster has one
+   * again.
+   */
   #fail(error: unknown): void {
     const why = messageOf(error);
     if (error instanceof ProblemError || this.#isClosed || why === this.#lastFault) return;
@@ -236,7 +242,7 @@ export class ReplicatedDisks {
 
 /**
  * Describes a disk after the node `self` has tried to set up its copy, with the error if it could not.
- * Returns the same object if nothing is new.
+ * Returns the same object if nothing has changed.
  */
 function settled(disk: ReplicatedDisk, self: string, copy: SetUpCopy | Error): ReplicatedDisk {
   if (!(copy instanceof Error)) {
@@ -252,7 +258,7 @@ function settled(disk: ReplicatedDisk, self: string, copy: SetUpCopy | Error): R
     return { ...disk, faults, overwritten, offered, devices: { ...disk.devices, [self]: place } };
   }
   const others = disk.current.filter((node) => node !== self);
-  // The node makes a new copy once the record no longer counts on this one.
+  // The node creates a new copy once the record no longer relies on the lost one.
   const isReplaced = copy instanceof EmptyDeviceError && others.length > 0;
   if (disk.faults[self] === copy.message && !isReplaced) return disk;
   const faults = { ...disk.faults, [self]: copy.message };

@@ -21,23 +21,26 @@ import {
 } from "./volumes.ts";
 
 const FILES = "/etc/drbd.d";
-/** Added to the name of the file of a resource that existed before; DRBD reads only `*.res`. */
+/** Suffix for the backup of a resource file that existed before pentad; DRBD reads only `*.res`. */
 const FORMER = ".before-pentad";
 /** The program that the kernel runs for each event; by default drbdadm, which reads the handlers. */
 const HELPER_PARAMETER = "/sys/module/drbd/parameters/usermode_helper";
-/** blkid(8) found nothing that it knows. */
+/** Exit status of blkid(8) if it finds no known signature. */
 const BLANK = 2;
 const SECTOR = 512;
 
 /** The device that should contain a current copy is empty: it was replaced, or wiped. */
 export class EmptyDeviceError extends Error {}
 
-/** The path of DRBD's description of a disk. */
+/** The path of the DRBD resource file of a disk. */
 export function resourceFile(name: string): string {
   return `${FILES}/${name}.res`;
 }
 
-/** Loads DRBD, and has it ask pentad. Throws an Error with the reason if this host has no DRBD. */
+/**
+ * Loads DRBD, and configures it to query pentad. Throws an Error with the reason if this host has
+ * no DRBD.
+ */
 export async function prepareHost(places: CopyPlaces): Promise<void> {
   installHelper(places);
   if (!isThere("/proc/drbd")) await must("modprobe", "drbd");
@@ -59,13 +62,13 @@ export interface SetUpCopy {
   readonly place: string;
   /** Size of the device, if that decides the size of a new disk. */
   readonly offered: number | null;
-  /** False if something has to be done again a little later. */
+  /** False if part of the setup must be retried shortly. */
   readonly isComplete: boolean;
 }
 
 /**
- * Makes this host's copy as the disk's description says, and connects it. Throws an Error with the reason
- * if that is impossible.
+ * Creates this host's copy according to the disk's description, and connects it. Throws an Error
+ * with the reason if that is impossible.
  */
 export async function setUpCopy(
   name: string,
@@ -75,15 +78,17 @@ export async function setUpCopy(
   const { places, hosts, self, state } = parts;
   const path = resourceFile(name);
   const old = isThere(path) ? smallText(path) : null;
-  // A disk that is not new, and not pentad's yet, is to be taken over.
+  // An existing disk that pentad does not manage yet is being adopted.
   if (old !== null && !isOurs(old) && !disk.isNew) Deno.copyFileSync(path, `${path}${FORMER}`);
   else if (old !== null && !isOurs(old)) {
-    throw new Error(`"${path}" is not pentad's; to take the disk over: pentad disk adopt ${name}`);
+    throw new Error(
+      `"${path}" was not written by pentad; to adopt the disk, run pentad disk adopt ${name}`,
+    );
   }
   if (disk.rejected.includes(self)) {
     if (state !== null) await must("drbdadm", "down", name);
     throw new Error(
-      "This copy has writes that were given up; to overwrite it: pentad disk replace",
+      "This copy has writes that were abandoned; to overwrite it, run pentad disk replace",
     );
   }
   const { place, device } = await volumeOf(name, disk, parts);
@@ -105,7 +110,7 @@ export async function setUpCopy(
   return { place, offered, isComplete: await enlarge(name, disk) };
 }
 
-/** Opens the volume with this host's copy; makes it first, or enlarges it, if pentad is to do that. */
+/** Opens the volume with this host's copy; first creates or enlarges it if pentad manages it. */
 async function volumeOf(
   name: string,
   disk: ReplicatedDisk,
@@ -116,7 +121,7 @@ async function volumeOf(
   const isMade = !isToBeMade(wish);
   const { made, goes, blank } = readMarker(places, name);
   const place = isMade ? wish : await planVolume(name, wish, { size: size ?? 0, begun: goes });
-  // Nobody has used the volume of a new disk, so it need not stay if the disk cannot be made.
+  // The volume of a new disk has never been used, so it can be deleted if creating the disk fails.
   writeMarker(places, name, {
     made,
     goes: isNew && (!isMade || goes === place) ? place : "",
@@ -134,8 +139,8 @@ async function volumeOf(
 }
 
 /**
- * Prepares a device for DRBD. Refuses one with data, which DRBD would damage, and an empty one that
- * ought to have a current copy.
+ * Prepares a device for DRBD. Refuses a device that contains data, which DRBD would damage, and an
+ * empty device that should hold a current copy.
  */
 async function provideMetadata(
   name: string,
@@ -148,15 +153,15 @@ async function provideMetadata(
 ): Promise<void> {
   const { made, goes } = readMarker(places, name);
   if (!disk.overwritten.includes(self)) {
-    // What this host has not made itself counts only if it can belong to this disk: a host that was
-    // reinstalled finds its copy again. DRBD refuses the copy of another disk.
+    // Metadata that this host did not create is accepted only if it could belong to this disk, so
+    // that a reinstalled host finds its copy again. DRBD itself rejects a copy of another disk.
     const mayBeOurs = made === place || (made === "" && !disk.isNew);
     if (mayBeOurs && (await run("drbdadm", "apply-al", name)).code === 0) return;
     const { code, said } = await run("blkid", "-p", device);
     if (code !== BLANK) {
       const what = said || `blkid exited with ${code}`;
       throw new Error(
-        `"${device}" is not empty (${what}); if nobody needs it: wipefs -a ${device}`,
+        `"${device}" is not empty (${what}); if its data is not needed, run wipefs -a ${device}`,
       );
     }
     if (!disk.isNew && disk.current.includes(self)) {
@@ -168,8 +173,9 @@ async function provideMetadata(
 }
 
 /**
- * Lets DRBD use devices that have grown; returns whether the disk has its size. DRBD refuses this during a
- * resynchronization, and both devices must have grown, so it is repeated.
+ * Lets DRBD use devices that have grown; returns whether the disk has reached its configured size.
+ * DRBD refuses this during a resynchronization, and both devices must have grown, so the call is
+ * retried.
  */
 async function enlarge(name: string, { size, minor, isNew }: ReplicatedDisk): Promise<boolean> {
   if (size === null || isNew || diskBytes(minor) >= size) return true;
@@ -177,16 +183,16 @@ async function enlarge(name: string, { size, minor, isNew }: ReplicatedDisk): Pr
   return diskBytes(minor) >= size;
 }
 
-/** Size of the disk that people use; 0 while there is none. */
+/** Returns the usable size of the DRBD device; 0 if it does not exist yet. */
 export function diskBytes(minor: number): number {
   const path = `/sys/block/drbd${minor}/size`;
   return isThere(path) ? Number(smallText(path)) * SECTOR : 0;
 }
 
 /**
- * Declares the copy of this node the right one, so that DRBD copies it to the other node. Only for a
- * new disk, of which both copies are empty: DRBD asks nobody then. New files contain the same zeros,
- * so nothing is copied.
+ * Declares this node's copy authoritative, so that DRBD copies it to the other node. Only for a new
+ * disk with two empty copies: DRBD does not call its handlers in this case. New files contain only
+ * zeros, so nothing is copied for them.
  */
 export async function beginFirstSync(name: string, disk: ReplicatedDisk | null): Promise<void> {
   if (disk !== null && disk.size !== null && Object.values(disk.devices).every(isFilePath)) {
@@ -195,7 +201,10 @@ export async function beginFirstSync(name: string, disk: ReplicatedDisk | null):
   await useOldCopy(name);
 }
 
-/** Has DRBD take the copy of this node for the right one, whatever it knows of the other one. */
+/**
+ * Forces DRBD to treat this node's copy as authoritative, regardless of what it knows about the
+ * other copy.
+ */
 export async function useOldCopy(name: string): Promise<void> {
   await must("drbdadm", "primary", "--force", name);
   await must("drbdadm", "secondary", name);
@@ -215,7 +224,7 @@ export async function takeDownCopy(name: string, places: CopyPlaces): Promise<vo
   }
   const { goes, blank } = readMarker(places, name);
   if (goes !== "") await deleteVolume(goes);
-  // With DRBD's signature left on it, the device would be refused when the command is repeated.
+  // With DRBD's signature left on it, the device would be refused when the command is run again.
   else if (blank !== "") await run("wipefs", "--all", "--types", "drbd", blank);
   removeMarker(places, name);
 }

@@ -1,6 +1,6 @@
 /**
- * The volumes of this host that hold copies of replicated disks: those that people name, and those that
- * pentad makes, as a logical volume or as a file.
+ * The volumes of this host that hold copies of replicated disks: those that the user specifies, and
+ * those that pentad creates, as a logical volume or as a file.
  *
  * @module
  */
@@ -11,13 +11,13 @@ import { diskBytesAt, freeBytesAt } from "../../host/linux/fs/free_space.ts";
 import { must, run, WITHOUT_DRBD } from "./programs.ts";
 
 const GIB = 1024 ** 3;
-/** DRBD's metadata: a bit for each 4 KiB, and less than 1 MiB of everything else. */
+/** DRBD's metadata: one bit per 4 KiB, and less than 1 MiB for everything else. */
 const BITMAP_PER_GIB = 32 * 1024;
 const METADATA_BYTES = 1024 ** 2;
-/** Part of a file system that a new file leaves free. */
+/** Fraction of a file system that a new file leaves free. */
 const SPARE = 0.05;
 const VOLUME = "pentad-";
-/** LVM tag of the volumes that pentad has made, and may delete. */
+/** LVM tag of the volumes that pentad has created, and may delete. */
 const TAG = "pentad";
 
 /** Size of a volume that can hold this many bytes of data. */
@@ -26,9 +26,9 @@ export function volumeBytes(size: number): number {
 }
 
 /**
- * Decides where the volume of a disk will be, without making anything: returns its path. Throws an
- * Error if there is no room, or if something is there already. `begun`: the path that this node had
- * chosen before it was interrupted.
+ * Decides where the volume of a disk will be, without creating anything, and returns its path.
+ * Throws an Error if there is no room, or if the path already exists. `begun`: the path that
+ * this node had chosen before it was interrupted.
  */
 export async function planVolume(
   name: string,
@@ -46,13 +46,13 @@ export async function planVolume(
   const folder = wish === ANYWHERE ? FILES_FOLDER : wish;
   const path = group === undefined ? `${folder}${name}.img` : `/dev/${group.name}/${VOLUME}${name}`;
   if (isThere(path)) {
-    throw new Error(`"${path}" exists, maybe with the data of a removed disk: delete it first`);
+    throw new Error(`"${path}" exists, and may hold the data of a removed disk: delete it first`);
   }
   const room = group === undefined ? await roomFor(folder) : group.free;
   if (room >= bytes) return path;
   const where = group === undefined ? `"${folder}"` : `volume group "${group.name}"`;
   throw new Error(
-    `${where} has room for ${formatBytes(Math.max(0, room))}, and ${formatBytes(bytes)} are needed`,
+    `${where} has room for ${formatBytes(Math.max(0, room))}, but ${formatBytes(bytes)} is needed`,
   );
 }
 
@@ -62,7 +62,7 @@ async function roomFor(folder: string): Promise<number> {
   return (freeBytesAt(above) ?? 0) - SPARE * (await diskBytesAt(above) ?? 0);
 }
 
-/** The volume groups of this host, the one with most free space first. */
+/** The volume groups of this host, the one with the most free space first. */
 async function volumeGroups(): Promise<
   readonly { readonly name: string; readonly free: number }[]
 > {
@@ -74,7 +74,7 @@ async function volumeGroups(): Promise<
   }).toSorted((a, b) => b.free - a.free);
 }
 
-/** Makes the volume at a path from {@link planVolume}, if it is not there yet. */
+/** Creates the volume at a path from {@link planVolume}, unless it already exists. */
 export async function makeVolume(path: string, size: number): Promise<void> {
   const bytes = volumeBytes(size);
   if (isFilePath(path)) {
@@ -97,7 +97,7 @@ export async function makeVolume(path: string, size: number): Promise<void> {
   }
 }
 
-/** Enlarges a volume that pentad has made; any other stays as it is. */
+/** Enlarges a volume that pentad has created; any other stays as it is. */
 export async function growVolume(path: string, size: number): Promise<void> {
   const bytes = volumeBytes(size);
   if (isFilePath(path)) await reserve(path, bytes);
@@ -106,20 +106,25 @@ export async function growVolume(path: string, size: number): Promise<void> {
   }
 }
 
-/** Reserves all blocks of a file: if the file system were full later, writes to the disk would fail. */
+/**
+ * Reserves all blocks of a file: if the file system filled up later, writes to the disk would fail.
+ */
 async function reserve(path: string, bytes: number): Promise<void> {
   if (isThere(path) && Deno.statSync(path).size >= bytes) return;
   await must("fallocate", "--length", String(bytes), path);
 }
 
-/** True if pentad has made this logical volume. */
+/** True if pentad has created this logical volume. */
 async function isOwnVolume(path: string): Promise<boolean> {
   if (!/^\/dev\/[^/]+\/pentad-/.test(path)) return false;
   const { code, output } = await run("lvs", ...WITHOUT_DRBD, "--noheadings", "-o", "lv_tags", path);
   return code === 0 && output.trim().split(",").includes(TAG);
 }
 
-/** Returns the block device of a copy. A file gets one, which it keeps until the host restarts. */
+/**
+ * Returns the block device of a copy. A file is attached to a loop device, which it keeps until the
+ * host restarts.
+ */
 export async function openVolume(place: string): Promise<string> {
   if (isDevicePath(place)) {
     if (!isThere(place) && await isOwnVolume(place)) {
@@ -135,7 +140,7 @@ export async function openVolume(place: string): Promise<string> {
   const [open] = await loopsOf(place);
   if (open === undefined) {
     if (!isThere("/sys/module/loop")) await must("modprobe", "loop");
-    // Without a second copy of all data in the host's memory.
+    // Direct I/O avoids caching all data twice in the host's memory.
     const attach = ["--find", "--show", "--direct-io=on", place];
     return (await must("losetup", ...attach)).trim();
   }
@@ -153,7 +158,7 @@ export async function bytesOf(device: string): Promise<number> {
   return Number(await must("blockdev", "--getsize64", device));
 }
 
-/** Deletes a volume that pentad has made; leaves any other alone. */
+/** Deletes a volume that pentad has created; leaves any other alone. */
 export async function deleteVolume(place: string): Promise<void> {
   if (isFilePath(place)) {
     if (!isThere(place)) return;

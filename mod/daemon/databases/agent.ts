@@ -1,4 +1,9 @@
-/** Runs the agent of a database on this host, outside the resource: followers outlive it. @module */
+/**
+ * Runs the agent of a database on this host, outside the resource: followers keep running when the
+ * resource stops.
+ *
+ * @module
+ */
 import type { Millis } from "../../base/time.ts";
 import {
   agentPath,
@@ -14,14 +19,14 @@ import type { ResourceId } from "../../base/id.ts";
 import { boundLog } from "../../host/linux/process/session.ts";
 import { smallText } from "../../host/linux/fs/files.ts";
 
-/** Prefix of the line on which an agent says why it failed. */
+/** Prefix of the line in which an agent reports why it failed. */
 const REASON = "ocf-exit-reason:";
 const REASON_MAX = 240;
 const LOG_BYTES_MAX = 1024 * 1024;
 
 /**
- * Runs a command whose servers go on printing into the log `$0`. The kernel may kill them when memory
- * runs out, unlike the daemon.
+ * Runs a command so that the servers it starts keep writing to the log `$0`. Unlike the daemon,
+ * they may be killed by the kernel when memory runs out.
  */
 const INTO_LOG = '{ echo 0 >/proc/self/oom_score_adj; } 2>/dev/null; exec >>"$0" 2>&1; exec "$@"';
 
@@ -32,7 +37,7 @@ export interface DatabaseAgentParts {
   /** The name of this node. */
   readonly node: string;
   readonly places: AgentPlaces;
-  /** File for what the agent and its servers print. */
+  /** Log file for the output of the agent and its servers. */
   readonly log: string;
 }
 
@@ -81,7 +86,7 @@ export class DatabaseAgent {
     await this.#run(command, { operation: "notify", limitMs, writer, more });
   }
 
-  /** Kills the server at once. */
+  /** Kills the server immediately. */
   async kill(): Promise<void> {
     const { action, engine } = this.parts;
     await this.#run(killCommand(action, engine), {
@@ -123,11 +128,14 @@ export class DatabaseAgent {
   }
 }
 
-/** Ends an agent that takes too long, with the programs that it waits for. Servers have left its group. */
+/**
+ * Kills an agent that has timed out, along with the programs it is waiting for. Servers are not
+ * affected, because they have left its process group.
+ */
 function killGroup(pid: number): void {
   try {
     Deno.kill(-pid, "SIGKILL");
   } catch {
-    // It has just ended.
+    // The agent has just exited.
   }
 }

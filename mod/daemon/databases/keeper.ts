@@ -1,6 +1,6 @@
 /**
- * Keeps this host's instance of one database in its part: the writer waits for its followers, and every
- * other instance follows it. Decides nothing by itself (`mod/storage/copies/databases.ts`).
+ * Keeps this host's instance of one database in its role: the writer waits for its followers, and
+ * every other instance follows it. The decisions are made in `mod/storage/copies/databases.ts`.
  *
  * @module
  */
@@ -18,14 +18,17 @@ import {
 import type { DatabaseAgent } from "./agent.ts";
 import type { DatabaseServer, Instance } from "./server.ts";
 
-/** How often to look at an instance while nothing changes in the cluster. */
+/** How often to check an instance while nothing changes in the cluster. */
 const LOOK_MS: Millis = 1000;
-/** How long something that has failed is not tried again, at first and at last. */
+/** Minimum and maximum delay before a failed step is retried. */
 const PAUSE_MS = { min: 500, max: 10_000 } as const;
-/** A server that ends at this moment fails once. Other faults last, and are reported. */
+/**
+ * Number of consecutive failures before an error is reported. A server that happens to be exiting
+ * causes only one failure; other errors persist.
+ */
 const FAILURES_TOLD = 3;
 const DEMOTE_MS: Millis = 60_000;
-/** How often the record is stored while others change it. */
+/** Maximum number of attempts to update the record when other nodes change it concurrently. */
 const TRIES_MAX = 8;
 
 /** The record of a database, and its version; 0 if there is none. */
@@ -34,7 +37,7 @@ export interface KnownDatabase {
   readonly version: number;
 }
 
-/** The question of a driver that waits for the answer. */
+/** A query from a driver that is waiting for the reply. */
 export interface DatabaseQuestion {
   readonly id: string;
   readonly event: DatabaseEvent;
@@ -50,18 +53,18 @@ export interface DatabaseParts {
     version: number,
     reason: string,
   ) => Promise<boolean>;
-  /** Waits until this node knows everything that was stored before. */
+  /** Waits until this node has applied all changes committed so far. */
   readonly barrier: () => Promise<void>;
-  /** True if any node receives signs of life from this one. */
+  /** True if any node receives signs of life from the given node. */
   readonly isAlive: (node: string) => boolean;
   readonly addressOf: (node: string) => string;
   readonly questions: () => readonly DatabaseQuestion[];
   readonly answer: (question: DatabaseQuestion, status: number) => void;
-  /** `code` of the event; null if it is normal operation. */
+  /** Logs an event. `code` is null for events that are part of normal operation. */
   readonly say: (text: string, code: string | null) => void;
 }
 
-/** The server of this host, and its agent. */
+/** The database server on this host, and its agent. */
 export interface LocalDatabase {
   readonly server: DatabaseServer;
   readonly agent: DatabaseAgent;
@@ -72,12 +75,14 @@ export class DatabaseKeeper {
   #work: Promise<void> | null = null;
   #lookedAt = -Infinity;
   #seen = 0;
-  /** See `WriterScene`. An earlier daemon may have left a change under way, too. */
+  /**
+   * See `WriterScene`. Initially true, because an earlier daemon may have left a change unfinished.
+   */
   #isUncertain = true;
-  /** How often it has failed without interruption, and when it may be tried again. */
+  /** The number of consecutive failures, and the earliest time for a retry. */
   #failures = 0;
   #againAt = -Infinity;
-  /** Since when the instance does not follow, although it should. */
+  /** The time since which the instance should have been following the writer, but has not been. */
   #idleSince: number | null = null;
   #isClosed = false;
 
@@ -85,7 +90,7 @@ export class DatabaseKeeper {
     this.#parts = parts;
   }
 
-  /** Does everything that can be done now. To be called often. */
+  /** Does all the work that is possible now. Must be called frequently. */
   async work(local: LocalDatabase | null): Promise<void> {
     this.#refuseOld();
     if (local === null || this.#work !== null || this.#isClosed) return;
@@ -98,7 +103,10 @@ export class DatabaseKeeper {
     await this.#work?.catch(() => {});
   }
 
-  /** An old instance may be busy for long while it gets new data, and another node waits for the answer. */
+  /**
+   * Refuses queries right away if this instance is old: it may be busy fetching new data for a long
+   * time, and another node is waiting for the reply.
+   */
   #refuseOld(): void {
     const { self, read, questions, answer } = this.#parts;
     const { database } = read();
@@ -118,7 +126,7 @@ export class DatabaseKeeper {
       [this.#lookedAt, this.#seen] = [now, version];
       while (!this.#isClosed && await this.#doNext(local));
     } catch (error) {
-      // Without a majority, everything is tried again until there is one.
+      // Without a majority, everything is retried until the cluster has one again.
       if (!(error instanceof ProblemError)) throw error;
     }
   }
@@ -164,14 +172,16 @@ export class DatabaseKeeper {
         return false;
       }
       if (!await change(next, version, `${self} becomes the writer`)) continue;
-      // What it waited for as the writer of earlier days may be gone.
+      // The followers that it waited for when it was last the writer may be gone.
       await server.waitFor([]);
       return (await server.look()).run === instance.run;
     }
-    throw new Error("Others keep changing its record");
+    throw new Error("Other nodes keep changing its record");
   }
 
-  /** Makes this node's instance a follower that another one can replace without loss. */
+  /**
+   * Makes this node's instance a follower so that another instance can take over without data loss.
+   */
   async #handOver({ server, agent }: LocalDatabase): Promise<void> {
     const { self, read, change, barrier } = this.#parts;
     if ((await server.look()).role !== "writer") return;
@@ -186,14 +196,14 @@ export class DatabaseKeeper {
     await agent.must("demote", DEMOTE_MS);
   }
 
-  /** Does the next step; returns false if there is nothing more to do now. */
+  /** Runs the next step; returns false if there is nothing more to do now. */
   async #doNext(local: LocalDatabase): Promise<boolean> {
     const { self, read } = this.#parts;
     const { database, version } = read();
     const check = database?.checks[self];
     if (database === null || check === undefined) return false;
     try {
-      // Once the database has run as a resource, its instances change places.
+      // Once the database has run as a resource, its instances can swap roles.
       if (check === null || (check !== "" && database.generation === 0)) {
         const why = await local.server.fault(self in database.current) ?? "";
         if (why !== "") this.#againAt = performance.now() + PAUSE_MS.max;
@@ -285,13 +295,13 @@ export class DatabaseKeeper {
     return false;
   }
 
-  /** Records what keeps this instance from its part; nothing if `why` is empty. */
+  /** Records why this instance cannot fulfil its role; an empty `why` means that it can. */
   async #check(why: string): Promise<void> {
     const { self, read, change, say } = this.#parts;
     const { database, version } = read();
     if (database === null || database.checks[self] === why) return;
-    if (why !== "") say(`${self} cannot do its part: ${why}`, "storage.database-fault");
+    if (why !== "") say(`${self} cannot run its instance: ${why}`, "storage.database-fault");
     const checks = { ...database.checks, [self]: why };
-    await change({ ...database, checks }, version, why || `${self} does its part`);
+    await change({ ...database, checks }, version, why || `${self} can run its instance`);
   }
 }

@@ -19,31 +19,31 @@ import type { DatabaseAgent } from "./agent.ts";
 import { type DatabaseServer, DOWN, type Following, type Instance, isRunning } from "./server.ts";
 
 const ASK = { limitMs: 10_000, bytesMax: 256 * 1024 };
-/** A server may have much to recover, or to apply. */
+/** A server may have a lot of data to recover or apply. */
 const LONG = { ...ASK, limitMs: 300_000 };
 const FOLLOW = { limitMs: 30_000, connectMs: 10_000 } as const;
 const SETTLE_MS = 10_000;
 const LOOK_MS = 50;
-/** Where Debian has its database, and the link that starts the server at boot. */
+/** Debian's data directory, and the link that starts the server at boot. */
 const DATA = "/var/lib/mysql";
 const UNIT = "/etc/systemd/system/multi-user.target.wants/mariadb.service";
-/** Where mariadb-backup writes at which transaction a copy was made. */
+/** The files in which mariadb-backup records the transaction position of a copy. */
 const COPIED_AT = ["mariadb_backup_binlog_info", "xtrabackup_binlog_info"];
-const NEW_COPY = "make a new copy with mariadb-backup";
+const NEW_COPY = "create a new copy with mariadb-backup";
 
 const LOOK = `select @@read_only as follows, @@report_host as host, @@log_bin as logs,
   @@rpl_semi_sync_master_enabled as waits, @@rpl_semi_sync_master_wait_no_slave as alone,
   @@gtid_binlog_pos as written, @@gtid_slave_pos as received;
 show global status like 'rpl_semi_sync_master_status'; show slave status`;
 
-/** What a follower says about its replication. */
+/** Queries the replication status of a follower. */
 const ASK_FOLLOWER = `select @@report_host as host;
 show global status like 'rpl_semi_sync_slave_status'; show slave status`;
 
 /**
- * Applies what is in the relay log and not yet in the log of this instance ($1: the client, $2: its socket,
- * $3: its user, $4: its directory, $5: its newest transaction). A crash may have cut off the last entry:
- * then nobody has confirmed it.
+ * Applies the transactions that are in the relay log but not yet in this instance's own log ($1:
+ * the client, $2: its socket, $3: its user, $4: its directory, $5: its newest transaction). A crash
+ * may have truncated the last entry; in that case, the entry was never confirmed.
  */
 const APPLY = `
 set -e
@@ -65,7 +65,7 @@ type Position = readonly [file: number, offset: number];
 export class MariaDb implements DatabaseServer {
   readonly #agent: DatabaseAgent;
   readonly #addressOf: (node: string) => string;
-  /** The followers for which the server waits, and its position when it began to. */
+  /** The followers that the server waits for, and its log position when it started waiting. */
   #waits: { readonly nodes: readonly string[]; readonly position: Position } | null = null;
 
   constructor(agent: DatabaseAgent, addressOf: (node: string) => string) {
@@ -94,7 +94,7 @@ export class MariaDb implements DatabaseServer {
     return { role: "writer", ...identity, isFollowing: false, waitsFor, followers };
   }
 
-  /** The followers that are connected, and up to where they have received this server's log. */
+  /** The followers that are connected, and how much of this server's log each has received. */
   async #followers(): Promise<ReadonlyMap<string, Position>> {
     const { node } = this.#agent.parts;
     const connected = await this.#rows("show slave hosts");
@@ -114,11 +114,11 @@ export class MariaDb implements DatabaseServer {
       return "the agent is missing: install the package resource-agents";
     }
     if (!isThere(`${this.#data}/mysql`)) {
-      const copy = isFirst ? "name the right directory with datadir=PATH" : NEW_COPY;
+      const copy = isFirst ? "specify the correct directory with datadir=PATH" : NEW_COPY;
       return `there is no database in "${this.#data}": ${copy}`;
     }
     if (this.#data === DATA && isThere(UNIT)) {
-      return "systemd starts it at boot, too: systemctl disable --now mariadb";
+      return "systemd also starts it at boot: run systemctl disable --now mariadb";
     }
     if (action.parameters.replication_user === undefined) {
       return "its followers need a user: set replication_user and replication_passwd";
@@ -127,15 +127,16 @@ export class MariaDb implements DatabaseServer {
     if (!this.#isAlive()) await this.prepare();
     const self = await this.#ask(LOOK);
     if (self.get("host") !== this.#agent.parts.node) {
-      return "somebody else has started it: end it, so that pentad can";
+      return "it was started outside pentad: stop it so that pentad can start it";
     }
     if (self.get("logs") !== "1") {
-      return "it keeps no log for its followers: write log_bin=mysql-bin into its configuration";
+      return "it keeps no log for its followers: add log_bin=mysql-bin to its configuration";
     }
-    // A copy goes on where the first instance was. Without such a point, old data would be missing.
+    // A copy resumes from the position of the first instance. Without that position, older data
+    // would be missing.
     return isFirst || this.#pointOf(self) !== ""
       ? null
-      : `it is no copy of the first one: ${NEW_COPY}`;
+      : `it is not a copy of the first instance: ${NEW_COPY}`;
   }
 
   async prepare(): Promise<void> {
@@ -145,7 +146,7 @@ export class MariaDb implements DatabaseServer {
 
   /** `writer`: see `PromotableCall`. */
   async #start(writer: string | null): Promise<void> {
-    // After a crash, another process may have the id by which the agent recognizes the server.
+    // After a crash, another process may have the pid that the agent uses to identify the server.
     const file = pidFile(this.#agent.parts.action, "mariadb");
     if (!this.#isAlive() && isThere(file)) Deno.removeSync(file);
     await this.#agent.must("start", LONG.limitMs, writer);
@@ -162,7 +163,7 @@ export class MariaDb implements DatabaseServer {
     if (!this.#isAlive()) await this.#start(isCurrent ? null : writer);
     const before = await this.#ask(LOOK);
     if (before.get("Slave_SQL_Running") === "Yes" && before.get("Master_Host") === writer) {
-      // It would wait for a minute before it tries again. The relay log stays.
+      // Otherwise the follower would wait a minute before reconnecting. The relay log is kept.
       await this.#do("stop slave io_thread; start slave io_thread");
       return await this.#untilFollowing();
     }
@@ -179,7 +180,7 @@ export class MariaDb implements DatabaseServer {
     for (const end = performance.now() + FOLLOW.connectMs;; await pause(LOOK_MS)) {
       const self = await this.#ask(LOOK);
       if (isReplicating(self)) return;
-      const why = self.get("Last_SQL_Error") || self.get("Last_IO_Error") || "it does not connect";
+      const why = self.get("Last_SQL_Error") || self.get("Last_IO_Error") || "it is not connecting";
       // The writer's log lacks a transaction of this instance, or no longer has what it needs.
       const isApart = self.get("Last_IO_Errno") === "1236" || self.get("Last_SQL_Errno") !== "0";
       if (isApart) throw new Error(`${why.slice(0, 160)}; ${NEW_COPY}`);
@@ -187,7 +188,10 @@ export class MariaDb implements DatabaseServer {
     }
   }
 
-  /** The newest transaction of this instance, from which on it follows; empty if there is none. */
+  /**
+   * The newest transaction of this instance, from which replication resumes; empty if there is
+   * none.
+   */
   #pointOf(self: Fields): string {
     const written = self.get("written") ?? "";
     if (written !== "") return written;
@@ -220,7 +224,7 @@ export class MariaDb implements DatabaseServer {
     this.#waits = { nodes: [], position: [0, 0] };
   }
 
-  /** The agent's notification ends all writes and all connections of clients. */
+  /** The agent's notification stops all writes and closes all client connections. */
   async settle(): Promise<readonly string[]> {
     const { node } = this.#agent.parts;
     const more = { OCF_RESKEY_CRM_meta_notify_demote_uname: node };
@@ -285,7 +289,7 @@ export class MariaDb implements DatabaseServer {
     return this.#agent.parts.action.parameters.socket ?? "/var/run/mysqld/mysqld.sock";
   }
 
-  /** The agent, too, changes the server's settings as this user. */
+  /** The user that changes the server's settings; the agent uses the same one. */
   get #user(): string {
     return this.#agent.parts.action.parameters.test_user ?? "root";
   }
@@ -304,7 +308,7 @@ function isReplicating(fields: Fields): boolean {
   return fields.get("Slave_IO_Running") === "Yes" && fields.get("Slave_SQL_Running") === "Yes";
 }
 
-/** Up to where a follower has received the writer's log. */
+/** Returns the position up to which a follower has received the writer's log. */
 function received(fields: Fields): Position {
   return positionOf(fields.get("Master_Log_File") ?? "", fields.get("Read_Master_Log_Pos") ?? "");
 }

@@ -2,8 +2,9 @@
  * PostgreSQL with the agent `ocf:heartbeat:pgsqlms` (PAF).
  *
  * Synchronous replication is what makes a follower current: the writer confirms a transaction once it is
- * on the disks of all nodes in `synchronous_standby_names`. pentad keeps that list. Without one of them,
- * the writer confirms nothing until a majority has recorded that this follower is old.
+ * on the disks of all nodes in `synchronous_standby_names`. pentad keeps that list. If one of these
+ * followers is unavailable, the writer confirms nothing until a majority has recorded that this
+ * follower is old.
  *
  * @module
  */
@@ -18,20 +19,20 @@ import { type DatabaseServer, DOWN, type Following, type Instance, isRunning } f
 
 const ASK = { limitMs: 10_000, bytesMax: 256 * 1024, env: { LC_ALL: "C" } };
 const START_MS: Millis = 300_000;
-/** Copying what has changed may take long. */
+/** Copying what has changed may take a long time. */
 const REWIND = { ...ASK, limitMs: 3_600_000 };
 /** How long a follower may fail to connect before its data is compared with that of the writer. */
 const PATIENCE_MS: Millis = 20_000;
 const RELOAD_MS: Millis = 10_000;
 const LOOK_MS: Millis = 50;
 
-/** The state that a server writes about itself (pg_controldata(1)), if it was not ended in order. */
+/** The state that a server records (pg_controldata(1)) if it was not shut down cleanly. */
 const CRASHED = { follower: "in archive recovery", clean: /^shut down/ } as const;
 
 /**
- * What the server says: its role, the followers for which it waits, whether it receives transactions, then
- * a line for each follower. An old connection of the same follower does not count: it ends only when its
- * time is over.
+ * Queries the server for its role, the followers that it waits for and whether it is receiving
+ * transactions, followed by one row for each follower. An old connection of the same follower does
+ * not count: it lingers until it times out.
  */
 const LOOK = `
   select 'self', pg_is_in_recovery(), current_setting('synchronous_standby_names'),
@@ -43,7 +44,7 @@ const LOOK = `
     order by application_name, backend_start desc) as newest`;
 
 /**
- * Ends connections that a follower has replaced. The server would wait for them as well.
+ * Terminates connections that a follower has replaced. The server would wait for them as well.
  */
 const END_OLD = `select pg_terminate_backend(old.pid) from pg_stat_replication as old
   where exists (select from pg_stat_replication as new
@@ -54,8 +55,11 @@ const REACH = `PGCONNECT_TIMEOUT=2 exec "$1/psql" -XAtq -c "select 1" \\
   "$("$1/postgres" -C primary_conninfo -D "$2" $3) dbname=postgres"`;
 
 /**
- * Overwrites what this instance has and the writer has not ($1: bindir, $2: data directory, $3: options of
- * the server). The settings are this node's own, and stay.
+ * Discards the changes that this instance has but the writer lacks ($1: bindir, $2: data directory,
+ * $3: options of the server). This node's own settings are preserved. The script takes a lock
+ * first, because a run started by an earlier daemon may still be in progress. pg_rewind reads the
+ * writer's timeline from its last checkpoint, so there must have been a checkpoint since the
+ * promotion.
  *
  * An earlier daemon may still have this done, so it waits for its lock. pg_rewind reads from the writer's
  * last checkpoint on which timeline it is, so there must be one since its promotion.
@@ -79,7 +83,7 @@ exit $status`;
 
 export class PostgreSql implements DatabaseServer {
   readonly #agent: DatabaseAgent;
-  /** The followers for which the server waits, and its position when it began to. */
+  /** The followers that the server waits for, and its log position when it started waiting. */
   #waits: { readonly nodes: readonly string[]; readonly position: string } | null = null;
 
   constructor(agent: DatabaseAgent) {
@@ -110,21 +114,22 @@ export class PostgreSql implements DatabaseServer {
       return "the agent is missing: install the package resource-agents-paf";
     }
     if (!isThere(`${this.#bin}/pg_ctl`)) {
-      return `there is no "${this.#bin}/pg_ctl": name the right directory with bindir=PATH`;
+      return `there is no "${this.#bin}/pg_ctl": specify the correct directory with bindir=PATH`;
     }
     if (!isThere(`${this.#data}/PG_VERSION`)) {
       const copy = isFirst
-        ? "name the right directory with pgdata=PATH"
-        : "make one: pg_basebackup -R";
+        ? "specify the correct directory with pgdata=PATH"
+        : "create one with pg_basebackup -R";
       return `there is no database in "${this.#data}": ${copy}`;
     }
     const isFollower = isThere(`${this.#data}/standby.signal`);
     if (!isFirst && !isFollower) {
-      return `"${this.#data}" is a database of its own: replace it by a copy: pg_basebackup -R`;
+      return `"${this.#data}" is a standalone database: replace it with a copy from ` +
+        `pg_basebackup -R`;
     }
     const start = this.#data.replace("/var/lib/", "/etc/") + "/start.conf";
     if (this.#data.startsWith("/var/lib/") && isThere(start) && /^auto/m.test(smallText(start))) {
-      return `systemd starts it at boot, too: write "manual" into ${start}`;
+      return `systemd also starts it at boot: write "manual" to ${start}`;
     }
     await this.#agent.must("validate-all", ASK.limitMs);
     const settings = await this.#run(["pg_controldata", this.#data]);
@@ -132,7 +137,7 @@ export class PostgreSql implements DatabaseServer {
       /checksum version: +[1-9]/.test(settings);
     return isRewindable
       ? null
-      : "it could not return after a crash: set wal_log_hints=on, restart it";
+      : "it could not rejoin after a crash: set wal_log_hints=on and restart it";
   }
 
   async prepare(): Promise<void> {
@@ -140,17 +145,20 @@ export class PostgreSql implements DatabaseServer {
     await this.#agent.must("start", START_MS);
   }
 
-  /** Lets a server that has crashed end in order, because the agent starts no other one. */
+  /**
+   * Recovers a crashed server and shuts it down cleanly, because the agent starts a server only
+   * after a clean shutdown.
+   */
   async #recover(): Promise<void> {
     const state = await this.#state();
     if (CRASHED.clean.test(state) || isThere(`${this.#data}/backup_label`)) return;
     if (state === CRASHED.follower) return await this.#startFollower();
-    // A server without clients replays its log, and then ends.
+    // A server without clients replays its log, and then exits.
     const script = 'rm -f "$2/standby.signal"; exec "$1/postgres" --single -F -D "$2" $3 template1';
     await this.#shell(script, [], { ...ASK, limitMs: START_MS });
   }
 
-  /** The agent has a way of its own to start a follower that has crashed. */
+  /** The agent has its own way of starting a follower that has crashed. */
   async #startFollower(): Promise<void> {
     const { node, id } = this.#agent.parts;
     const more = Object.fromEntries(
@@ -167,7 +175,8 @@ export class PostgreSql implements DatabaseServer {
     if (role === "follower" && sinceMs < PATIENCE_MS) return;
     if (role === "writer") await this.#agent.kill();
     if (role === "follower") {
-      // It may have transactions that the writer lacks. While nobody writes, it waits.
+      // The instance may have transactions that the writer lacks. It waits until a writer is
+      // reachable.
       await this.#shell(REACH, [], ASK);
       await this.#agent.must("stop", START_MS);
     }
@@ -182,7 +191,7 @@ export class PostgreSql implements DatabaseServer {
     const config = /config_file=(\S+)/.exec(this.#options)?.[1];
     const more = config === undefined ? "" : `--config-file=${config}`;
     await this.#shell(REWIND_SCRIPT, [more], REWIND).catch((error: Error) => {
-      throw new Error(`${error.message}; make a new copy with pg_basebackup -R`);
+      throw new Error(`${error.message}; create a new copy with pg_basebackup -R`);
     });
   }
 
@@ -193,11 +202,12 @@ export class PostgreSql implements DatabaseServer {
     for (const end = performance.now() + RELOAD_MS;; await pause(LOOK_MS)) {
       const [[now = ""] = []] = await this.#sql("show synchronous_standby_names");
       if (now === list) break;
-      if (performance.now() > end) throw new Error(`synchronous_standby_names stays "${now}"`);
+      if (performance.now() > end) throw new Error(`synchronous_standby_names is still "${now}"`);
     }
     if (nodes.length > 0) {
       await this.#sql(END_OLD);
-      // The checkpointer tells all sessions to wait: once it has done this for us, it has read the list.
+      // The checkpointer tells all sessions to wait: once it has completed this checkpoint, it has
+      // read the new list.
       await this.#sql("checkpoint", { ...ASK, limitMs: START_MS });
     }
     const [[position = ""] = []] = await this.#sql(
@@ -206,7 +216,9 @@ export class PostgreSql implements DatabaseServer {
     this.#waits = { nodes, position };
   }
 
-  /** What is confirmed is on the followers already, and the agent's demotion sends the rest. */
+  /**
+   * Confirmed transactions are already on the followers, and the agent's demotion sends the rest.
+   */
   async settle(): Promise<readonly string[]> {
     const { followers } = await this.look();
     return [...followers].filter(([, { isComplete }]) => isComplete).map(([node]) => node);
@@ -230,7 +242,7 @@ export class PostgreSql implements DatabaseServer {
     return this.#agent.parts.action.parameters.start_opts ?? "";
   }
 
-  /** The lines of a query's result, in fields. */
+  /** Runs a query, and returns its rows split into fields. */
   async #sql(query: string, bounds = ASK): Promise<readonly (readonly string[])[]> {
     const { pghost = "/var/run/postgresql", pgport = "5432" } = this.#agent.parts.action.parameters;
     const at = ["-h", pghost, "-p", pgport, "-d", "postgres"];
@@ -262,7 +274,7 @@ export class PostgreSql implements DatabaseServer {
   }
 }
 
-/** The value of `synchronous_standby_names` with which the server waits for all of these nodes. */
+/** The value of `synchronous_standby_names` that makes the server wait for all of these nodes. */
 export function listOf(nodes: readonly string[]): string {
   if (nodes.length === 0) return "";
   return `FIRST ${nodes.length} (${nodes.map((node) => `"${node}"`).join(", ")})`;

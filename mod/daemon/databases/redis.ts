@@ -1,9 +1,9 @@
 /**
  * Redis and Valkey, with the agent `ocf:heartbeat:redis`.
  *
- * They confirm a write before their followers have it. A client that must not lose it asks for that:
- * `WAIT`. Without a follower, the writer refuses writes (`min-replicas-to-write`) until a majority has
- * recorded that the follower is old.
+ * They confirm a write before their followers have it. A client that cannot afford to lose a write
+ * must use `WAIT`. Without a follower, the writer refuses writes (`min-replicas-to-write`) until a
+ * majority has recorded that the follower is old.
  *
  * @module
  */
@@ -20,12 +20,12 @@ const ASK = { limitMs: 5000, bytesMax: 256 * 1024 };
 const START_MS: Millis = 120_000;
 /** How long a follower may be silent before the writer refuses writes. */
 const LAG_SECONDS = 3;
-/** More followers than there can be: no write is accepted. */
+/** An impossibly high number of required followers, so that no write is accepted. */
 const NONE = 1000;
 const SETTLE_MS: Millis = 10_000;
 /**
- * The agent waits until a follower has all data, which it also gets without the agent. Meanwhile, this
- * instance could not become the writer.
+ * How long to wait for the agent. It blocks until the follower has all data, although the follower
+ * also syncs without it, and in the meantime this instance could not become the writer.
  */
 const FOLLOW_MS: Millis = 5000;
 const LOOK_MS: Millis = 50;
@@ -38,9 +38,12 @@ type Fields = ReadonlyMap<string, string>;
 
 export class Redis implements DatabaseServer {
   readonly #agent: DatabaseAgent;
-  /** Returns the node with this address; null if it is none of the cluster. */
+  /** Returns the node with this address; null if no member has it. */
   readonly #nodeAt: (address: string) => string | null;
-  /** Since when the server waits for which followers: their number, and its position then. */
+  /**
+   * The followers that the server waits for: their number, and the server's position when it
+   * started waiting.
+   */
   #waits:
     | { readonly nodes: readonly string[]; readonly run: string; readonly offset: number }
     | null = null;
@@ -66,7 +69,7 @@ export class Redis implements DatabaseServer {
       ? this.#waits
       : null;
     const followers = await this.#followers(info, waits?.offset ?? Infinity);
-    // If this server has just died, its followers are connected to nobody, and yet have everything.
+    // If this server has just died, its followers are disconnected, but still have all data.
     if ((await this.#info()).get("run_id") !== run) throw new Error("The server was restarted");
     return { role, run, isDurable, isFollowing, waitsFor: waits?.nodes ?? null, followers };
   }
@@ -76,8 +79,8 @@ export class Redis implements DatabaseServer {
     for (const { ip, port, state, position } of replicasIn(info)) {
       const node = this.#nodeAt(ip);
       if (node === null || state !== "online") continue;
-      // The id of its run is read before its position counts: a server that was restarted in between
-      // has another connection.
+      // Read the follower's run id before trusting its position: a server that was restarted in
+      // between has a different connection.
       const identity = await this.#identityAt(ip, port).catch(() => null);
       if (identity !== null) found.set(node, { ...identity, isComplete: position >= offset });
     }
@@ -99,12 +102,14 @@ export class Redis implements DatabaseServer {
     }
     if (!isThere(client)) return `there is no "${client}": install redis-server, or set client_bin`;
     const config = action.parameters.config ?? CONFIG;
-    if (!isThere(config)) return `there is no "${config}": name the right file with config=PATH`;
+    if (!isThere(config)) {
+      return `there is no "${config}": specify the correct file with config=PATH`;
+    }
     if (!/^\s*(replicaof|slaveof)\s+\S/mi.test(smallText(config, CONFIG_BYTES_MAX))) {
       return `it would accept writes after each start: add "replicaof no-such-master 6379" to ${config}`;
     }
     if (config === CONFIG && isThere(UNIT)) {
-      return "systemd starts it at boot, too: systemctl disable --now redis-server";
+      return "systemd also starts it at boot: run systemctl disable --now redis-server";
     }
     const { role, isFollowing } = await this.look();
     if (isFirst || isFollowing) return null;
@@ -112,7 +117,8 @@ export class Redis implements DatabaseServer {
     const keys = Number((await this.#ask([...this.#socket, "dbsize"])).trim());
     return keys === 0
       ? null
-      : `it has data of its own (${keys} keys), which a follower loses: remove them, or let it follow first`;
+      : `it has its own data (${keys} keys), which it would lose as a follower: delete the ` +
+        `keys, or make it a follower first`;
   }
 
   async prepare(): Promise<void> {
@@ -191,7 +197,7 @@ export class Redis implements DatabaseServer {
     return out.replaceAll("\r", "");
   }
 
-  /** The password, as the agent itself finds it. */
+  /** Returns the password, which is looked up the same way as in the agent. */
   #password(): string {
     const { config = CONFIG } = this.#agent.parts.action.parameters;
     const text = isThere(config) ? smallText(config, CONFIG_BYTES_MAX) : "";

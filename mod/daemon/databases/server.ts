@@ -13,9 +13,9 @@ export interface Instance extends InstanceIdentity {
   readonly followers: ReadonlyMap<string, Follower>;
 }
 
-/** How an instance comes to follow the writer. */
+/** The state of an instance that is about to follow the writer. */
 export interface Following {
-  /** For how long it has tried to in vain. */
+  /** How long the instance has been trying to follow without success. */
   readonly sinceMs: Millis;
   /** True if a majority has recorded that it has every confirmed transaction. */
   readonly isCurrent: boolean;
@@ -23,27 +23,27 @@ export interface Following {
 
 /** All methods throw an Error with the reason if they fail. */
 export interface DatabaseServer {
-  /** Throws if the server runs and does not answer. */
+  /** Throws if the server is running but does not respond. */
   look(): Promise<Instance>;
-  /** What keeps the instance from taking part, with the remedy; null if nothing does. */
+  /** Returns why the instance cannot take part, with the remedy; null if it can. */
   fault(isFirst: boolean): Promise<string | null>;
   /** Starts an instance that is down as a follower that will be promoted. */
   prepare(): Promise<void>;
   /**
-   * Makes the instance follow the node with this address. What a former writer has, and nobody else, is
-   * overwritten.
+   * Makes the instance follow the node with this address. Data that exists only on a former writer
+   * is overwritten.
    */
   follow(writer: string, how: Following): Promise<void>;
   /**
-   * From now on the server confirms nothing that these followers do not have. With none of them, an
-   * instance that follows gets ready to be promoted.
+   * From now on the server confirms nothing that these followers do not have. If the list is empty,
+   * a follower prepares to be promoted.
    */
   waitFor(nodes: readonly string[]): Promise<void>;
-  /** Ends all writes; returns the followers that have received everything. */
+  /** Stops all writes; returns the followers that have received everything. */
   settle(): Promise<readonly string[]>;
 }
 
-/** An instance that does not run. */
+/** An instance that is not running. */
 export const DOWN: Instance = {
   ...{ role: "down", run: "", isDurable: true, isFollowing: false, waitsFor: null },
   followers: new Map(),
@@ -54,7 +54,7 @@ export function isRunning(pid: string, engine: Engine): boolean {
   if (!/^\d+$/.test(pid)) return false;
   try {
     const status = Deno.readTextFileSync(`/proc/${pid}/status`);
-    // A process that has ended (Z) stays until its parent notices.
+    // A process that has exited remains as a zombie (Z) until its parent reaps it.
     return new RegExp(`^Name:\\s+${ENGINES[engine].process}\n[^]*^State:\\s+[^ZX]`, "m")
       .test(status);
   } catch {

@@ -1,6 +1,6 @@
 /**
- * Keeps this host's instances of all replicated databases in their parts. A host without one does nothing
- * here.
+ * Keeps this host's instances of all replicated databases in their roles. Does nothing on a host
+ * that has none.
  *
  * @module
  */
@@ -47,13 +47,13 @@ import { Redis } from "./redis.ts";
 import type { DatabaseServer } from "./server.ts";
 import { databaseStatus } from "./status.ts";
 
-/** How often to look for questions. */
+/** How often to check for queries. */
 const TICK_MS = 200;
 const CLOSE_MS = 1000;
 
 /**
- * Returns the program by which drivers ask. After a reboot, a driver may ask before this host knows its
- * databases.
+ * Returns the script that drivers use to query the daemon. After a reboot, a driver may ask before
+ * this host knows its databases.
  */
 function askScript(folder: string): string {
   return `#!/bin/sh
@@ -75,7 +75,10 @@ export interface DatabasesParts extends TreeParts {
 
 interface Kept {
   readonly keeper: DatabaseKeeper;
-  /** The action of its resource, as text, and what runs it; null if there is no such resource. */
+  /**
+   * The action of the database's resource, as text, and the local server and agent; null if there
+   * is no such resource.
+   */
   local: { readonly text: string; readonly database: LocalDatabase } | null;
 }
 
@@ -86,7 +89,7 @@ export class ReplicatedDatabases {
   readonly #kept = new Map<string, Kept>();
   readonly #peers: Peers;
   readonly #faults: RepeatedFaults;
-  /** The definitions of resources that were read last, with the versions of their files. */
+  /** The most recently read resource definitions, with the versions of their files. */
   #defined: { readonly versions: string; readonly actions: ReadonlyMap<string, OcfAction> } = {
     versions: "",
     actions: new Map(),
@@ -123,7 +126,7 @@ export class ReplicatedDatabases {
     });
   }
 
-  /** The instances go on, and so does an agent that takes long. */
+  /** Stops the service. The instances keep running, and so does any long-running agent. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
     const work = [...this.#kept.values()].map(({ keeper }) => keeper.close());
@@ -131,11 +134,11 @@ export class ReplicatedDatabases {
     this.#pipes.close();
   }
 
-  /** Begins or ends this host's part in a database, as its record says. */
+  /** Starts or stops managing a database on this host, according to the database's record. */
   #follow(name: string): void {
     const { database, version } = this.#read(name);
     const isHere = database !== null && this.#self in database.checks;
-    // Nothing ends because of a record that cannot be read.
+    // An unreadable record is no reason to stop.
     if (isHere === this.#kept.has(name) || (database === null && version > 0)) return;
     if (!isHere) {
       this.#kept.get(name)?.keeper.close().catch((error) => this.#faults.report(error));
@@ -159,7 +162,7 @@ export class ReplicatedDatabases {
     }
   }
 
-  /** Returns what runs the instance of this host; null if its resource is not defined. */
+  /** Returns the server and agent of this host's instance; null if its resource is not defined. */
   #local(name: string, kept: Kept): LocalDatabase | null {
     const action = this.#actions().get(name);
     const engine = action === undefined ? null : engineOf(action);
@@ -248,7 +251,7 @@ export class ReplicatedDatabases {
     return this.#addressesOf(node)[0] ?? node;
   }
 
-  /** The addresses of a member, first the one for its peers. */
+  /** The addresses of a member, starting with its peer address. */
   #addressesOf(node: string): readonly string[] {
     const member = this.#parts.runtime.spec.members.find(({ name }) => name === node);
     const all = member === undefined ? [] : [member.peer, ...member.links];

@@ -23,15 +23,17 @@ export interface FormatRequest {
   readonly cluster: ClusterId;
   readonly clusterName: string;
   readonly self: NodeId;
-  /** Further disks that form one witness together with the given disk; an even number of them. */
+  /**
+   * Additional disks that form one witness together with the given disk; an even number of them.
+   */
   readonly with: readonly string[];
   /** Whether to write the labels; if false, the disks are only inspected. */
   readonly commit: boolean;
 }
 
 /**
- * The answer to a request to label a disk: what the disk contained, and the uuid of the label that
- * it has now (or would get).
+ * The response to a request to label a disk: what the disk contained, and the uuid of the label
+ * that it has now (or would get).
  */
 export interface FormatAnswer {
   readonly uuid: string;
@@ -96,7 +98,7 @@ export async function formatHere(
 async function ours(disk: Disk, path: string, ask: FormatRequest): Promise<string | null> {
   if (disk.sizeBytes < DISK_BYTES_MIN) {
     const why =
-      `"${path}" has ${disk.sizeBytes} bytes, and pentad needs at least ${DISK_BYTES_MIN}`;
+      `"${path}" has ${disk.sizeBytes} bytes, but pentad needs at least ${DISK_BYTES_MIN}`;
     throw new ProblemError("storage.unusable", why);
   }
   const content = await look(disk, path);
@@ -112,8 +114,8 @@ async function ours(disk: Disk, path: string, ask: FormatRequest): Promise<strin
 /**
  * Refuses a disk on which another cluster or program has registered a key. A registered host may
  * write to the disk, and as long as it is registered, no node can win a tie-break there.
- * Registrations survive both wiping the disk and the cluster that made them. A disk that cannot
- * report registrations counts as free of them.
+ * Registrations survive both wiping the disk and the cluster that created them. A disk that cannot
+ * report registrations is assumed to have none.
  */
 async function mustBeNobodys(
   disk: Disk,
@@ -127,7 +129,7 @@ async function mustBeNobodys(
   const [key] = classifyKeys(found.keys, { cluster, self, key: null }).strangers;
   if (key === undefined) return;
   const why =
-    `another cluster or program has registered the key 0x${key} on "${path}"; to remove it: ` +
+    `another cluster or program has registered the key 0x${key} on "${path}"; to remove it, run ` +
     `pentad storage reservations register ${path} --key 1, then clear ${path} --key 1`;
   throw new ProblemError("storage.foreign-disk", why);
 }

@@ -34,9 +34,9 @@ import { prepareWitness } from "./witness_setup.ts";
 
 /** Added to the error if a change of the witness fails halfway. */
 const STILL_VOTES =
-  "the old witness still has its vote, but the nodes no longer know its location: repeat the command";
+  "the old witness still has its vote, but the nodes no longer know its location: run the command again";
 const NO_WITNESS =
-  "the cluster has no witness now, because the old one has already been removed: repeat the command";
+  "the cluster has no witness now, because the old one has already been removed: run the command again";
 
 /** Answers the API's requests about shared disks and the witness. */
 export class SharedDisks implements StorageNode {
@@ -147,7 +147,7 @@ export class SharedDisks implements StorageNode {
     const { spec, self } = this.#runtime;
     if (place.kind === "ticket") {
       const { ticket } = place;
-      // If a later step failed, the administrator repeats the command with the same ticket, which
+      // If a later step failed, the administrator reruns the command with the same ticket, which
       // has already been used.
       if (this.#claimed?.ticket === ticket) return this.#claimed.home;
       const home = await this.#places.claim(ticket, spec, self);
@@ -155,7 +155,7 @@ export class SharedDisks implements StorageNode {
       return home;
     }
     if (place.kind === "s3") return place;
-    // Several clusters may use the same folder, so each gets a subdirectory of its own.
+    // Several clusters may use the same directory, so each gets a subdirectory of its own.
     return { kind: "folder", path: `${place.path.replace(/\/+$/, "")}/pentad-${spec.id}` };
   }
 
@@ -173,7 +173,7 @@ export class SharedDisks implements StorageNode {
     return { runtime: this.#runtime, member: this.#member };
   }
 
-  /** `rest` is what the error must add if the first step fails. */
+  /** `rest` is appended to the error if the first step fails. */
   async #change(steps: readonly (string | null)[], rest = ""): Promise<void> {
     if (this.#changing) {
       const why = "this node is already changing the witness";

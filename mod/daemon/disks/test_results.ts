@@ -1,7 +1,7 @@
 /**
  * Results of shared-disk tests, kept in the state directory: the daily self-tests of this node and
  * the tests that an administrator runs with `pentad storage check`. They are shown with the disks,
- * also after a restart.
+ * even after a restart.
  *
  * @module
  */
@@ -33,7 +33,9 @@ export class DiskTests {
   readonly #state: string;
   readonly #say: (text: string) => void;
   #past: KeptTests = { tests: [], faults: [] };
-  /** Settles when the last write of a result has ended: results are written one after the other. */
+  /**
+   * Settles when the last write of a result has finished: results are written one after the other.
+   */
   #writing: Promise<void> = Promise.resolve();
   #failed = "";
 
@@ -51,7 +53,7 @@ export class DiskTests {
   }
 
   /**
-   * Returns the daily tests that were made before the daemon started. They are for the storage
+   * Returns the daily tests that ran before the daemon started. They are for the storage
    * core, which starts at `now`.
    */
   past(now: Instant): readonly PastTest[] {

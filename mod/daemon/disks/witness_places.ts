@@ -32,7 +32,7 @@ export class WitnessPlaces implements DiskPort {
   readonly #disks: DiskPort;
   readonly #memory: string;
   /**
-   * Identifies the connections of this node to a witness. It stays the same until the daemon ends,
+   * Identifies the connections of this node to a witness. It stays the same until the daemon exits,
    * so that a new connection keeps the node's registration.
    */
   readonly #nexus = toHex(randomBytes(8));
@@ -57,9 +57,9 @@ export class WitnessPlaces implements DiskPort {
   open(path: string, done: (result: Disk | DiskFailure) => void, how?: OpenHow): void {
     const home = this.#home;
     if (home === null || homeName(home) !== path) return this.#disks.open(path, done, how);
-    // When the witness starts anew, an older copy of its content is accepted, so this node forgets
-    // the revision that it has seen. With a witness server it forgets nothing: the server decides
-    // for all nodes whether an older copy is accepted.
+    // When the witness is reinitialized, an older copy of its content is accepted, so this node
+    // forgets the revision that it has seen. With a witness server it forgets nothing: the server
+    // decides for all nodes whether an older copy is accepted.
     const forgets = how?.anew === true && home.kind !== "server";
     if (forgets && this.#forget(path)) this.#port = this.portOf(home);
     this.#port ??= this.portOf(home);
@@ -69,9 +69,9 @@ export class WitnessPlaces implements DiskPort {
         this.#opened = result;
         return done(result);
       }
-      // Nobody would ever close it, and it would go on connecting to the former witness.
+      // Otherwise nothing would ever close it, and it would keep connecting to the former witness.
       result.close();
-      done({ failure: "absent", detail: "The cluster uses another witness now" });
+      done({ failure: "absent", detail: "The cluster now uses a different witness" });
     }, how);
   }
 
@@ -99,11 +99,11 @@ export class WitnessPlaces implements DiskPort {
     throw new ProblemError("storage.witness-unfit", trial.detail);
   }
 
-  /** Returns the name of the witness to which a ticket leads. */
+  /** Returns the name of the witness that a ticket refers to. */
   ticketName(ticket: string): string {
     const parsed = parseWitnessTicket(ticket);
     if (parsed !== null) return `witness:${parsed.addresses[0] ?? ""}/${parsed.id}`;
-    const why = "the text is not a witness ticket, or a part of the ticket is missing";
+    const why = "the text is not a witness ticket, or the ticket is incomplete";
     throw new ProblemError("witness.bad-ticket", why);
   }
 

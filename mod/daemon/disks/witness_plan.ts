@@ -37,8 +37,8 @@ export interface WitnessSituation {
 export interface WitnessPlan {
   readonly steps: readonly (string | null)[];
   /**
-   * Warnings about abilities of the disk that no test has proven, or about what the cluster loses
-   * by the change.
+   * Warnings about capabilities of the disk that no test has proven, or about what the cluster
+   * loses by the change.
    */
   readonly warnings: readonly string[];
 }
@@ -110,7 +110,7 @@ function mustBeReady({ path, state, detail }: Disk): void {
   if (state !== "ready") throw unfit(`"${path}" is ${state}: ${detail}`);
 }
 
-/** Refuses a disk to which one of the voters has not written recently. */
+/** Refuses a disk that one of the voters has not written to recently. */
 function mustBeShared({ spec, self, deadMs }: WitnessSituation, { path, heard }: Disk): void {
   for (const { id, name } of voters(spec)) {
     const pulse = heard.find(({ node }) => node === id);
@@ -119,7 +119,8 @@ function mustBeShared({ spec, self, deadMs }: WitnessSituation, { path, heard }:
       ? `has not written to "${path}"`
       : `last wrote to "${path}" ${pulse.ageMs.toFixed(0)} ms ago`;
     throw unfit(
-      `"${name}" ${seen}: that node must reach the disk, and list it under "disks" in its settings`,
+      `"${name}" ${seen}: that node must be able to reach the disk, and must list it under ` +
+        `"disks" in its settings`,
     );
   }
 }
@@ -140,7 +141,7 @@ export function mustBeDecidable({ spec, self, online, writable }: WitnessSituati
 }
 
 /**
- * Refuses to replace a witness that votes with a folder that only this node reaches, because the
+ * Refuses to replace a voting witness with a directory that only this node can reach, because the
  * vote would be lost. `localTo` is the type of the file system if only this host can use it, and
  * null otherwise.
  */
@@ -154,9 +155,9 @@ export function mustKeepVote(
 ): void {
   if (localTo === null || before === after || !witnessVotes(spec)) return;
   throw unfit(
-    `"${after}" is on ${localTo}, a local file system, which the other node does not reach; ` +
-      `"${before}" keeps its vote. If the other node does reach the folder, first run pentad storage ` +
-      "witness remove",
+    `"${after}" is on ${localTo}, a local file system, which the other node cannot reach; ` +
+      `"${before}" keeps its vote. If the other node can reach the directory, first run ` +
+      "pentad storage witness remove",
   );
 }
 
@@ -172,8 +173,8 @@ export function placeWarnings(
   const said: string[] = [];
   if (localTo !== null) {
     said.push(
-      `the folder is on ${localTo}, a local file system: the other node can reach it only if this node ` +
-        "shares it, and then the witness fails whenever this node does",
+      `the directory is on ${localTo}, a local file system: the other node can reach it only ` +
+        "if this node shares it, and then the witness fails whenever this node does",
     );
   }
   if (voters(spec).length !== 2) {

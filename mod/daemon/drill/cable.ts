@@ -1,9 +1,9 @@
 /**
  * Cuts this node off from the other nodes, as if its cables were pulled: nothing more leaves or
- * arrives, and no connection is closed. Everything else on the host goes on.
+ * arrives, and no connection is closed. Everything else on the host keeps running.
  *
- * A witness on another machine, in a folder or in a bucket is out of reach, too, because it hangs on
- * the same network. A shared disk is not: it usually has a network of its own.
+ * A witness on another machine, in a folder or in a bucket is also unreachable, because it uses the
+ * same network. A shared disk stays reachable: it usually has a network of its own.
  *
  * @module
  */
@@ -21,7 +21,7 @@ import type {
 
 const CUT: DiskFailure = { failure: "io", detail: "A drill has cut this node off" };
 
-/** A connection that goes silent with a cut, and is closed at its end. */
+/** A connection that goes silent when the cable is cut, and is closed when it is restored. */
 interface Line {
   isMute: boolean;
   end(): void;
@@ -32,7 +32,7 @@ export class NodeCable {
   #isCut = false;
   readonly #lines = new Set<Line>();
 
-  /** True while nothing passes. */
+  /** True while all traffic is blocked. */
   get isCut(): boolean {
     return this.#isCut;
   }
@@ -43,15 +43,15 @@ export class NodeCable {
   }
 
   /**
-   * Lets everything pass again. Connections from before the cut have lost bytes, so they are closed,
-   * and the nodes connect anew.
+   * Restores all traffic. Connections from before the cut have lost bytes, so they are closed,
+   * and the nodes reconnect.
    */
   mend(): void {
     this.#isCut = false;
     for (const line of [...this.#lines]) if (line.isMute) line.end();
   }
 
-  /** Leads the traffic of these ports through the cable. */
+  /** Routes the traffic of these ports through the cable. */
   around<T extends Pick<Ports, "clock" | "udp" | "tcp" | "disk">>(ports: T): T {
     const { clock } = ports;
     const [udp, tcp] = [this.#udp(ports.udp), this.#tcp(ports.tcp, clock)];
@@ -111,7 +111,9 @@ export class NodeCable {
     };
   }
 
-  /** A call that nobody answers until the cable is mended or the caller gives up. */
+  /**
+   * A connection attempt that gets no response until the cable is restored or the caller gives up.
+   */
   #unanswered(events: TcpEvents, clock: ClockPort): TcpConnection {
     const line = this.#line(() => {
       if (this.#lines.delete(line)) soon(clock, () => events.onClose());
@@ -131,7 +133,7 @@ export class NodeCable {
     };
   }
 
-  /** The same witness, which answers every call with a failure while the cable is cut. */
+  /** Wraps a witness so that every call fails while the cable is cut. */
   #cabled(witness: Disk, clock: ClockPort): Disk {
     return new Proxy(witness, {
       get: (target, name) => {
@@ -148,7 +150,7 @@ export class NodeCable {
   }
 }
 
-/** Ports never answer before the call has returned. */
+/** Defers `work`, because a port must never invoke a callback before the call has returned. */
 function soon(clock: ClockPort, work: () => void): void {
   clock.timer(work).set(clock.now());
 }

@@ -1,6 +1,7 @@
 /**
- * The death of a node whose host lives on: its services end at once, and the daemon says nothing
- * more. The other nodes get no hint that it is a drill, and wait for their usual proof.
+ * Simulates a node failure while the host stays up: the node's services are killed immediately, and
+ * the daemon goes silent. The other nodes get no hint that it is a drill, and wait for their usual
+ * proof.
  *
  * @module
  */
@@ -10,9 +11,9 @@ import { pause } from "../../host/linux/process/process_tracker.ts";
 import type { Running } from "../lifecycle/running.ts";
 import type { Going } from "../lifecycle/stop.ts";
 
-/** Pause after a kill that did not end everything. */
+/** Delay before retrying a kill that left some processes running. */
 const AGAIN_MS = 1000;
-/** How often a dead node checks whether an administrator stops its daemon. */
+/** How often a dead node checks whether an administrator is stopping its daemon. */
 const LOOK_MS = 500;
 
 /** Remembers the watchdog that a node has armed. */
@@ -37,9 +38,9 @@ export class ArmedWatchdog {
 }
 
 /**
- * Ends everything that a node runs, whose cores have stopped. The watchdog is disarmed only after
- * that: if something cannot be killed, it resets the host, which the other nodes rely on. Calls
- * `done` once nothing runs any more.
+ * Kills everything that a node runs, after its cores have stopped. Only then is the watchdog
+ * disarmed: if something cannot be killed, the watchdog resets the host, as the other nodes expect.
+ * Calls `done` once nothing is left running.
  */
 export function endServices(
   { clock, process, watchdog }: Pick<Ports, "clock" | "process"> & {
@@ -62,8 +63,8 @@ export function endServices(
 }
 
 /**
- * Ends a node and its services, and resolves after `ms`; sooner if the daemon is told to stop, but
- * never before nothing runs any more.
+ * Stops a node and its services, and resolves after `ms`; sooner if the daemon is told to stop, but
+ * never while anything is still running.
  */
 export async function lieDead(
   { runtime, ports }: Pick<Running, "runtime" | "ports">,

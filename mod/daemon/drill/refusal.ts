@@ -1,10 +1,10 @@
-/** Decides on a node whether it carries out the order for a drill. Pure. @module */
+/** Decides whether a node carries out the order for a drill. Pure. @module */
 import type { Drill } from "../../base/cluster/drill.ts";
 import type { Overview } from "../../node/view.ts";
 
 /**
- * An order is this old at most. A node that was cut off reads old orders when it is back, and must not
- * die because of one.
+ * Maximum age of a drill order. A node that was cut off reads old orders when it reconnects, and
+ * must not act on them.
  */
 const AGE_MS = 60_000;
 const THERE: readonly string[] = ["online", "maintenance"];
@@ -16,12 +16,12 @@ export interface Circumstances {
   readonly now: number;
   /** True if this node is in a drill. */
   readonly isBusy: boolean;
-  /** Why nothing would start this node again after a reset; null if something would. */
+  /** Why nothing would restart this node after a reset; null if something would. */
   readonly stays: string | null;
 }
 
 /**
- * Returns why this node does not do what the order says; null if it does. The command has checked
+ * Returns why this node refuses the order; null if it accepts it. The command has checked
  * more than this, but the cluster may have changed since, and anybody can write to the file.
  */
 export function refusalOf(drill: Drill, now: Circumstances): string | null {

@@ -1,6 +1,6 @@
 /**
- * Has the scheduled rehearsal of a takeover carried out, by one node. A process of its own does it,
- * with the same command that an administrator uses: the daemon neither loads a simulator nor waits.
+ * Runs the scheduled takeover rehearsal on one node. It runs in a separate process, using the same
+ * command as an administrator would, so the daemon neither loads a simulator nor blocks.
  *
  * @module
  */
@@ -20,16 +20,19 @@ import type { Running } from "../lifecycle/running.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 
 const LOOK_MS = 60_000;
-/** After a rehearsal that could not store its result, the next one follows after this time. */
+/** Delay before the next rehearsal if the previous one could not store its result. */
 const AGAIN_MS = 3_600_000;
-/** The command has simulated a large cluster long before this. */
+/** Time limit for the command; far more than it needs to simulate even a large cluster. */
 const LIMIT_MS = 600_000;
-/** An older result was read late, or belongs to a file that was put back. */
+/** Results older than this are not logged: they were read late, or come from a restored file. */
 const NEWS_MS = 600_000;
 
 /** What {@link Rehearsals} needs from the daemon. */
 export interface RehearsalParts {
-  /** Rehearses and stores the result, as {@link runRehearsal}; returns why it failed, or null. */
+  /**
+   * Runs a rehearsal and stores the result, like {@link runRehearsal}; returns why it failed, or
+   * null.
+   */
   readonly rehearse: () => Promise<string | null>;
   readonly running: () => Pick<Running, "runtime"> | null;
   readonly recorder: Pick<Recorder, "write">;
@@ -41,7 +44,7 @@ export interface RehearsalParts {
 export class Rehearsals {
   readonly #parts: RehearsalParts;
   #lookAt = 0;
-  /** When the rehearsal took place whose result was reported last. */
+  /** Time of the last rehearsal whose result was reported. */
   #told = 0;
 
   constructor(parts: RehearsalParts) {
@@ -51,7 +54,7 @@ export class Rehearsals {
   /** Must be called every few seconds. */
   look(): void {
     const now = this.#parts.now();
-    // If the clock was set back, this node would otherwise wait for as long.
+    // If the clock was set back, this node would otherwise wait that much longer.
     if (now < this.#lookAt && this.#lookAt - now <= AGAIN_MS) return;
     this.#lookAt = now + LOOK_MS;
     const runtime = this.#parts.running()?.runtime;
@@ -67,7 +70,7 @@ export class Rehearsals {
     if (fact.fact !== "config.applied" || fact.whole) return;
     const change = fact.changes.find(({ path }) => path === SCHEDULE_FILE);
     if (change === undefined) return;
-    // Whoever changes the schedule need not wait for the next look.
+    // A change to the schedule takes effect immediately, not at the next check.
     this.#lookAt = 0;
     const last = parseSchedule(change.data)?.last ?? null;
     if (last === null || last.at === this.#told) return;
@@ -120,13 +123,13 @@ export async function runRehearsal(
 }
 
 /**
- * Lets the kernel end this process first if memory runs out: proc(5), oom_score_adj. The daemon, from
- * which it inherits that value, is never to be ended.
+ * Makes this process the first that the kernel kills if memory runs out: proc(5), oom_score_adj. It
+ * would otherwise inherit the value of the daemon, which must never be killed.
  */
 function endFirst(pid: number): void {
   try {
     Deno.writeTextFileSync(`/proc/${pid}/oom_score_adj`, "1000");
   } catch {
-    // It has ended already.
+    // The process has already exited.
   }
 }

@@ -1,7 +1,7 @@
 /**
  * A node's part in drills. It reads an order in the tree, answers there, and then dies, hangs or goes
- * silent as in a real failure. The way back is a timer on this node, or the restart of its host, so
- * it depends on neither the network nor whoever gave the order.
+ * silent as in a real failure. Recovery is triggered by a timer on this node or by the reboot of
+ * its host, so it depends on neither the network nor the client that gave the order.
  *
  * @module
  */
@@ -26,7 +26,7 @@ import { ArmedWatchdog } from "./play_dead.ts";
 import { refusalOf } from "./refusal.ts";
 
 const SYSRQ = "/proc/sysrq-trigger";
-/** Every watchdog has reset a host that has hung for this long. */
+/** Any watchdog resets a hung host within this time. */
 const RESET_MS = 30_000;
 
 /** What {@link Drills} needs from the daemon. */
@@ -35,9 +35,9 @@ export interface DrillParts {
   readonly running: () => Pick<Running, "member" | "runtime"> | null;
   readonly overview: () => Overview;
   readonly recorder: Pick<Recorder, "write">;
-  /** Ends the services of this node, and lets it return after this time. */
+  /** Kills the services of this node, and restarts the node after this time. */
   readonly playDead: (ms: number) => void;
-  /** Resets the host at once; throws if that is impossible. Tests pass in their own. */
+  /** Resets the host immediately; throws if that is impossible. Tests pass in their own. */
   readonly resetHost?: () => void;
 }
 
@@ -52,14 +52,14 @@ export class Drills {
     this.#parts = parts;
   }
 
-  /** Puts the means of a drill between the node and its host. */
+  /** Wraps the ports between the node and its host, so that a drill can inject faults. */
   around<T extends Ports>(ports: T): T {
     return { ...this.cable.around(ports), watchdog: this.watchdog.around(ports.watchdog) };
   }
 
   /** Receives every fact of the runtime. */
   onFact(fact: Fact): void {
-    // What a node reads at its start, or in a snapshot, is past.
+    // Ignore orders that are read at startup or from a snapshot: they are stale.
     if (fact.fact !== "config.applied" || fact.whole) return;
     for (const { path, data, version } of fact.changes) {
       if (path === DRILL_FILE) this.#onDrill(parseDrill(data), version);
@@ -78,7 +78,7 @@ export class Drills {
   }
 
   /**
-   * Answers an order. The answer replaces exactly this order, and a majority must store it: so an
+   * Answers an order. The answer replaces exactly this order, and a majority must store it, so an
    * order that was withdrawn, or that this node reads late, has no effect.
    */
   async #answer(drill: Drill, version: number): Promise<void> {
@@ -120,7 +120,10 @@ export class Drills {
       (this.#parts.resetHost ?? resetHost)();
     } catch (error) {
       // The watchdog resets a host whose daemon hangs.
-      this.#say(`the kernel does not reset this host, so its watchdog must: ${error}`, "ha.drill");
+      this.#say(
+        `the kernel did not reset this host, so the watchdog will have to: ${error}`,
+        "ha.drill",
+      );
       hang(Math.max(ms, RESET_MS));
     }
   }
@@ -130,7 +133,7 @@ export class Drills {
   }
 }
 
-/** Stops the thread on which the node runs, as a hung host does. */
+/** Blocks the node's thread, to simulate a hung host. */
 function hang(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
@@ -144,14 +147,16 @@ function resetHost(): void {
 }
 
 /**
- * Why nothing would start this daemon again after the watchdog or a drill has ended it; null if
- * something would. `host`: the host is reset, too.
+ * Returns why this daemon would not be restarted after the watchdog or a drill has killed it; null
+ * if it would be. `host` is true if the host is also reset.
  */
 async function restartFault(host: boolean, isArmed: boolean): Promise<string | null> {
   if (!host && !isArmed) return null;
   // systemd sets this for each run of a service: systemd.exec(5).
   const isService = systemdRuns() && Deno.env.get("INVOCATION_ID") !== undefined;
-  if (!isService) return "systemd did not start this daemon, so nothing would start it again";
+  if (!isService) return "systemd did not start this daemon, so nothing would restart it";
   const { success } = await systemctl("is-enabled", "--quiet", "pentad.service");
-  return success ? null : "systemd does not start pentad after a reboot: systemctl enable pentad";
+  return success
+    ? null
+    : "systemd does not start pentad after a reboot: run systemctl enable pentad";
 }

@@ -1,6 +1,6 @@
 /**
  * Answers queries about the history from a database file alone: that of a running node (in a
- * Worker, because some queries take long), that of a stopped node, or a backup. Errors are thrown
+ * Worker, because some queries are slow), that of a stopped node, or a backup. Errors are thrown
  * as ProblemErrors.
  *
  * @module
@@ -65,9 +65,9 @@ export function specIn(view: DatabaseView): SpecEntry | null {
 /**
  * True for files that are left out of exports and of all answers about the history. During a key
  * renewal, the key file holds the next cluster key encrypted with the previous one, so anyone who
- * has an old key and later finds that text would obtain the current key. The file of fence devices
- * holds passwords that power off hosts, the witness file holds the witness's key, and the file of
- * former clusters holds their keys. The file of notifications holds passwords of mail servers.
+ * has an old key and later finds that text would obtain the current key. The fence device file
+ * holds passwords that power off hosts, the witness file holds the witness's key, and the file that
+ * lists former clusters holds their keys. The notification file holds mail server passwords.
  */
 export function isWithheld(path: string): boolean {
   return [KEY_FILE, FENCE_FILE, WITNESS_FILE, FORMER_FILE, NOTIFICATIONS_FILE].includes(path);
@@ -101,7 +101,7 @@ export function damagedEntry(index: number, why: string): HistoryEntry {
 }
 
 /**
- * Converts a record of the database to a history entry; null if it concerns neither the path nor
+ * Converts a database record to a history entry; null if it concerns neither the path nor
  * anything below it, or is unreadable.
  */
 export function entryOf(

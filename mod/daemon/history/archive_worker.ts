@@ -1,7 +1,7 @@
 /**
  * A Worker that answers one query about the history or the hardware, or makes or restores one backup,
  * and is then terminated. Long operations (comparing trees, copying the database) delay neither heartbeats nor
- * commits, because this Worker reads the file in parallel to the database's own Worker.
+ * commits, because this Worker reads the file in parallel with the database's own Worker.
  *
  * @module
  */

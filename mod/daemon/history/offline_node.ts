@@ -134,7 +134,7 @@ export class OfflineNode implements RunningNode {
   exportTree(at: Point): Promise<ReadableStream<Uint8Array>> {
     return answered(() => {
       const pieces = exportPieces(this.#view, at);
-      // Make the first chunk here, so that an error is thrown before the answer begins.
+      // Produce the first chunk here, so that any error is thrown before the response begins.
       let next = pieces.next();
       return new ReadableStream<Uint8Array>({
         pull(controller) {
@@ -207,12 +207,12 @@ export class OfflineNode implements RunningNode {
 }
 
 function refuse(): never {
-  throw new ProblemError("node.offline", "the answer comes from files, not from a daemon");
+  throw new ProblemError("node.offline", "the data is read from files, not from a running daemon");
 }
 
 function refused(): Promise<never> {
   return Promise.reject(
-    new ProblemError("node.offline", "the answer comes from files, not from a daemon"),
+    new ProblemError("node.offline", "the data is read from files, not from a running daemon"),
   );
 }
 
@@ -220,7 +220,7 @@ function answered<T>(make: () => T): Promise<T> {
   return Promise.resolve().then(() => damaged(make));
 }
 
-/** Reports an error of SQLite or a failed checksum as damaged data, not as a bug. */
+/** Reports an SQLite error or a failed checksum as damaged data, not as a bug. */
 function damaged<T>(make: () => T): T {
   try {
     return make();

@@ -106,7 +106,7 @@ function changeEvent(record: HistoryRecord): ChangeEvent | null {
   if (transaction === null || record.problem !== "") return null;
   const { author, reason, time, operations } = transaction;
   const known = changesOf(record)?.map(pathEvent);
-  // The change was too large to be stored in full. The operations still tell what happened to each
+  // The change was too large to be stored in full. The operations still show what happened to each
   // path, and a watcher can read the new content.
   const changes = known ?? [...pathsNamed(transaction)].map((path): PathEvent => {
     const last = operations.findLast((each) =>

@@ -1,6 +1,6 @@
 /**
  * Answers the API's queries about the history of a running member. Pages of the history come from
- * the node's own database connection. Queries that may take long go to Workers, once all applied
+ * the node's own database connection. Queries that may be slow go to Workers, once all applied
  * log entries are in the database file, which the Workers read.
  *
  * @module
@@ -55,8 +55,8 @@ export class HistoryDesk {
   }
 
   /**
-   * Makes all watchers look for changes. If the node has stopped, this ends their requests, because
-   * they would not be told of the changes that the restarted node applies.
+   * Makes all watchers check for changes. If the node has stopped, this ends their requests,
+   * because they would not be notified of the changes that the restarted node applies.
    */
   wake(): void {
     this.#pages.clear();

@@ -37,7 +37,7 @@ export interface Questions {
       readonly ask: ResourceLogRequest;
       readonly spec: ClusterSpec;
       /**
-       * True if the node has stopped by itself: no process has the database open, and its disk may
+       * True if the node has shut itself down: no process has the database open, and its disk may
        * have no space for the files that SQLite creates next to it.
        */
       readonly isClosed: boolean;

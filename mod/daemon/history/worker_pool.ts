@@ -16,7 +16,7 @@ export const ASKED_MAX = 2;
 /** Maximum number of waiting queries; further ones are refused. */
 export const WAITING_MAX = 32;
 /**
- * If the reader of an export takes nothing for this long, the export ends with an error, because
+ * If the reader of an export reads nothing for this long, the export fails, because
  * other queries (and the scheduled backup) may be waiting for its Worker.
  */
 const STALL_MS = 60_000;
@@ -45,8 +45,8 @@ export class ArchivePool {
   }
 
   /**
-   * Streams an export of the tree; each chunk is made on demand. If the export is impossible, the
-   * error is thrown before the first chunk.
+   * Streams an export of the tree; each chunk is produced on demand. If the export is impossible,
+   * the error is thrown before the first chunk.
    */
   async stream(what: Questions["export"][0]): Promise<ReadableStream<Uint8Array>> {
     const session = await this.#begin();
@@ -132,7 +132,7 @@ class Session {
   }
 
   send(ask: ArchiveRequest): Promise<unknown> {
-    assert(this.#waiting === null, "Only one question is in progress at a time");
+    assert(this.#waiting === null, "Only one query is in progress at a time");
     if (this.#ended) throw new ProblemError("node.unreachable", "the daemon is stopping");
     clearTimeout(this.#resting);
     this.#waiting = Promise.withResolvers();

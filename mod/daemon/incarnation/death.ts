@@ -16,11 +16,11 @@ export interface IncarnationNote {
   readonly ended: boolean;
   /** Why the daemon gave up; null if it did not, or could no longer record the reason. */
   readonly why: string | null;
-  /** The newest unclean end of the node before this run; null if none is known. */
+  /** The most recent unclean shutdown of the node before this run; null if none is known. */
   readonly death: Death | null;
 }
 
-/** An unclean end of a node. */
+/** An unclean shutdown of a node. */
 export interface Death {
   /** When the node was last known to be alive: RFC 3339, UTC. */
   readonly at: string;
@@ -28,14 +28,14 @@ export interface Death {
   readonly ran: readonly string[];
 }
 
-/** The evidence of how a node ended. */
+/** The evidence of how a node went down. */
 export interface Traces {
   /** Boot id of the kernel that is running now. */
   readonly kernel: string;
   /** When the node was last known to be alive, in milliseconds since 1970. */
   readonly lastSeen: number;
   /**
-   * What the keeper logged shortly before the node's end and after it: one line each, without the
+   * What the keeper logged shortly before and after the node went down: one line each, without the
    * timestamp.
    */
   readonly keeper: readonly string[];
@@ -45,7 +45,7 @@ export interface Traces {
   readonly panic: string | null;
 }
 
-/** What is said if nothing on this host tells more. */
+/** The cause that is reported if this host has no further evidence. */
 export const UNKNOWN_END = "the host lost power, was reset, or its kernel crashed";
 
 /** Explains how a run of the daemon ended; null if it was stopped in an orderly way. */
@@ -92,7 +92,7 @@ export function readNote(text: string): IncarnationNote | null {
       (typeof note.why === "string" || note.why === null) && note.death !== undefined;
     return isWhole ? note as IncarnationNote : null;
   } catch {
-    // A crash can leave a partial file. The cause of that end of the node is then unknown.
+    // A crash can leave a partial file. The cause of that crash is then unknown.
     return null;
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Tells a power cut from a reset, after a host went away without a word. At each start, the daemon notes
- * how many power cycles the drives have counted, and how far the log of the management board goes. The
- * next start compares.
+ * Distinguishes a power failure from a reset after a host has gone down without warning. At each
+ * start, the daemon records the drives' power cycle counts and the position in the management
+ * board's log, and compares them with the values from the previous start.
  *
  * @module
  */
@@ -18,22 +18,26 @@ export interface PowerNote {
   readonly board: number | null;
 }
 
-/** What each event of a board says about the end of the host, the most telling one first. */
+/**
+ * The cause of the outage that each management board event indicates, the most conclusive first.
+ */
 const BOARD_CAUSES = [
-  ["overheated", "the host was too hot, and was switched off"],
+  ["overheated", "the host overheated and was switched off"],
   ["watchdog", "the watchdog of the management board reset the host"],
-  ["no-power", "the host lost its power"],
-  ["power-button", "somebody pressed the power button of the host"],
-  ["reset-button", "somebody pressed the reset button of the host"],
-  ["switched-off", "the power of the host was switched off"],
+  ["no-power", "the host lost power"],
+  ["power-button", "the host's power button was pressed"],
+  ["reset-button", "the host's reset button was pressed"],
+  ["switched-off", "the host was powered off"],
 ] as const;
 
-/** A board notes the end of a host at most this long before the node was last known to be alive. */
+/**
+ * A management board logs the outage at most this long before the node was last known to be alive.
+ */
 const EARLY_SECONDS = 60;
 
 /**
- * Says why the host went away between two starts; null if nothing shows that. The node was last known to
- * be alive `silentMs` ago; what the board recorded before that is another matter.
+ * Returns why the host went down between two starts; null if there is no evidence. The node was
+ * last known to be alive `silentMs` ago; board events from before that time are unrelated.
  */
 export function powerCause(
   before: PowerNote | null,
@@ -49,15 +53,15 @@ export function powerCause(
   if (cause !== undefined) return `${cause} (from the log of its management board)`;
   const known = Object.entries(now.cycles).filter(([id]) => Object.hasOwn(before.cycles, id));
   const more = known.filter(([id, count]) => count > (before.cycles[id] ?? 0)).length;
-  // If only some drives were without power, somebody may have replaced or moved them.
+  // If only some drives lost power, they may have been replaced or moved.
   if (known.length === 0 || (more > 0 && more < known.length)) return null;
   return more > 0
-    ? "the host lost its power or was switched off (its drives count another power cycle)"
-    : "the host was reset, or its kernel crashed, but it had power all the time (its drives count " +
-      "no other power cycle)";
+    ? "the host lost power or was switched off (its drives recorded a power cycle)"
+    : "the host was reset, or its kernel crashed, but it never lost power (its drives " +
+      "recorded no power cycle)";
 }
 
-/** Reads the note of the last start; null if there is none that can be read. */
+/** Reads the values stored at the last start; null if they are missing or unreadable. */
 export function readPowerNote(state: string): PowerNote | null {
   try {
     const note = JSON.parse(smallText(`${state}/${NAME}`)) as Partial<PowerNote> | null;
@@ -67,18 +71,21 @@ export function readPowerNote(state: string): PowerNote | null {
       (board === null || typeof board === "number");
     return isRight ? note as PowerNote : null;
   } catch {
-    // This is the first start, or the file was damaged when the host went away.
+    // This is the first start, or the file was damaged when the host went down.
     return null;
   }
 }
 
-/** Stores what the next start compares with. Without it, that start only knows less. */
+/**
+ * Stores the values for the next start to compare against. If they are lost, that start merely has
+ * less information.
+ */
 export async function writePowerNote(
   state: string,
   before: PowerNote | null,
   { cycles, board }: PowerReading,
 ): Promise<void> {
-  // If a drive or the board does not answer this time, what was known stays.
+  // If a drive or the board does not respond this time, keep the previous values.
   const note: PowerNote = {
     form: 1,
     cycles: { ...before?.cycles, ...cycles },

@@ -21,19 +21,19 @@ import { powerCause, readPowerNote, writePowerNote } from "./power.ts";
 
 const NAME = "life.json";
 /**
- * What the keeper logged longer than this before a node's end does not help to explain that end.
+ * Keeper log lines from more than this long before a node failure do not help to explain it.
  */
 const BEFORE_END_MS = 60_000;
 const LOOK_MS = 5000;
 /**
  * Maximum time that a restarted node waits for its former resources to run again, before it reports
- * on which nodes they are.
+ * where they are.
  */
 const FOLLOW_MS = 300_000;
 
 /**
- * Asks drives and management board about the power of this host; null if there are none. `since` is the
- * newest known record of the board's log.
+ * Queries the drives and the management board for this host's power history; null if there are
+ * none. `since` is the newest known record of the board's log.
  */
 export type PowerReader = (since: number | null) => Promise<PowerReading | null>;
 
@@ -48,13 +48,16 @@ export class IncarnationRecord {
   #death: Death | null = null;
   #timer: ReturnType<typeof setInterval> | undefined;
   /**
-   * True while the node still has to report where the resources run now that ran here when it died.
+   * True while the node still has to report the new location of the resources that it was running
+   * when it died.
    */
   #following = false;
   #keeperLines = 0;
-  /** True if the run before this one ended in a death. */
+  /** True if the previous run ended in a node failure. */
   #hasJustDied = false;
-  /** True once drives and management board were asked about the power of this host. */
+  /**
+   * True once the drives and the management board have been queried for this host's power history.
+   */
   #hasAskedPower = false;
 
   constructor(
@@ -69,7 +72,7 @@ export class IncarnationRecord {
     this.#recorder = recorder;
   }
 
-  /** The newest unclean end of this node; null if none is known. */
+  /** The most recent unclean shutdown of this node; null if none is known. */
   get death(): Death | null {
     return this.#death;
   }
@@ -156,8 +159,8 @@ export class IncarnationRecord {
   }
 
   /**
-   * Asks what the hardware knows about the end of the last run, and notes what the next start will compare
-   * with. It only adds to what is known, so a fault has no consequence.
+   * Queries the hardware for why the last run ended, and stores the values for the next start to
+   * compare against. This only adds detail, so a failure is harmless.
    */
   async #askPower(): Promise<void> {
     this.#hasAskedPower = true;
@@ -166,7 +169,7 @@ export class IncarnationRecord {
     if (now === null) return;
     await writePowerNote(this.#state, before, now);
     const death = this.#death;
-    // An older death was explained at an earlier start.
+    // An older failure was already explained at an earlier start.
     if (death?.why !== UNKNOWN_END || this.#note === null || !this.#hasJustDied) return;
     const why = powerCause(before, now, Date.now() - Date.parse(death.at));
     if (why === null) return;
@@ -176,7 +179,9 @@ export class IncarnationRecord {
     this.#say(`this node died, last seen alive at ${death.at}: ${why}`, "node.power");
   }
 
-  /** Reports what the keeper has done since the last check, by itself or while this daemon hung. */
+  /**
+   * Reports what the keeper has done since the last check, on its own or while this daemon hung.
+   */
   #followKeeper(): void {
     const lines = this.#keeper();
     // The keeper starts a new log when the old one becomes too long.
@@ -244,12 +249,13 @@ export class IncarnationRecord {
   }
 }
 
-/** A running daemon confirms more often than this that it is alive. */
+/** A running daemon confirms that it is alive at least once within this time. */
 const ALIVE_MS = 3 * LOOK_MS;
 
 /**
- * The death of a node that has not started again, so that it could not report it itself: an event for
- * the record in its state directory. Null if it stopped in an orderly way, or runs.
+ * Returns an event for the failure of a node that has not restarted yet, and so could not add it to
+ * the record in its state directory. Returns null if the node was stopped cleanly or is still
+ * running.
  */
 export function unreportedEnd(state: string): PastEvent | null {
   try {
@@ -258,10 +264,11 @@ export function unreportedEnd(state: string): PastEvent | null {
     const lastSeen = Deno.statSync(path).mtime?.getTime() ?? 0;
     if (note === null || note.ended || Date.now() - lastSeen < ALIVE_MS) return null;
     const at = new Date(lastSeen).toISOString();
-    const ran = note.ran.length === 0 ? "" : `; it ran ${note.ran.join(", ")}`;
+    const ran = note.ran.length === 0 ? "" : `; it was running ${note.ran.join(", ")}`;
     return {
       ...{ seq: 0, at, node: null, stream: "node", code: "node.died", args: {} },
-      text: `this node died, last seen alive at ${at}: it will say why when it starts again${ran}`,
+      text: `this node died, last seen alive at ${at}: it will report the cause when it ` +
+        `restarts${ran}`,
     };
   } catch {
     // There is no record of a run, so the node never ran.

@@ -118,7 +118,7 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
   });
 }
 
-/** Returns what makes a state machine that records its inputs; null if they are not recorded. */
+/** Returns a factory for a state machine that records its inputs; null if they are not recorded. */
 function recorded(
   { recordings, recorder }: Beginning,
   boot: BootId,

@@ -16,7 +16,7 @@ export class Belonging {
   #hasStopped = false;
 
   /**
-   * Reads the state directory. An error is ignored here, because the start of the node reports it.
+   * Reads the state directory. An error is ignored here, because the node reports it at startup.
    */
   constructor(state: string) {
     try {
@@ -49,8 +49,8 @@ export class Belonging {
   }
 
   /**
-   * Returns the error for a request to the node on the host `name`, which is a member but does not
-   * run.
+   * Returns the error for a request to the node on the host `name`, which is a member but is not
+   * running.
    */
   absence(name: string): ProblemError {
     if (this.#hasStopped) return new ProblemError("node.stopped", `"${name}" is shutting down`);

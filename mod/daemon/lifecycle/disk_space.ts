@@ -16,12 +16,12 @@ import type { Running } from "./running.ts";
 type EventLine = Parameters<Recorder["write"]>[0];
 /** How often a node that stopped because of a full disk checks for free space. */
 const LOOK_MS = 1000;
-/** After so many failed starts, the pause before the next one no longer doubles. */
+/** After this many failed starts, the pause before the next one no longer doubles. */
 const DOUBLINGS_MAX = 6;
 
 /**
- * Events that say which resources a node has stopped because it failed; no events if the resources
- * may still be running. Must be called only after the node has finished stopping them.
+ * Returns events that list which resources a node has stopped because it failed; no events if the
+ * resources may still be running. Must be called only after the node has finished stopping them.
  */
 export function endings(
   runtime: Pick<NodeRuntime, "node" | "self" | "mayRun">,
@@ -52,7 +52,7 @@ export async function outlast(
   }
   if (cutOff) return "cut off";
   // The state directory may have space although something else is full, so that each start fails
-  // again. So pause before each one, and longer after each that failed.
+  // again. Therefore pause before each start, and back off after each failure.
   let pauses = 2 ** Math.min(failures, DOUBLINGS_MAX);
   do {
     await pause(LOOK_MS);

@@ -7,7 +7,8 @@
 const LIMIT_MS = 30_000;
 
 /**
- * Asks systemd to reboot this host. Returns null if it accepted, else the reason why it did not.
+ * Asks systemd to reboot this host. Returns null if systemd accepted the request, or else the
+ * reason.
  */
 export async function rebootHost(): Promise<string | null> {
   try {

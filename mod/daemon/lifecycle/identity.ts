@@ -1,6 +1,6 @@
 /**
  * The state directory, which holds the identity of this node. Every file in it has mode 0600,
- * because whoever can read the cluster key can act as the cluster.
+ * because anyone who can read the cluster key can act as the cluster.
  *
  * `node.json` is written last when a node is created and renamed first when it leaves, each by an
  * atomic rename: a host is a member exactly when that file exists.
@@ -31,7 +31,7 @@ export interface Identity extends KeyRing {
   readonly spec: ClusterSpec;
   /**
    * The host on which the node was created. If this is absent, {@link writeIdentity} stores a
-   * description of the present host.
+   * description of the current host.
    */
   readonly machine?: Machine;
 }
@@ -68,7 +68,7 @@ export function readIdentity(directory: string): Identity | null {
   if (parsed === null) throw fault("is not JSON");
   if (parsed.format !== STATE_FORMAT) {
     throw fault(
-      `has format ${JSON.stringify(parsed.format)}, and this version reads ${STATE_FORMAT}`,
+      `has format ${JSON.stringify(parsed.format)}, but this version reads ${STATE_FORMAT}`,
     );
   }
   const { node, key, other = null, spec, machine = NO_MACHINE } = parsed;
@@ -90,9 +90,9 @@ export function readIdentity(directory: string): Identity | null {
 
 /**
  * Makes sure that only one host uses an identity: two hosts would share one vote, and each could
- * break what the other has promised. Throws `node.other-machine` if the directory was created on
- * another host, unless an administrator accepts this host as its replacement. Adds details about
- * this host that the identity file did not contain yet.
+ * break the other's promises. Throws `node.other-machine` if the directory was created on another
+ * host, unless an administrator accepts this host as its replacement. Adds details about this host
+ * that the identity file did not contain yet.
  */
 export function claimMachine(
   directory: string,
@@ -151,14 +151,14 @@ export function writeIdentity(directory: string, identity: Identity): void {
  * ended, in milliseconds since 1970.
  */
 const FORMER = /^left-(?:before-)?(\d{13})$/;
-/** With this, the names of all files of a database begin. */
+/** Common prefix of the names of all database files. */
 const DATABASE = "config.db";
 /** Maximum number of former memberships whose directories are kept. */
 const FORMER_MAX = 2;
 
 /**
- * Ends the membership: moves the old identity and database to a directory for an administrator who
- * may need them; the daemon never reads them again. Does nothing if there is neither.
+ * Ends the membership: moves the old identity and database to a separate directory, in case an
+ * administrator needs them; the daemon never reads them again. Does nothing if there is neither.
  */
 export function retireIdentity(directory: string, stamp: string): void {
   const entries = [...Deno.readDirSync(directory)].map((entry) => entry.name)
@@ -175,8 +175,8 @@ export function retireIdentity(directory: string, stamp: string): void {
 
 /**
  * Calls `make`, which creates a database and then writes the identity of its member. If there is no
- * identity afterwards, the database is deleted: the next attempt would keep it like a former
- * membership, in the place of a real one.
+ * identity afterwards, the database is deleted: otherwise the next attempt would archive it as a
+ * former membership, displacing a real one.
  */
 export async function withDatabase<T>(directory: string, make: () => Promise<T>): Promise<T> {
   try {
@@ -201,7 +201,7 @@ function dropDatabase(directory: string): void {
 
 /**
  * Deletes the directories of all but the newest former memberships, because each may take as much
- * space as the present one.
+ * space as the current one.
  */
 function dropOld(directory: string): void {
   const former = [...Deno.readDirSync(directory)].flatMap(({ name, isDirectory }) => {
@@ -221,7 +221,7 @@ function dropOld(directory: string): void {
 /**
  * Removes the local state of a node that the cluster has removed. Throws `join.files-left` if the
  * identity is still there afterwards. Other files that stay behind belong to no member; the next
- * init or join on this host moves them away.
+ * init or join on this host moves them aside.
  */
 export function endMembership(directory: string, stamp = String(Date.now())): void {
   try {

@@ -1,7 +1,7 @@
 /**
  * Stops a node in an orderly way, and lets it leave the cluster. Before a node leaves, its
- * resources move away: the cluster hears nothing from a former member, so only an administrator's
- * confirmation could release the resources that were assigned to it.
+ * resources move to other nodes: the cluster hears nothing from a former member, so only an
+ * administrator's confirmation could release the resources that were assigned to it.
  *
  * @module
  */
@@ -53,10 +53,10 @@ function drain(runtime: NodeRuntime, how: ShutdownHow = "stop"): Promise<void> {
 }
 
 /**
- * Prepares a node for the end of its daemon. Returns true if the resources keep running because
- * another daemon follows at once. To the cluster, such a restart looks like a crash from which the
- * next daemon recovers in time, so nothing is stopped, and no clean-shutdown marker is written,
- * because it would be false. If no daemon follows, the keeper stops the resources when the last
+ * Prepares a node for its daemon to exit. Returns true if the resources keep running because
+ * another daemon starts immediately. To the cluster, such a restart looks like a crash from which
+ * the next daemon recovers in time, so nothing is stopped, and no clean-shutdown marker is written,
+ * because it would be false. If no new daemon starts, the keeper stops the resources when the last
  * lease that it knows of expires. A leader hands over the leadership first, so that no election is
  * needed.
  */
@@ -82,12 +82,12 @@ interface GoingNode {
 
 /**
  * Withdraws the HA commands of a failed leave. Returns what an administrator still has to do, or ""
- * if that is nothing.
+ * if there is nothing to do.
  */
 export type Stay = () => Promise<string>;
 
 /**
- * The {@link Stay} function for a leave that has given no commands: there is nothing to withdraw.
+ * The {@link Stay} function for a leave that has issued no commands: there is nothing to withdraw.
  */
 function stays(): Promise<string> {
   return Promise.resolve("");
@@ -151,13 +151,13 @@ function mustBeLetGo({ spec, self, node, board }: NodeRuntime): void {
   const online = stay.filter(({ id }) => board.view?.online.includes(id) === true).length;
   const needed = Math.floor(stay.length / 2) + 1;
   if (online >= needed) return;
-  const why = `without this node, the cluster needs ${needed} voters online, and has ${online}`;
+  const why = `without this node, the cluster needs ${needed} voters online, but has ${online}`;
   throw new ProblemError("config.unsafe-membership", why);
 }
 
 /**
- * Waits until this node hears a majority, for as long as a peer may be silent before it counts as
- * dead. A node that has just started has not heard from any peer yet.
+ * Waits until this node hears from a majority, for as long as a peer may be silent before it counts
+ * as dead. A node that has just started has not heard from any peer yet.
  */
 async function firstHeard({ node, spec }: NodeRuntime): Promise<void> {
   const { deadMs, beatMs } = timingOf(spec.profile);
@@ -167,7 +167,7 @@ async function firstHeard({ node, spec }: NodeRuntime): Promise<void> {
   }
 }
 
-/** Adds to an error what an administrator still has to do. */
+/** Appends the administrator's remaining steps to an error. */
 export function withRest(error: unknown, rest: string): unknown {
   if (rest === "" || !(error instanceof ProblemError)) return error;
   const { code, why } = error.problem;
@@ -225,7 +225,7 @@ async function emptied(runtime: NodeRuntime): Promise<void> {
   }
 }
 
-/** Names the resources that are still on a node, and why they are. */
+/** Names the resources that are still on a node, each with the reason. */
 export function whatStays(view: Pick<HaView, "resources">, self: NodeId): string {
   const stay = busyOn(view, self).map(({ id, reason }) => reason.includes(id) ? reason : id);
   return firstOf(stay, NAMED_MAX, "; ") || "resources are still stopping";

@@ -1,4 +1,4 @@
-/** A running member and the services that answer the API for it. @module */
+/** A running member and the services that serve the API for it. @module */
 import type { ChangeRequest } from "../../api/node/running_node.ts";
 import type { Settings } from "../../base/settings.ts";
 import { DATABASE_NAME } from "../../host/linux/database/port.ts";
@@ -60,7 +60,7 @@ export interface RunningParts extends Pick<Running, "runtime" | "ports" | "tests
   readonly recorder: Recorder;
 }
 
-/** Creates the services that answer the API for a runtime. */
+/** Creates the services that serve the API for a runtime. */
 export function surround(parts: RunningParts): Running {
   const { runtime, ports, identity, settings, pool, recorder, tests } = parts;
   const database = `${settings.state}/${DATABASE_NAME}`;

@@ -1,6 +1,6 @@
 /**
  * Detects when something blocks the thread that sends heartbeats and renews the lease, and names
- * the cause. Code that may take long reports its duration; the watch itself only notices that its
+ * the cause. Code that may be slow reports its duration; the watch itself only notices that its
  * regular check runs late.
  *
  * @module
@@ -36,7 +36,7 @@ export class ThreadWatch {
   #waitedMs: Millis | null;
   #longest: { readonly what: string; readonly ms: Millis } | null = null;
   #told: { readonly at: Millis; readonly ms: Millis } | null = null;
-  /** The newest reported stall; null if there was none. */
+  /** The last reported stall; null if there was none. */
   last: StallStatus | null = null;
 
   constructor(options: ThreadWatchOptions) {
@@ -46,7 +46,7 @@ export class ThreadWatch {
   }
 
   /**
-   * Called after a task that may take long: `what` describes the task, and `ms` is how long it
+   * Called after a potentially slow task: `what` describes the task, and `ms` is how long it
    * took.
    */
   note(what: string, ms: Millis): void {
@@ -80,7 +80,7 @@ function causeOf(
   longest: { readonly what: string; readonly ms: Millis } | null,
 ): string {
   if (starvedMs > heldMs / 2) {
-    return `for ${formatMillis(starvedMs)} of that time, the process was waiting for a processor`;
+    return `for ${formatMillis(starvedMs)} of that time, the process was waiting for a CPU`;
   }
   if (longest === null) return "the host was suspended, or the process was stopped";
   return `${longest.what} took ${formatMillis(longest.ms)}`;

@@ -1,6 +1,6 @@
 /**
- * Finds out why the daemon is told to stop, from systemd's list of jobs (`systemctl list-jobs`, see
- * systemctl(1)): SIGTERM alone does not distinguish a reboot from an upgrade of the program.
+ * Determines why the daemon is being stopped, from systemd's list of jobs (`systemctl list-jobs`,
+ * see systemctl(1)): SIGTERM alone does not distinguish a reboot from an upgrade of the program.
  *
  * @module
  */
@@ -12,8 +12,8 @@ const REBOOTS: readonly string[] = ["reboot.target", "kexec.target", "soft-reboo
 const GOES: readonly string[] = ["poweroff.target", "halt.target"];
 
 /**
- * Asks systemd why the daemon is told to stop. Returns `stop` if systemd is not running or does not
- * answer in time.
+ * Asks systemd why the daemon is being stopped. Returns `stop` if systemd is not running or does
+ * not answer in time.
  */
 export async function whyStopped(): Promise<ShutdownHow> {
   try {

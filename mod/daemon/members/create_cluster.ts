@@ -1,4 +1,4 @@
-/** Makes the spec of a new cluster with a single node. @module */
+/** Creates the spec of a new cluster with a single node. @module */
 import type { InitOptions } from "../../api/node/running_node.ts";
 import { toHex } from "../../base/codec/bytes.ts";
 import { type ClusterSpec, specFault } from "../../base/cluster/cluster.ts";
@@ -12,7 +12,7 @@ export const FOUNDER = nodeId(1);
 
 const ID_BYTES = 16;
 
-/** Makes the spec of a new cluster. Throws a ProblemError if the spec would be invalid. */
+/** Creates the spec of a new cluster. Throws a ProblemError if the spec would be invalid. */
 export function firstSpec({ name, links, peer }: Settings, ask: InitOptions): ClusterSpec {
   if (!isNodeName(ask.name)) {
     throw new ProblemError("api.bad-request", `the cluster name "${ask.name}" is not a DNS label`);

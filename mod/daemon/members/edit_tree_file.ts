@@ -39,13 +39,13 @@ export async function editFile(
     if (outcome.ok) return;
     const { code, why } = outcome.problem;
     if (code !== "config.version-mismatch" || tries >= TRIES_MAX) throw new ProblemError(code, why);
-    // The other's change may not have reached this node's tree yet.
+    // The other writer's change may not have reached this node's tree yet.
     await member.barrier();
   }
 }
 
 /**
- * Replaces a file if it still has this version; returns false if it has another one. Throws a
+ * Replaces a file if it still has this version; returns false if the version differs. Throws a
  * ProblemError if the outcome is unknown, or if there is no majority.
  */
 export async function replaceFile(
@@ -67,9 +67,9 @@ export async function replaceFile(
 }
 
 /**
- * Turns an edit of text into an edit of bytes. People also write to these files, in any encoding: if
- * the bytes are not UTF-8, `edit` receives one character for each byte, so that it still finds its
- * own lines and all others stay as they are. So it may add only ASCII.
+ * Turns an edit of text into an edit of bytes. Users also write to these files, in any encoding. If
+ * the bytes are not UTF-8, `edit` receives one character per byte, so that it can still find its
+ * own lines while all other lines stay unchanged. For this reason, it may add only ASCII.
  */
 export function inText(edit: (text: string) => string | null): FileEdit["edit"] {
   return (bytes) => {

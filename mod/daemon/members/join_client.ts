@@ -42,7 +42,7 @@ export async function joinCluster(
     if (decoded.spec.id !== ticket.cluster) {
       throw new ProblemError(
         "join.refused",
-        `"${peer}" does not belong to the cluster of the ticket`,
+        `"${peer}" does not belong to the cluster that issued the ticket`,
       );
     }
     return { node: decoded.node, clusterKey: decoded.clusterKey, spec: decoded.spec };

@@ -1,6 +1,7 @@
 /**
  * Renews the cluster key. Each call checks the progress once and starts the next stage if all
- * members have completed the current one. Any member can continue a renewal that another one began.
+ * members have completed the current one. Any member can continue a renewal that another member
+ * started.
  *
  * @module
  */
@@ -80,7 +81,7 @@ export class KeyRenewal {
    */
   async #cancel({ stage }: KeyNote): Promise<RenewKeyAnswer> {
     if (stage !== "offer") {
-      throw new ProblemError("join.key-in-use", "members already encrypt with the new key");
+      throw new ProblemError("join.key-in-use", "members are already encrypting with the new key");
     }
     const { clusterKey } = this.#runtime.node.join.keys;
     return await this.#write(doneNote(keyId(clusterKey)));

@@ -71,7 +71,7 @@ export class Membership implements MembershipNode {
     // Meanwhile the manager may have placed a resource there. Once the node is removed, only an
     // administrator's confirmation could release that resource.
     await this.#member.changeSpec({ change: "remove", node }, async () => {
-      // Without a majority, the removal fails too, and tells the reason.
+      // Without a majority, the removal fails too, and reports the reason.
       await this.#member.barrier().catch(() => {});
       this.#mustBeIdle(name, node);
     });
@@ -82,7 +82,7 @@ export class Membership implements MembershipNode {
     const [disk] = disksWith(this.#runtime.node.config, name);
     if (disk !== undefined) {
       const why =
-        `the disk ${disk} has a copy on "${name}": pentad disk move ${disk} --from ${name}`;
+        `the disk ${disk} has a copy on "${name}": run pentad disk move ${disk} --from ${name}`;
       throw new ProblemError("config.member-in-use", why);
     }
     const { resources, nodes } = this.#runtime.node.ha.view();
@@ -90,7 +90,7 @@ export class Membership implements MembershipNode {
     const busy = resources.filter((each) => each.node === node && each.state !== "stopped");
     if (busy.length === 0 || dead) return;
     const ids = busy.map(({ id }) => id).join(", ");
-    throw new ProblemError("config.member-in-use", `"${name}" has ${ids}`);
+    throw new ProblemError("config.member-in-use", `"${name}" still has ${ids}`);
   }
 
   async changeProfile(profile: ProfileName): Promise<void> {
@@ -101,7 +101,7 @@ export class Membership implements MembershipNode {
     });
   }
 
-  /** Throws unless all members are online, and can shorten their leases while they run. */
+  /** Throws unless all members are online and can shorten their leases at runtime. */
   #mustAllFollow(): void {
     const { spec, board, node } = this.#runtime;
     for (const { node: id, isUpgraded } of node.heartbeat.view().peers) {
@@ -115,7 +115,7 @@ export class Membership implements MembershipNode {
   async transferLead(name: string | null): Promise<string> {
     const to = name === null ? null : this.#member.idOf(name);
     const fact = await this.#member.ask((tag) => ({ request: "config.transfer", tag, to }));
-    assert(fact.fact === "config.outcome", "The answer to a transfer is an outcome");
+    assert(fact.fact === "config.outcome", "A leadership transfer returns an outcome");
     const { outcome } = fact;
     if (!outcome.ok) throw new ProblemError(outcome.problem.code, outcome.problem.why);
     const { leader } = this.#runtime.node.config.view();
@@ -133,7 +133,7 @@ export class Membership implements MembershipNode {
       time: Math.floor(Date.now() / 1000),
     };
     const fact = await this.#member.ask((tag) => ({ request: "config.force-single", tag, ask }));
-    assert(fact.fact === "config.forced", "The answer to a request to continue alone is a report");
+    assert(fact.fact === "config.forced", "A request to continue alone returns a report");
     const { problem, report, index } = fact;
     if (problem !== null) throw new ProblemError(problem.code, problem.why);
     return { done: index !== null, report };

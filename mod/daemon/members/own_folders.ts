@@ -1,6 +1,7 @@
 /**
- * Creates the directories to which the links of the mounted tree point (`local`, `qemu-server`,
- * `lxc`), so that the definition of a new member's first guest can simply be written there.
+ * Creates the directories that the symbolic links in the mounted tree point to (`local`,
+ * `qemu-server`, `lxc`), so that the definition of a new member's first guest can simply be written
+ * there.
  *
  * @module
  */
@@ -19,7 +20,7 @@ const NEWS: readonly Fact["fact"][] = ["config.position", "config.spec", "heartb
 /** Creates the directories of this node once it can write, and again if it is renamed. */
 export class OwnFolders {
   readonly #parts: TreeParts;
-  /** The name for which nothing is left to do. */
+  /** The node name for which the directories have already been created. */
   #done: string | null = null;
   #tries = 0;
   #busy = false;
@@ -35,7 +36,7 @@ export class OwnFolders {
     const name = memberOf(spec, self)?.name;
     if (name === undefined || name === this.#done || !node.config.view().quorate) return;
     this.#busy = true;
-    // After a failure, the next attempt follows the next of these facts.
+    // After a failure, retry when the next of these facts arrives.
     this.#make(name).catch(() => false).then((made) => {
       this.#busy = false;
       this.#tries++;

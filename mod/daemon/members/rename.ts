@@ -1,5 +1,5 @@
 /**
- * Changes the name or the addresses of a member. Files of the tree refer to a node by its name, so
+ * Changes the name or the addresses of a member. Files in the tree refer to a node by its name, so
  * a name can change only while no file uses it. Each daemon listens on the addresses in its own
  * settings, so it is the daemon itself that reports them.
  *
@@ -46,7 +46,7 @@ export async function renameMember(
   const { out } = runtime.node.ha.view();
   const taken = runtime.spec.members.some((each) => each.name === to && each.id !== node) ||
     out.some((each) => each.name === to);
-  if (taken) throw refuse(`a node is already called "${to}"`);
+  if (taken) throw refuse(`a node named "${to}" already exists`);
   const [first] = references(runtime, node, name);
   if (first !== undefined) throw refuse(first);
   const folder = `nodes/${name}`;
@@ -63,7 +63,7 @@ export async function renameMember(
   await sweep(member, [{ path: folder }, ...found].map(({ path }) => path));
 }
 
-/** Lists what in the cluster refers to a node, as parts of an error message. */
+/** Lists everything in the cluster that refers to a node, as parts of an error message. */
 function references({ node: { ha, config } }: NodeRuntime, node: NodeId, name: string): string[] {
   const busy = ha.view().resources.filter((each) => each.node === node && each.state !== "stopped");
   const found: string[] = [];
@@ -84,7 +84,7 @@ function references({ node: { ha, config } }: NodeRuntime, node: NodeId, name: s
   return found;
 }
 
-/** The names of the disks of which a node has a copy. */
+/** The names of the disks that have a copy on a node. */
 export function disksWith(
   config: Pick<NodeRuntime["node"]["config"], "list" | "read">,
   node: string,
@@ -160,8 +160,8 @@ export async function readdressMember(
   }
   if (ask?.acceptCutOff === false && board.members.get(node)?.state === "online") {
     const why =
-      `"${known.name}" is online at its old addresses, and the change cuts that node off until it ` +
-      "restarts with the new ones; --accept-risk=cut-off allows that";
+      `"${known.name}" is online at its old addresses, and the change would cut it off until it ` +
+      "restarts with the new ones; use --accept-risk=cut-off to allow that";
     throw refuse(why);
   }
   await member.changeSpec({ change: "readdress", node, links, peer });

@@ -33,7 +33,7 @@ export class Tickets implements TicketNode {
       secret,
       validMs: minutes * 60_000,
     }));
-    assert(fact.fact === "join.ticket", "The answer to an invitation is a ticket");
+    assert(fact.fact === "join.ticket", "An invitation returns a ticket");
     const { ticket } = fact;
     const id = parseTicket(ticket)?.id.slice(0, 8);
     assert(id !== undefined, "A new ticket can be parsed");
@@ -46,7 +46,7 @@ export class Tickets implements TicketNode {
 
   async revoke(id: string): Promise<TicketState> {
     const fact = await this.#member.ask((tag) => ({ request: "join.revoke", tag, id }));
-    assert(fact.fact === "join.revoked", "The answer to a revocation is a list of tickets");
+    assert(fact.fact === "join.revoked", "A revocation returns a list of tickets");
     const [ticket] = fact.tickets;
     if (ticket !== undefined) return ticket;
     throw new ProblemError(

@@ -1,6 +1,6 @@
 /**
- * Logs when an interface of this host loses its carrier, and when it is back: the cause of a silence
- * is then on record, and not only its effect. Pure.
+ * Logs when an interface of this host loses or regains its carrier, so that the cause of missing
+ * heartbeats is on record, not just the effect. Pure.
  *
  * @module
  */

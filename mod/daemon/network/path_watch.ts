@@ -26,7 +26,7 @@ export interface PathWatchParts {
 
 /**
  * Measures how large the packets on each path may be. A measurement starts when a caller asks for
- * the result and the last one is old; the caller gets the old result at once.
+ * the result and the last one is old; the caller gets the old result immediately.
  */
 export class PathWatch {
   readonly #parts: PathWatchParts;

@@ -1,5 +1,5 @@
 /**
- * Copies what the node exchanges with other nodes and with disks to everybody who captures it. A reader
+ * Copies the node's traffic with other nodes and with disks to every capture client. A reader
  * that is too slow loses messages, and is told how many; the node never waits.
  *
  * @module
@@ -22,9 +22,9 @@ import type { NodeRuntime, Tap } from "../../runtime/mod.ts";
 
 /** Maximum number of captures at the same time. */
 export const CAPTURES_MAX = 4;
-/** Maximum size and number of the messages that wait for one reader; the oldest ones give way. */
+/** Maximum size and number of the messages queued for one reader; the oldest are dropped first. */
 const [QUEUED_BYTES_MAX, QUEUED_MAX] = [8 * 1024 * 1024, 16_384];
-/** Maximum number of reads on disks whose answers are awaited. */
+/** Maximum number of outstanding disk reads. */
 const READS_MAX = 1024;
 
 type End = Exchange["from"];
@@ -35,7 +35,7 @@ export class Captures implements Tap {
   readonly #runtime: NodeRuntime;
   readonly #disks: readonly string[];
   readonly #readers = new Set<Reader>();
-  /** Offsets of the reads in progress, by tag: an answer does not repeat its offset. */
+  /** Offsets of the reads in progress, by tag: a response does not include the offset. */
   readonly #reads = new Map<number, number>();
 
   constructor(runtime: NodeRuntime, disks: readonly string[]) {
@@ -43,7 +43,7 @@ export class Captures implements Tap {
     this.#disks = disks;
   }
 
-  /** Begins a capture: a stream of encoded exchanges. It ends when the reader cancels it. */
+  /** Starts a capture: a stream of encoded exchanges. It ends when the reader cancels it. */
   open(): ReadableStream<Uint8Array> {
     if (this.#readers.size >= CAPTURES_MAX) {
       throw new ProblemError("api.busy", `${CAPTURES_MAX} captures are already in progress`);
@@ -64,7 +64,7 @@ export class Captures implements Tap {
     }, { highWaterMark: 0 });
   }
 
-  /** Ends all captures, because the node ends. */
+  /** Ends all captures, because the node is stopping. */
   close(): void {
     this.#runtime.tap = null;
     for (const reader of this.#readers) reader.end();
@@ -159,7 +159,7 @@ export class Captures implements Tap {
   }
 }
 
-/** What one reader has not read yet. */
+/** The queue of unread messages for one reader. */
 class Reader {
   readonly #queue: Uint8Array[] = [];
   #bytes = 0;

@@ -1,7 +1,7 @@
 /**
- * Writes the important events to the event record, so that they outlast the daemon and the host.
- * Nothing waits for that: events queue in memory, one write at a time is in progress, and if the
- * disk hangs, the oldest queued events are dropped.
+ * Writes the important events to the event record, so that they survive a daemon restart or a
+ * reboot. Nothing waits for these writes: events queue in memory, one write at a time is in
+ * progress, and if the disk hangs, the oldest queued events are dropped.
  *
  * @module
  */
@@ -13,15 +13,15 @@ import { type Entry, type RingFile, RingWriter } from "./ring_writer.ts";
 
 /** Name of the record in the state directory. */
 export const RECORD_FILE = "events.ring";
-/** Size of the record: that of a quiet cluster then covers some months. */
+/** Size of the record; enough for several months in a quiet cluster. */
 const BYTES_MAX = 64 * 1024 * 1024;
-/** On a small disk, the record takes at most this part of it. */
+/** On a small disk, the record takes at most this fraction of the space. */
 const DISK_SHARE = 1 / 64;
 const QUEUE_MAX = 4096;
 /** Events within this time are written together. */
 const GATHER_MS: Millis = 500;
 export const SAMPLE_MS: Millis = 10_000;
-/** After a failed write, the next attempt follows after this time. */
+/** Delay before a failed write is retried. */
 const AGAIN_MS: Millis = 30_000;
 /** How long an orderly stop waits for the last events. */
 const CLOSE_MS: Millis = 1000;
@@ -49,7 +49,7 @@ export class EventRecord {
 
   /**
    * Records an event. Transactions are left out: they have a history of their own, and there may be
-   * thousands in a second.
+   * thousands per second.
    */
   note(told: Told): void {
     if (told.stream === "config" && told.code === null) return;
@@ -63,7 +63,7 @@ export class EventRecord {
     await this.#write();
   }
 
-  /** Writes what is left, unless the disk hangs, and ends the record. */
+  /** Writes what is left, unless the disk hangs, and closes the record. */
   async close(): Promise<void> {
     let late: ReturnType<typeof setTimeout> | undefined;
     const limit = new Promise<void>((resolve) => late = setTimeout(resolve, CLOSE_MS));

@@ -1,8 +1,8 @@
 /**
  * The format of the event record: a file that is used as a ring, in segments of a fixed size. Each
- * segment begins with a frame, and further frames follow it without a gap. Old frames behind the
- * newest one of a segment are recognized by their numbers, so nothing that is stored is ever written
- * again, and a torn write costs only itself. Pure.
+ * segment begins with a frame, and further frames follow it without a gap. Stale frames after the
+ * newest frame of a segment are recognized by their sequence numbers, so stored frames are never
+ * rewritten, and a torn write loses only its own data. Pure.
  *
  * @module
  */

@@ -1,7 +1,8 @@
 /**
- * The last words of a node: its newest trouble, encrypted, which the storage core leaves on the shared
- * disks or the witness when the lease runs short. Also records those of others, and, after its return,
- * its own: if its disk was the trouble, its record lacks them.
+ * A node's last words are its most recent trouble events, encrypted. The storage core writes them
+ * to the shared disks or the witness when the lease is about to expire. This module also records
+ * the last words of other nodes and, after a restart, the node's own: if its disk had failed, those
+ * events are missing from its record.
  *
  * @module
  */
@@ -26,7 +27,7 @@ function wordsKeys(ring: KeyRing): readonly Uint8Array[] {
   return keysOf(ring).map((key) => deriveKey(key, "pentad last words"));
 }
 
-/** What is needed to leave and read last words. */
+/** What is needed to write and read last words. */
 export interface LastWordsParts {
   readonly trouble: SharedTrouble;
   readonly keys: KeyRing;
@@ -38,7 +39,10 @@ export interface LastWordsParts {
   readonly past: (ask: PastEventsRequest) => Promise<PastEvents>;
 }
 
-/** Gives the storage core the words to leave, and takes those that it finds. */
+/**
+ * Passes this node's last words to the storage core, and records the last words that the core
+ * finds.
+ */
 export class LastWords {
   readonly #parts: LastWordsParts;
   #keys: readonly Uint8Array[];
@@ -51,8 +55,8 @@ export class LastWords {
   }
 
   /**
-   * Must be called once the node is ready, and then for all news. Trouble that comes at once goes to
-   * the storage core together.
+   * Must be called once the node is ready, and then after each new trouble event. Events that
+   * arrive together are passed to the storage core in one batch.
    */
   renew(): void {
     if (this.#isDue) return;
@@ -89,7 +93,7 @@ export class LastWords {
   }
 }
 
-/** Encrypts words, because the disk or the witness may belong to somebody else. */
+/** Encrypts last words, because the disk or the witness may belong to a third party. */
 function sealed(words: Uint8Array, key: Uint8Array, nonce: Uint8Array): Uint8Array {
   return concat(nonce, seal({ key, nonce, clear: CLEAR }, words));
 }

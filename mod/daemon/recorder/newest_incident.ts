@@ -1,9 +1,13 @@
-/** Follows the newest incident, so that `pentad status` can name it without reading a file. @module */
+/**
+ * Tracks the latest incident, so that `pentad status` can name it without reading a file.
+ *
+ * @module
+ */
 import { incidentsIn, isTelling, summaryOf } from "../../explain/mod.ts";
 import type { IncidentStatus } from "../../node/view.ts";
 import { pastEventOf, type Told } from "./recorded_event.ts";
 
-/** Maximum number of events that are remembered for it. */
+/** Maximum number of events that are kept for the incident. */
 const EVENTS_MAX = 256;
 
 /** The newest incident since this daemon started. */
@@ -13,7 +17,7 @@ export class NewestIncident {
   #isCurrent = true;
   #status: IncidentStatus | null = null;
 
-  /** Takes an important event; this costs little, because nobody may ever ask for the incident. */
+  /** Adds an important event. This is kept cheap, because the incident may never be requested. */
   note(told: Told, ms = Date.now()): void {
     if (!isTelling(told.code)) return;
     this.#events.push({ told, seq: ++this.#seq, ms });

@@ -1,4 +1,4 @@
-/** Reads the record of a node, whether it runs or not. @module */
+/** Reads the record of a node, whether or not it is running. @module */
 import type { PastEvents, PastEventsRequest } from "../../api/node/running_node.ts";
 import { type LatenessSample, type ProvenTiming, provenTiming } from "../../explain/mod.ts";
 import type { PastEvent } from "../../node/view.ts";
@@ -19,7 +19,7 @@ export function pastEvents(state: string, { limit, ...range }: PastEventsRequest
   return { events: events.reverse(), more: false };
 }
 
-/** Judges the timing profiles by the heartbeats that were recorded since a time. */
+/** Evaluates the timing profiles against the heartbeats recorded since `from`. */
 export function pastTiming(state: string, from: number): ProvenTiming {
   return provenTiming(latenessIn(state, from));
 }

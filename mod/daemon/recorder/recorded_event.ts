@@ -45,7 +45,7 @@ export function wholeText({ text, because }: Told): string {
   return withReason(text, because).slice(0, TEXT_MAX);
 }
 
-/** Encodes a sample: what would show that trouble was coming. */
+/** Encodes a sample: the values that could give early warning of trouble. */
 export function encodeSample(
   { guard, nodes, config, quorate }: Overview,
   late?: SampleLine["late"],
@@ -62,7 +62,7 @@ export function encodeSample(
   return encodeText(JSON.stringify({ sample }));
 }
 
-/** Decodes what a sample says about late heartbeats; null if the frame says nothing about them. */
+/** Decodes a sample's data on late heartbeats; null if the frame has none. */
 export function readLateness({ content }: Frame): SampleLine["late"] | null {
   const { late } = (objectIn(content).sample ?? {}) as { readonly late?: unknown };
   if (!Array.isArray(late)) return null;

@@ -19,7 +19,10 @@ export class RecordingFile {
   #isWriting = false;
   #isOver = false;
 
-  /** Throws Deno's error if the file cannot be created. `tell` reports that the recording ends. */
+  /**
+   * Throws Deno's error if the file cannot be created. `tell` reports that the recording has
+   * stopped.
+   */
   constructor(path: string, tell: (text: string) => void) {
     this.#tell = tell;
     // The inputs of a node include its keys.
@@ -58,6 +61,6 @@ export class RecordingFile {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#queue = [];
-    this.#tell(`the recording of this node's inputs ended: ${why}`);
+    this.#tell(`the recording of this node's inputs stopped: ${why}`);
   }
 }

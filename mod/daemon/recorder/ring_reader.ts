@@ -1,6 +1,7 @@
 /**
  * Reads the event record, from the newest event to older ones. Runs in a Worker or in a command,
- * never on the node's thread. The file may belong to a node that is dead, or be written meanwhile.
+ * never on the node's thread. The file may belong to a dead node, or may be written to
+ * concurrently.
  *
  * @module
  */
@@ -18,7 +19,8 @@ export interface FrameRange {
 export function* framesOf(file: Deno.FsFile, range: FrameRange): Generator<Frame> {
   const heads = headsOf(file);
   for (const [at, head] of heads.entries()) {
-    // Clocks can be set back, so the next segment's first frame only roughly ends this one.
+    // Clocks can be set back, so the next segment's first frame is only an approximate upper bound
+    // for the times in this segment.
     const end = (heads[at - 1]?.ms ?? Infinity) + CLOCK_MS;
     if (head.seq >= range.below || head.ms - CLOCK_MS > range.to || end < range.from) continue;
     const { frames } = framesIn(readAt(file, head.at, SEGMENT_BYTES));

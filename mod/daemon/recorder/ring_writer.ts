@@ -1,7 +1,7 @@
 /**
  * Appends frames to the event record. The file grows piece by piece up to its maximum, and each
- * piece is filled with zeros first: so there is room for the next events even if the disk is full by
- * then. If the file cannot grow, the oldest events give way.
+ * piece is filled with zeros first, so there is room for the next events even if the disk is full
+ * by then. If the file cannot grow, the oldest events are overwritten.
  *
  * @module
  */
@@ -26,7 +26,7 @@ export interface Entry {
   readonly content: Uint8Array;
 }
 
-/** The end of the record, behind which the next frame is written. */
+/** Tracks the end of the record, and appends frames there. */
 export class RingWriter {
   readonly #file: RingFile;
   readonly #bytesMax: number;
@@ -77,7 +77,7 @@ export class RingWriter {
       const room = SEGMENT_BYTES - this.#at % SEGMENT_BYTES;
       const isFull = this.#at >= this.#size || frame.length > room;
       if (isFull) {
-        // deno-lint-ignore no-await-in-loop -- frames are written in their order
+        // deno-lint-ignore no-await-in-loop -- frames are written in order
         await write();
         // deno-lint-ignore no-await-in-loop -- only the next segment shows where the rest belongs
         [start, frames] = [this.#at = await this.#nextSegment(), []];

@@ -1,9 +1,9 @@
 /**
- * Tells the other members about this node's trouble, and records theirs. So every node can explain an
- * incident whose cause only one of them saw, such as a cable that came loose.
+ * Reports this node's trouble events to the other members, and records theirs. This lets every node
+ * explain an incident whose cause was visible to only one node, such as a loose cable.
  *
- * A message is sent at once. To a member that is out of reach then, the newest events are sent when it
- * is connected again; it skips those that it knows.
+ * Each event is sent immediately. A member that is unreachable at the time receives the newest
+ * events when it reconnects, and skips those that it already has.
  *
  * @module
  */
@@ -23,14 +23,17 @@ import { type Told, wholeText } from "./recorded_event.ts";
 
 /** Maximum number of values in an event, and their length in characters. */
 const [ARGS_MAX, ARG_MAX] = [8, 100];
-/** As many events as one message can hold within this time are a flood. */
+/** If enough events to fill one message occur within this time, they count as a flood. */
 const FLOOD_MS = 10_000;
-/** What is older is no news to a member that was out of reach: 24 hours. */
+/** Older events are not sent to a member that reconnects: 24 hours. */
 const NEWS_MS = 24 * 60 * 60 * 1000;
 
 /** How many events the last words of a node contain. */
 const WORDS_MAX = 8;
-/** An event that a node recorded itself has the same code, and nearly the same time. */
+/**
+ * An event counts as already recorded if one with the same code was recorded within this time of
+ * it.
+ */
 const SAME_MS = 2000;
 
 /** The last words of a member, and where they were found. */
@@ -38,7 +41,7 @@ export interface FoundWords {
   readonly member: Pick<Member, "id" | "name">;
   readonly words: Uint8Array;
   readonly place: "disk" | "witness";
-  /** What this node has recorded already about that member. */
+  /** What this node has already recorded about that member. */
   readonly known: readonly Pick<PastEvent, "code" | "at">[];
 }
 
@@ -54,7 +57,7 @@ export interface SharedTroubleParts {
   readonly now: () => number;
 }
 
-/** The trouble that the members tell each other. */
+/** Exchanges trouble events with the other members. */
 export class SharedTrouble {
   readonly #parts: SharedTroubleParts;
   #own: Trouble["events"] = [];
@@ -72,12 +75,15 @@ export class SharedTrouble {
     this.#parts = parts;
   }
 
-  /** Sets what is called whenever the answer of {@link newest} has changed. */
+  /** Sets the callback that runs whenever the result of {@link newest} has changed. */
   onNews(run: () => void): void {
     this.#onNews = run;
   }
 
-  /** Takes an event of this node, and tells it to the others if they cannot see it themselves. */
+  /**
+   * Adds an event of this node, and sends it to the other members unless they can observe it
+   * themselves.
+   */
   note(told: Told): void {
     const { stream, code } = told;
     if (code === null || !(isForOthers(code) || isTrouble(code))) return;
@@ -89,20 +95,23 @@ export class SharedTrouble {
     this.#onNews();
     if (!isForOthers(code)) return;
     this.#own = [...this.#own, event].slice(-TROUBLE_MAX);
-    // If thousands of resources move at once, the first ones tell enough.
+    // If thousands of resources move at once, the first few events are enough.
     const [oldest] = this.#own;
     const isFlood = this.#own.length === TROUBLE_MAX && event.at - (oldest?.at ?? 0) < FLOOD_MS;
     if (!isFlood) this.#parts.tellAll(this.#encode([event]));
   }
 
-  /** Must be called whenever messages can reach a member again; `tell` sends it one. */
+  /**
+   * Must be called whenever a member becomes reachable again; `tell` sends a message to that
+   * member.
+   */
   onConnected(tell: (bytes: Uint8Array) => void): void {
     const since = this.#parts.now() - NEWS_MS;
     const news = this.#own.filter(({ at }) => at >= since);
     if (news.length > 0) tell(this.#encode(news));
   }
 
-  /** Records what another member tells. */
+  /** Records the events that another member reports. */
   onMessage({ id, name: node }: Pick<Member, "id" | "name">, bytes: Uint8Array): void {
     const trouble = decodeTrouble(bytes);
     if (trouble === null) return;
@@ -110,7 +119,7 @@ export class SharedTrouble {
     const known = this.#known.get(id);
     for (const { seq, at, stream, code, text, args } of events) {
       if (known?.run === run && seq <= known.seq) continue;
-      // The clocks of the two hosts may differ, but not in how long ago it was.
+      // The clocks of the two hosts may differ, but they agree on the age of the event.
       const age = Math.min(Math.max(0, trouble.now - at), NEWS_MS);
       const from = { node, ms: Math.round(this.#parts.now() - age) };
       const values = Object.fromEntries(args.map(({ name, value }) => [name, value]));
@@ -129,14 +138,14 @@ export class SharedTrouble {
     return null;
   }
 
-  /** The time that such words cover; null if they cannot be read. */
+  /** The time span that these last words cover; null if they cannot be read. */
   spanOf(words: Uint8Array): { readonly from: number; readonly to: number } | null {
     const times = decodeTrouble(words)?.events.map(({ at }) => at) ?? [];
     if (times.length === 0) return null;
     return { from: Math.min(...times) - SAME_MS, to: Math.max(...times) + SAME_MS };
   }
 
-  /** Records the last words of a member, except for what is known already. */
+  /** Records the last words of a member, skipping events that are already known. */
   onLastWords({ member: { id, name: node }, words, place, known }: FoundWords): void {
     const trouble = decodeTrouble(words);
     if (trouble === null) return;
@@ -154,7 +163,7 @@ export class SharedTrouble {
       }
       const said = sentenceOf({ text, node: null });
       const values = Object.fromEntries(args.map(({ name, value }) => [name, value]));
-      // Nobody knows how long ago they were written, so the clock of that node has to do.
+      // Their age is unknown, so fall back on that node's clock.
       const ms = Math.round(Math.min(Math.max(at, now - NEWS_MS), now));
       this.#parts.record({
         ...{ stream, code, because: null, from: { node, ms, args: values } },

@@ -1,23 +1,23 @@
 /** Explains the codes `config.…`. @module */
 import { type Explanations, NORMAL } from "./explanation.ts";
 
-const DISK = "check the disk of the state directory: dmesg, smartctl -a";
+const DISK = "check the disk that holds the state directory (dmesg, smartctl -a)";
 
 export const CONFIG: Explanations = {
   "config.elected": [
-    "the nodes have a leader, which accepts all changes of the configuration",
-    "the cluster was started, or the former leader was silent or handed over",
-    "nothing; if it happens often, look for lost heartbeats: pentad heartbeat show",
+    "the nodes have a leader, which accepts all configuration changes",
+    "the cluster was started, or the previous leader went silent or stepped down",
+    "nothing; if it happens often, check for lost heartbeats with pentad heartbeat show",
   ],
   "config.deposed": [
-    "a new election has begun, so the former leader accepts no more changes",
-    "another node did not hear the leader for a moment",
-    "nothing; if it happens often, look for lost heartbeats: pentad heartbeat show",
+    "a new election has begun, so the previous leader no longer accepts changes",
+    "another node briefly lost contact with the leader",
+    "nothing; if it happens often, check for lost heartbeats with pentad heartbeat show",
   ],
   "config.no-majority": [
     "the leader is cut off from most of the others and has stepped down; nothing can be changed " +
     "through it",
-    "the network of that node is cut, or the others are down",
+    "that node has lost its network connection, or the other nodes are down",
     "bring the silent nodes back, or repair the network",
   ],
   "config.follows": [
@@ -28,45 +28,46 @@ export const CONFIG: Explanations = {
   "config.no-leader": [
     "nothing can be changed until the nodes have elected a leader, which takes a few seconds",
     "the leader has just failed, or too few nodes are left to elect one",
-    "wait a few seconds; if it stays like this, bring the silent nodes back",
+    "wait a few seconds; if the problem persists, bring the silent nodes back",
   ],
   "config.cascade": [
-    "this node may lack changes that another one has made alone, so it must not continue without it",
-    "both nodes of a pair failed, one after the other, and this one is back first",
-    "start the other node; if it is lost for good: pentad config force-single",
+    "this node may lack changes that the other node made alone, so it must wait for that node",
+    "both nodes of a pair failed, one after the other, and this node came back first",
+    "start the other node; if it is lost for good, run pentad config force-single",
   ],
   "config.diverged": [
-    "two nodes have different data where it must be equal; the wrong copy stops voting and is replaced",
+    "two nodes differ in data that must be identical; the bad replica stops voting and is replaced",
     "bad memory, a failing disk, or a database that was changed by hand",
     "wait until the copy is replaced, then check the memory and the disk of that node",
   ],
   "config.odd": [
-    "the leader itself has the wrong copy, so it steps down, and gets the data from the others",
+    "the leader itself has a bad copy, so it steps down and fetches the data from the other nodes",
     "bad memory or a failing disk on that node",
     "check the memory and the disk of that node",
   ],
   "config.told-odd": [
-    "the copy of a node differs from that of most others, and is replaced",
+    "a node's copy differs from the majority's and is being replaced",
     "bad memory or a failing disk on that node",
     "check the memory and the disk of that node",
   ],
   "config.undecided": [
-    "two copies differ, and nothing shows which of them is right, so neither is overwritten",
+    "two copies differ, and there is no way to tell which is correct, so neither is overwritten",
     "a database that was changed by hand, or restored on one of only two nodes",
-    "compare the two (pentad config diff), then let the node with the wrong one leave and join again",
+    "compare the two (pentad config diff), then have the node with the bad copy leave and rejoin",
   ],
   "config.damaged": [
-    "some of the stored configuration cannot be read; the node gets it again from the others",
-    "a failing disk, or a host that lost its power while writing",
+    "some of the stored configuration cannot be read; the node restores it from the other nodes",
+    "a failing disk, or a host that lost power while writing",
     DISK,
   ],
   "config.mended": [
-    "damaged parts of the database were written again, and nothing was lost",
-    "a failing disk, or a host that lost its power while writing",
+    "damaged parts of the database were rewritten, and nothing was lost",
+    "a failing disk, or a host that lost power while writing",
     `${DISK}; it may fail again`,
   ],
   "config.own-damage": [
-    "this node found an error in its own copy, so the copy is replaced by that of the others",
+    "this node found an error in its own copy, so it replaces the copy with data from the " +
+    "other nodes",
     "bad memory or a failing disk",
     DISK,
   ],
@@ -76,69 +77,70 @@ export const CONFIG: Explanations = {
     NORMAL,
   ],
   "config.snapshot-installed": [
-    "this node has received the whole configuration, and follows the changes again",
+    "this node has received the whole configuration and is replicating changes again",
     "it was off for a long time, or is new",
     NORMAL,
   ],
   "config.rebuilds": [
-    "the copy of a node was wrong, and is replaced by that of this node",
+    "another node's copy was bad and is being replaced with this node's copy",
     "bad memory or a failing disk on that node",
     "check the memory and the disk of that node",
   ],
   "config.rebuilt-by": [
-    "the copy of this node was wrong, and another node replaces it",
+    "this node's copy was bad, and another node is replacing it",
     "bad memory or a failing disk on this host",
     DISK,
   ],
   "config.bad-snapshot": [
-    "the configuration arrived damaged and was refused; it is sent again",
+    "the configuration was damaged on arrival and was rejected; it will be sent again",
     "bad memory or a failing disk on the node that sent it",
     "check the memory and the disk of that node",
   ],
   "config.recovering": [
-    "this node lost data that it had confirmed; it has no vote until it has everything again",
+    "this node lost data that it had acknowledged; it cannot vote until it has recovered all of it",
     "a lost or damaged database, or one that was restored from an older copy",
-    "keep the other nodes running until it is finished: pentad status",
+    "keep the other nodes running until recovery is complete (see pentad status)",
   ],
   "config.recovered": [
-    "the node has all of its data again, and votes",
-    "the others have sent what it had lost",
-    "find out how the data was lost: pentad events, dmesg",
+    "the node has recovered all of its data and can vote again",
+    "the other nodes have resent the lost data",
+    "find out how the data was lost with pentad events and dmesg",
   ],
   "config.unproven": [
-    "nothing shows that the database is the newest one, so the node first compares it with the others",
+    "the database may be out of date, so the node first compares it with the other replicas",
     "config.db was copied or restored without config.db-seal",
-    "always copy the two files together; the node continues by itself",
+    "always copy the two files together; the node continues automatically",
   ],
   "config.peer-recovers": [
-    "another node has lost its data, and has no vote until it is back",
+    "another node has lost its data and cannot vote until it has recovered it",
     "a lost or damaged database on that node",
-    "switch off no other node until it is finished",
+    "do not shut down any other node until recovery is complete",
   ],
   "config.lost": [
-    "a node has forgotten changes that it had confirmed, and gets them again before it may vote",
-    "its disk was restored from an older copy, or ignores the order to write at once",
-    "check how that disk caches writes, and whether the host was reset to a snapshot",
+    "a node has lost changes that it had acknowledged, and must receive them again before it " +
+    "may vote",
+    "its disk was restored from an older copy, or ignores flush requests",
+    "check how that disk caches writes, and whether the host was reverted to a snapshot",
   ],
   "config.narrow": [
     "another node reaches more members than the leader does, and takes over as leader",
-    "a cable or a switch port between the leader and a member",
-    "pentad heartbeat show lists the broken link",
+    "a bad cable or switch port between the leader and a member",
+    "find the broken link with pentad heartbeat show",
   ],
   "config.hands-over": [
     "another node becomes the leader; services are not affected",
-    "this node is stopping, or another one is better connected",
+    "this node is stopping, or another node is better connected",
     NORMAL,
   ],
   "config.unheard": [
     "the leader can send the configuration, but its heartbeats do not arrive, so another node takes over",
-    "a firewall that lets TCP pass, but not UDP",
-    "allow UDP to the heartbeat port on every node: pentad heartbeat show",
+    "a firewall that allows TCP but blocks UDP",
+    "allow UDP to the heartbeat port on every node, then check with pentad heartbeat show",
   ],
   "config.kept-lead": [
-    "the node that was asked to lead did not do so, and the old leader continues",
+    "the node that was asked to become leader did not do so, and the old leader continues",
     "that node is busy, or was cut off at that moment",
-    "nothing; if it happens often, check the load of that node",
+    "nothing; if it happens often, check the load on that node",
   ],
   "config.asked-to-lead": [
     "the leader wants to hand over to this node",
@@ -151,29 +153,30 @@ export const CONFIG: Explanations = {
     "check the disk and the network of that node; it gets its vote once it keeps up",
   ],
   "config.removed": [
-    "the node is no longer a member, and does not count any more",
-    "somebody removed it, or continued without it (pentad config force-single)",
+    "the node is no longer a member and does not count toward the quorum",
+    "an administrator removed it, or continued without it (pentad config force-single)",
     "before that host joins again, run pentad leave there",
   ],
   "config.said-removed": [
-    "the others have removed this node, so it waits for a quorum in vain",
-    "it was off or cut off when somebody removed it",
+    "this node has been removed from the cluster, so it will never reach a quorum",
+    "it was off or cut off when it was removed",
     "on this node, run pentad leave; then it can join again",
   ],
   "config.forced": [
-    "a person decided that this node continues without all others; their newest changes may be lost",
+    "an administrator forced this node to continue without the other nodes; their newest " +
+    "changes may be lost",
     "pentad config force-single",
-    "keep the others off until pentad leave was run there",
+    "keep the other nodes out of service until you have run pentad leave on them",
   ],
   "config.shared": [
-    "both nodes of a pair have every change again",
+    "both nodes of the pair are in sync again",
     "the node that was away has caught up",
     NORMAL,
   ],
   "config.write-lost": [
-    "a program wrote to the mounted configuration, and the cluster did not accept it",
-    "the quorum was lost at that moment, or somebody else changed the file first",
-    "read the file again, and repeat the change if it is missing",
+    "a program wrote to the mounted configuration, and the cluster rejected the write",
+    "the quorum was lost at that moment, or another client changed the file first",
+    "read the file again, and reapply the change if it is missing",
   ],
   "config.wal-refused": [
     "a program keeps an SQLite database in the mounted configuration, in a mode that needs shared memory",
@@ -181,24 +184,24 @@ export const CONFIG: Explanations = {
     "set journal_mode=DELETE for it, or keep it on a local disk",
   ],
   "config.filling": [
-    "the configuration is nearly as large as it can become; then no new file can be written",
-    "large files, or very many, below the mounted directory",
-    "remove what nobody needs: pentad config ls",
+    "the configuration is close to its size limit; once it is full, no new files can be written",
+    "large files or too many files in the mounted directory",
+    "find unneeded files with pentad config ls and remove them",
   ],
   "config.lock-expired": [
-    "a lock in the mounted configuration was taken from a node that no longer renewed it",
-    "the program that held it has ended or hangs, or its node is down",
+    "a lock in the mounted configuration was taken from a node that had stopped renewing it",
+    "the program that held it has exited or is hung, or its node is down",
     NORMAL,
   ],
   "config.not-mounted": [
     "programs on this host cannot read the configuration as files; the cluster itself works",
     "the directory contains other files, or FUSE is missing",
-    "pentad status names the directory and the cause",
+    "run pentad status to see the directory and the cause",
   ],
   "config.degraded": [
     "the configuration works, but a member is missing, or is catching up",
     "a node that is down, or was down until a moment ago",
-    "pentad config member list shows how far each member is",
+    "check each member's progress with pentad config member list",
   ],
   "config.failed": [
     "this node cannot use its copy of the configuration",
@@ -206,71 +209,80 @@ export const CONFIG: Explanations = {
     DISK,
   ],
   "config.no-quorum": [
-    "less than a majority of the votes is within reach; nothing can be changed, so that two halves " +
-    "of a cluster never decide different things",
-    "other nodes or the witness are down, or the network of this host is cut",
+    "this node cannot reach a majority of the votes; nothing can be changed, so that two halves " +
+    "of a cluster never make conflicting decisions",
+    "other nodes or the witness are down, or this host has lost its network connection",
   ],
   "config.unknown-outcome": [
-    "the write may have taken effect or not; a node failed before it could say",
+    "the write may or may not have taken effect; a node failed before it could report the result",
     "the leader or the network failed at that moment",
   ],
   "config.version-mismatch": [
-    "your change was based on an older content, and would have undone the newer one; nothing was written",
-    "somebody else was faster",
+    "your change was based on an older version and would have overwritten a newer change; " +
+    "nothing was written",
+    "another client changed the data first",
   ],
   "config.not-found": ["the configuration has no such entry", "a mistyped or removed path"],
   "config.exists": [
     "pentad does not overwrite it; nothing was changed",
-    "the command was repeated, or somebody else was faster",
+    "the command was run twice, or another client created the path first",
   ],
-  "config.not-a-directory": ["the path leads through a file", "a mistyped path"],
-  "config.is-a-directory": ["the path names a directory, which has no content", "a mistyped path"],
+  "config.not-a-directory": [
+    "a component of the path is a file, not a directory",
+    "a mistyped path",
+  ],
+  "config.is-a-directory": ["the path refers to a directory, not a file", "a mistyped path"],
   "config.not-empty": ["nothing was removed", "the directory still contains files"],
   "config.bad-path": ["the path can never exist in the configuration", "a mistyped path"],
   "config.too-large": [
-    "all nodes keep the configuration in memory, so it takes only small files; nothing was written",
+    "all nodes keep the configuration in memory, so it can hold only small files; nothing " +
+    "was written",
     "a log, an image or a backup in the configuration",
   ],
   "config.full": [
-    "nothing was written; what is there stays readable",
+    "nothing was written; existing files remain readable",
     "many or large files that belong elsewhere",
   ],
   "config.guest-exists": [
     "a VMID is unique in the whole cluster; nothing was written",
-    "a guest of that number exists, perhaps on another node",
+    "a guest with that VMID exists, perhaps on another node",
   ],
   "config.expired-request": [
     "the request is so old that pentad no longer knows whether it was applied before",
-    "a script that repeats a request hours later",
+    "a script that retries a request hours later",
   ],
   "config.membership-busy": [
-    "members change one at a time, so that the quorum is always clear; nothing was changed",
-    "somebody adds or removes a member, or changes the witness",
+    "membership changes are made one at a time, so that the quorum is always well defined; " +
+    "nothing was changed",
+    "a member is being added or removed, or the witness is being changed",
   ],
   "config.unsafe-membership": [
     "the change could leave the cluster without a majority; nothing was changed",
-    "members that must agree are silent",
+    "members whose votes are needed are unreachable",
   ],
   "config.learner-behind": [
-    "a node votes only with the complete configuration",
-    "it has joined a moment ago, or its disk or network is slow",
+    "a node can vote only once it has the complete configuration",
+    "it has only just joined, or its disk or network is slow",
   ],
-  "config.last-voter": ["without a voter, nothing could ever be changed", "all others have left"],
+  "config.last-voter": [
+    "without a voter, nothing could ever be changed",
+    "all other voters have left",
+  ],
   "config.member-in-use": [
-    "its resources would run where nobody watches them; nothing was changed",
-    "the node still runs resources, or is silent and may run them",
+    "its resources would keep running unmanaged; nothing was changed",
+    "the node is still running resources, or is unreachable and may be running them",
   ],
   "config.rename-refused": [
     "the member keeps its name",
     "the name is taken or invalid, or the member is not online",
   ],
   "config.readdress-refused": [
-    "the member keeps its addresses, because the others would lose it otherwise",
-    "it does not answer at the new addresses yet",
+    "the member keeps its addresses, because the other nodes would otherwise lose contact with it",
+    "it is not responding at the new addresses yet",
   ],
   "config.cannot-transfer": [
-    "the present leader continues",
-    "the named node is no voter, is silent, or lacks the newest changes",
+    "the leader stays the same",
+    "the specified node is not a voter, is unreachable, or lacks the newest changes",
   ],
   "config.needs-consent": [
     "the other members may have changes that this node lacks; nothing was changed",
@@ -278,18 +290,19 @@ export const CONFIG: Explanations = {
   ],
   "config.force-refused": [
     "nothing was changed",
-    "other members are within reach that could continue without this one",
+    "other members are reachable and could continue without this node",
   ],
   "config.no-history": [
     "old history is deleted, so that the database stays small",
-    "the point lies before the oldest one that this node has",
+    "the requested point is older than the history that this node keeps",
   ],
   "config.decided": [
-    "the file contains decisions of the manager, which would contradict yours; nothing was written",
+    "the file holds the manager's decisions, and your change would conflict with them; " +
+    "nothing was written",
     "an attempt to change ha/manager_status by hand",
   ],
   "config.no-transaction": [
-    "this node knows no transaction of that number",
+    "this node has no transaction with that number",
     "a mistyped number, or history that was deleted",
   ],
   "config.backup-failed": [
@@ -298,23 +311,23 @@ export const CONFIG: Explanations = {
   ],
   "config.backup-exists": ["pentad never overwrites a backup", "the name was used before"],
   "config.bad-backup": [
-    "the file is damaged or is no backup; nothing was restored",
+    "the file is damaged or is not a backup; nothing was restored",
     "an interrupted copy, or the wrong file",
   ],
   "config.not-alone": [
     "the same services could run twice, here and on the nodes of the former cluster",
-    "its members are still on, or nobody has said that they are off",
+    "its members are still on, or have not been confirmed to be off",
   ],
   "config.export-place": [
     "other users could read the secrets in the configuration, or change the files; nothing was written",
-    "a directory that is in use, or open to others",
+    "a directory that is in use, or accessible to other users",
   ],
   "config.export-broken": [
-    "some files are missing in the export",
+    "some files are missing from the export",
     "a full disk, or a lost connection",
   ],
   "config.cannot-undo": [
     "undoing it would also undo newer changes; nothing was changed",
-    "the same file was changed again since",
+    "the same file has been changed again since then",
   ],
 };

@@ -3,31 +3,32 @@ import { type Explanations, NORMAL } from "./explanation.ts";
 
 export const COPIES: Explanations = {
   "storage.copy-fault": [
-    "this node has no newer copy than pentad disk list shows, or makes no snapshots; everything that it " +
-    "has stays usable",
-    "a program is missing, the path is no subvolume or thin volume, the file system is full or not mounted, or root " +
-    "cannot log in to the other node by ssh",
-    "remove the stated cause; pentad tries again every 30 seconds",
+    "this node is not creating or receiving new snapshots; its existing data remains usable " +
+    "(see pentad disk list)",
+    "a program is missing, the path is not a subvolume or thin volume, the file system is " +
+    "full or not mounted, or root " +
+    "cannot log in to the other node over SSH",
+    "fix the reported problem; pentad retries every 30 seconds",
   ],
   "storage.copy-kept": [
-    "the node was the source when it went away, and another node went on with an older snapshot; what " +
-    "the first one had written since is in the stated directory, read-only, and is never used",
-    "a takeover within the permitted loss, or one that somebody ordered",
+    "the node was the source when it failed, and another node took over from an older " +
+    "snapshot; the newer data is preserved read-only in the reported directory and is never used",
+    "a takeover within the permitted loss, or one that an administrator requested",
     "copy what you need from there, then remove it with btrfs subvolume delete or lvremove",
   ],
   "storage.copy-refused": [
     "the resource does not start on this node, because its copy is older than the permitted loss",
-    "the node with the current data is down, and was down or cut off for longer than the loss that is " +
-    "permitted",
-    "bring that node back, and nothing is lost; or accept the loss, as docs/disks.md describes",
+    "the node with the current data is down, and the last snapshot received from it is older " +
+    "than the permitted loss",
+    "bring that node back to avoid losing data, or accept the loss as described in docs/disks.md",
   ],
   "storage.copy-taken-over": [
-    "the resource goes on with the copy of this node, which now is the source",
-    "the resource was moved, or its node is down; the text says what was lost",
+    "the resource continues with this node's copy, and this node is now the source",
+    "the resource was moved, or its node is down; the event shows what was lost",
     NORMAL,
   ],
   "storage.would-lose": [
-    "nothing was changed: what was written after the copy was made would be lost",
+    "nothing was changed: data written after the copy was made would be lost",
     "the node with the newest data has not sent it, because it is down or cut off",
   ],
   "storage.no-snapshot": [

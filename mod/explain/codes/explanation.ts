@@ -1,4 +1,4 @@
-/** The form of the explanations in this folder. @module */
+/** The format of the explanations in this directory. @module */
 
 /**
  * What a code means, what usually causes it, and what to do. An error needs no `fix` here: the

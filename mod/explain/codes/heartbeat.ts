@@ -6,47 +6,49 @@ const CABLE = "check the cable, the switch port and the firewall; pentad heartbe
 
 export const HEARTBEAT: Explanations = {
   "heartbeat.started": [
-    "another node has begun to send heartbeats, so its daemon is running again",
+    "another node has started sending heartbeats, so its daemon is running again",
     "its host or its daemon was started",
     NORMAL,
   ],
   "heartbeat.heard": [
-    "this node receives the heartbeats of another one, and counts it as online",
+    "this node is receiving heartbeats from another node and considers it online",
     "the node was started, or the network between the two works again",
-    "nothing, unless some of the links are missing: pentad heartbeat show names them",
+    "nothing, unless some of the links are missing (see pentad heartbeat show)",
   ],
   "heartbeat.silent": [
-    "a node counts as DOWN, because its heartbeats are missing on every link; it may still be alive, " +
-    "so its resources start elsewhere only after proof that they have ended there",
-    "the host is off or was reset, its daemon has ended, or its network is cut",
-    "start the node, or repair its network; pentad status says when its resources are taken over",
+    "a node is considered DOWN, because its heartbeats are missing on every link; it may " +
+    "still be alive, " +
+    "so its resources start elsewhere only after proof that they have stopped there",
+    "the host is off or was reset, its daemon has exited, or its network is down",
+    "start the node, or repair its network; pentad status shows when its resources will be " +
+    "taken over",
   ],
   "heartbeat.isolated": [
     "a node is alive, because it still writes to the witness or a shared disk, but the network " +
-    "between it and this node is cut",
+    "between it and this node is down",
     "a switch, a cable or a firewall rule between the two nodes",
     CABLE,
   ],
   "heartbeat.heard-elsewhere": [
-    "a node is alive, because another member hears it, but its heartbeats do not arrive here",
+    "a node is alive, because another member hears from it, but its heartbeats do not arrive here",
     "a broken cable or port between these two nodes, or a firewall rule on one of them",
     CABLE,
   ],
   "heartbeat.unheard": [
-    "a node is alive, but cut off from most of the others; it has to end its resources, and the " +
+    "a node is alive, but cut off from most of the others; it must stop its resources, and the " +
     "others take them over",
-    "the network of that node",
+    "a network failure at that node",
     "check the cables and the switch of that node",
   ],
   "heartbeat.rebooted": [
-    "the daemon of a node has started again, with nothing that it knew about the others",
+    "a node's daemon has restarted and lost what it knew about the other nodes",
     "its host or its daemon was restarted",
-    "nothing if you did that; otherwise, pentad explain reboot on that node says why",
+    "nothing if this was intended; otherwise, run pentad explain reboot on that node",
   ],
   "heartbeat.rewound": [
-    "the memory of this host was set back to an earlier state, so its daemon restarts and ends what " +
-    "it runs: other nodes may have taken that over",
-    "a virtual machine was restored from a snapshot of its memory, or was copied while it ran",
+    "this host's memory was reverted to an earlier state, so its daemon restarts and kills " +
+    "its resources, which other nodes may have taken over",
+    "a virtual machine was restored from a snapshot of its memory, or was copied while running",
     "restore a node only from a snapshot without memory, and make sure that no copy of it is running",
   ],
   "heartbeat.twin": [
@@ -55,9 +57,9 @@ export const HEARTBEAT: Explanations = {
     "switch off the copy, remove the state directory there, and let it join as a new node",
   ],
   "heartbeat.twin-gone": [
-    "of two hosts that claimed to be the same node, only one is left",
-    "the copy was switched off, or its daemon has ended",
-    "nothing, if the right one is left",
+    "only one of the two hosts that claimed to be the same node is left",
+    "the copy was switched off, or its daemon has exited",
+    "nothing, if the correct host is left",
   ],
   "heartbeat.link-up": [
     "one of the links to a node works again, in both directions",
@@ -66,29 +68,30 @@ export const HEARTBEAT: Explanations = {
   ],
   "heartbeat.link-down": [
     "nothing arrives from a node over one of its links; if another link works, the node stays online",
-    "a cable, a network card or a switch, or the node itself is down",
+    "a failed cable, network card or switch, or the node itself is down",
     CABLE,
   ],
   "heartbeat.link-one-way": [
-    "this node hears another one, which does not hear it: only one direction of that link works",
-    "a firewall rule, a half-broken cable, or an address that the other node does not reach",
+    "the link works in one direction only: this node receives heartbeats from the other " +
+    "node, but not vice versa",
+    "a firewall rule, a damaged cable, or an address that the other node cannot reach",
     "check the firewall on both nodes, and the addresses in the settings (pentad heartbeat show)",
   ],
   "heartbeat.lossy": [
-    "a link loses so many heartbeats that it may soon count as down, although it still works",
+    "a link loses so many heartbeats that it may soon be considered down, although it still works",
     "a bad cable or port, an overloaded switch, or a wrong MTU",
-    "check the cable, the switch and the MTU; ip -s link shows errors of the network card",
+    "check the cable, the switch and the MTU; ip -s link shows network card errors",
   ],
   "heartbeat.loss-ended": [
-    "a link that lost heartbeats works properly again",
+    "a link that was losing heartbeats is working properly again",
     "the cable, the switch or the load has changed",
-    "nothing; if it happens again and again, replace the cable or the switch",
+    "nothing; if it keeps happening, replace the cable or the switch",
   ],
   "heartbeat.view": [
-    "the nodes that hear each other have changed; with enough of their votes, the cluster has a " +
-    "quorum, and can change its configuration and start resources",
+    "the set of nodes that can reach each other has changed; if they have enough votes, the " +
+    "cluster has a quorum and can change its configuration and start resources",
     "a node or a link has failed, or is back",
-    "nothing, if the votes suffice; otherwise bring the missing nodes back",
+    "nothing, if there are enough votes; otherwise bring the missing nodes back",
   ],
   "heartbeat.carrier": [
     "the network card has a connection to a switch again",
@@ -96,8 +99,9 @@ export const HEARTBEAT: Explanations = {
     NORMAL,
   ],
   "heartbeat.no-carrier": [
-    "the network card of this host has no connection, so the fault is here and not on the other nodes",
-    "an unplugged or broken cable, a switch without power, or an interface that was switched off",
+    "the network card of this host has no connection, so the problem is here and not on the " +
+    "other nodes",
+    "an unplugged or broken cable, a switch without power, or a disabled interface",
     "check the cable and the switch port; ip link shows the state of the interface",
   ],
   "heartbeat.no-address": [
@@ -106,34 +110,34 @@ export const HEARTBEAT: Explanations = {
     'compare ip addr with "links" in the settings file',
   ],
   "heartbeat.narrow-path": [
-    "long packets are lost on the way to a node, while short ones such as heartbeats arrive; so " +
-    "SSH, storage and migrations hang there",
+    "large packets to a node are lost while small ones such as heartbeats arrive, so SSH, " +
+    "storage and migrations hang on that path",
     "the two hosts use jumbo frames, and a switch between them does not",
     "set the same MTU on both hosts and on every switch between them",
   ],
   "heartbeat.no-spare": [
     "the cluster works, but stops as soon as one more node or the witness fails",
-    "a node or the witness is missing already",
+    "a node or the witness is already missing",
     "bring it back before you switch off anything else",
   ],
   "heartbeat.pair": [
-    "if one node dies, the other one keeps running its own services, but takes nothing over",
-    "two nodes have no majority without each other",
-    "give the cluster a third vote: pentad storage witness set, or a third node",
+    "if one node fails, the other keeps running its own services but cannot take over",
+    "neither of the two nodes has a majority on its own",
+    "add a third vote: run pentad storage witness set, or add a third node",
   ],
   "heartbeat.unknown": [
-    "nobody can say yet whether that node is alive",
-    "this node has just started, or the other one has been off since before that",
-    "wait a few seconds; if it stays like this, start the daemon of that node",
+    "it is not yet known whether that node is alive",
+    "this node has just started, or the other node was already off when it started",
+    "wait a few seconds; if the problem persists, start the daemon on that node",
   ],
   "heartbeat.degraded": [
-    "some nodes or links are missing, or packets arrive that this node has to refuse",
+    "some nodes or links are missing, or this node is rejecting incoming packets",
     "a failed link, or a host with a wrong key or clock",
-    "pentad heartbeat show lists every link, and pentad events --stream heartbeat what happened",
+    "check the links with pentad heartbeat show, and the log with pentad events --stream heartbeat",
   ],
   "heartbeat.failed": [
-    "this node can send or receive no heartbeats at all",
-    "its addresses are missing, or another program uses its port",
+    "this node cannot send or receive any heartbeats",
+    "its addresses are missing, or another program is using its port",
     "see pentad events --stream heartbeat, and compare the settings with ip addr",
   ],
   "heartbeat.bad-address": [
@@ -141,11 +145,12 @@ export const HEARTBEAT: Explanations = {
     "a missing port, or another program that already uses it",
   ],
   "heartbeat.profile-refused": [
-    "the cluster keeps its timeouts, because a node might not follow the change",
-    "a node is away or has not been upgraded, or somebody armed HA in the middle of the change",
+    "the cluster keeps its timeouts, because a node might not apply the new ones",
+    "a node is offline or has not been upgraded, or HA was armed in the middle of the change",
   ],
   "heartbeat.profile-unproven": [
-    "the cluster keeps its timeouts, because the faster ones might take a living node for dead",
-    "a busy or suspended host, lost packets, or work on the network in the last week",
+    "the cluster keeps its timeouts, because the faster ones might cause a live node to be " +
+    "declared dead",
+    "a busy or suspended host, lost packets, or network maintenance in the last week",
   ],
 };

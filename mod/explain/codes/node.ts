@@ -3,60 +3,64 @@ import type { Explanations } from "./explanation.ts";
 
 export const NODE: Explanations = {
   "node.clock": [
-    "no decision depends on the clocks, but times in events and logs do not fit together",
-    "NTP is off on one of the hosts, or does not reach its server",
-    "run NTP on both: timedatectl set-ntp true",
+    "no decision depends on the clocks, but times in events and logs do not match",
+    "NTP is off on one of the hosts, or cannot reach its server",
+    "enable NTP on both hosts with timedatectl set-ntp true",
   ],
   "node.died": [
-    "the host or the daemon ended without warning; the other nodes take over what ran here",
-    "a power cut, a reset by the watchdog, a kernel crash, or a killed daemon; the event says which",
-    "read the event, then journalctl -b -1 -e",
+    "the host or the daemon went down without warning; the other nodes take over its resources",
+    "a power cut, a reset by the watchdog, a kernel crash, or a killed daemon; see the event " +
+    "for details",
+    "read the event, then run journalctl -b -1 -e",
   ],
   "node.ended": [
-    "the daemon met an error with which it cannot continue; systemd starts it again",
-    "mostly the disk of the state directory; the event says more",
-    "journalctl -u pentad -e",
+    "the daemon encountered a fatal error; systemd restarts it",
+    "usually a problem with the disk that holds the state directory; see the event for details",
+    "check the log with journalctl -u pentad -e",
   ],
   "node.keeper": [
-    "the keeper is a second process; it ends the resources in time if the daemon cannot",
+    "the keeper is a second process; it kills the resources in time if the daemon cannot",
     "the daemon crashed or hung, or the host was overloaded or paused",
-    "look for the cause shortly before: pentad explain reboot",
+    "run pentad explain reboot to see what happened just before",
   ],
   "node.low-disk": [
-    "a node whose disk is full ends its resources, so free space in time",
+    "a node whose disk is full stops its resources, so free up space before that happens",
     "logs, images or backups on the same file system",
-    "df -h on the state directory (by default /var/lib/pentad), then remove what nobody needs",
+    "run df -h on the state directory (by default /var/lib/pentad), then remove unneeded files",
   ],
   "node.power": [
-    "some seconds after its start, a node that went away without a word knows whether its host was " +
-    "without power",
-    "a power cut, a reset, a pressed button, too much heat, or a hardware watchdog; the event says which",
-    "read the event; after a reset without a power cut, look for the crash: journalctl -b -1 -e",
+    "a few seconds after restarting, a node that went down unexpectedly reports whether its " +
+    "host lost power",
+    "a power cut, a reset, a button press, overheating, or a hardware watchdog; see the " +
+    "event for details",
+    "read the event; after a reset without a power cut, look for the crash with journalctl " +
+    "-b -1 -e",
   ],
   "node.stalled": [
-    "the daemon could not work for a moment; if that lasts as long as the lease, all resources are killed",
+    "the daemon was briefly stalled; if a stall lasts as long as the lease, all resources " +
+    "are killed",
     "an overloaded host, a slow disk, or a virtual machine that was paused for a snapshot",
-    "leave the host more processor time and memory, or use the profile standard",
+    "leave more CPU time and memory free on the host, or use the standard profile",
   ],
   "node.stopped": [
-    "the daemon of this node is not running, and did not fail",
-    "somebody stopped it, or the host is shutting down",
+    "this node's daemon is not running, but it did not fail",
+    "an administrator stopped it, or the host is shutting down",
   ],
   "node.offline": [
-    "with --data, pentad only reads files, and nobody can carry out the command",
-    "a command that changes something or asks for the present",
+    "with --data, pentad only reads files, and there is no daemon to carry out the command",
+    "a command that changes something or queries the live state",
   ],
-  "node.bad-data": ["the path leads to nothing that a node has written", "a mistyped path"],
+  "node.bad-data": ["there is no node data at that path", "a mistyped path"],
   "node.already-running": [
     "two daemons would destroy each other's database",
-    "the service runs already, and somebody started pentad daemon by hand",
+    "the service is already running, and pentad daemon was also started manually",
   ],
   "node.starting": [
-    "the daemon opens its database and looks for the others, which takes some seconds",
+    "the daemon is opening its database and looking for the other nodes, which takes a few seconds",
     "it was started a moment ago",
   ],
   "node.unreachable": [
-    "no daemon answers on this host; resources of this node may be down",
+    "no daemon is responding on this host; this node's resources may be down",
     "the service is stopped or keeps failing, or it uses another socket",
   ],
   "node.denied": [
@@ -64,15 +68,15 @@ export const NODE: Explanations = {
     "the command was run as another user",
   ],
   "node.strange-answer": [
-    "something else answers at that address, or another version of pentad",
+    "another program, or another version of pentad, is listening at that address",
     "an upgrade in progress, or a wrong port",
   ],
   "node.state-damaged": [
-    "the files that say to which cluster this node belongs cannot be read",
-    "a failing disk, or a change by hand",
+    "the files that record this node's cluster membership cannot be read",
+    "a failing disk, or a manual edit",
   ],
   "node.open-directory": [
-    "whoever can change that directory could take over the cluster, so pentad does not use it",
+    "anyone who can write to that directory could take over the cluster, so pentad does not use it",
     "wrong permissions after a copy or a restore",
   ],
   "node.other-machine": [
@@ -80,41 +84,44 @@ export const NODE: Explanations = {
     "a copied disk or virtual machine, or a new mainboard",
   ],
   "node.twin": [
-    "the others cannot tell which of the two hosts is the node, and give it no resources",
+    "the other nodes cannot tell which of the two hosts is the real node, so they assign it " +
+    "no resources",
     "a virtual machine or a disk was copied, and both copies were started",
   ],
   "node.rewound": [
-    "the host has forgotten the last minutes, so the daemon ends everything and starts anew",
-    "a virtual machine was set back to a snapshot of its memory",
+    "the host has lost its most recent state, so the daemon kills all resources and restarts",
+    "a virtual machine was reverted to a memory snapshot",
   ],
   "node.database-lost": [
-    "this node was the only one with the data, so nobody can give it back",
-    "a failed disk, or a removed file, in a cluster of one node",
+    "this node had the only copy of the data, so no other node can restore it",
+    "a failed disk, or a removed file, in a single-node cluster",
   ],
   "node.database-newer": [
     "an older version could misread the data, so it does not start; nothing was changed",
-    "pentad was set back to an older version",
+    "pentad was downgraded",
   ],
   "node.database-failed": [
-    "the node cannot store what the cluster decides, so it ends its resources and stops",
+    "the node cannot store the cluster's decisions, so it stops its resources and shuts down",
     "a failing disk or file system",
   ],
   "node.disk-full": [
-    "the node cannot store what the cluster decides; it ends its resources, and others take them over",
-    "logs, images or backups on the file system of the state directory, or very many small files",
+    "the node cannot store the cluster's decisions; it stops its resources, and other nodes " +
+    "take them over",
+    "logs, images or backups on the file system of the state directory, or too many small files",
   ],
   "node.disk-read-only": [
-    "the node cannot store what the cluster decides; it ends its resources, and others take them over",
-    "Linux makes a file system read-only after an error of its disk",
+    "the node cannot store the cluster's decisions; it stops its resources, and other nodes " +
+    "take them over",
+    "Linux makes a file system read-only after a disk error",
   ],
   "node.unsupported-host": ["the program does not run here", "a 32-bit system, or another libc"],
   "node.timeout": [
-    "the command was accepted, and is not finished in the time that you gave it",
+    "the command was accepted but did not finish within the time limit",
     "a busy cluster, or one without a leader",
   ],
   "node.not-ok-to-stop": [
     "without that node, the cluster would lose its quorum, or resources would have no place to run; " +
     "nothing was stopped",
-    "another node is down already, or the rules leave no other node",
+    "another node is already down, or the rules leave no other node",
   ],
 };

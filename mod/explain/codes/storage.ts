@@ -3,65 +3,72 @@ import { type Explanations, NORMAL } from "./explanation.ts";
 
 export const STORAGE: Explanations = {
   "storage.copies-current": [
-    "each write goes to both copies of the disk, so either node may go on without the other",
+    "each write goes to both copies of the disk, so either node may continue without the other",
     "the nodes are connected again, and the old copy has been brought up to date",
     NORMAL,
   ],
   "storage.copies-differed": [
     "a comparison of both copies found blocks that differ; they are copied again from the node that " +
     "uses the disk",
-    "a device or its controller has changed data without an error, or somebody has written to the " +
-    "device beside DRBD",
-    "check the device of the other node (smartctl -a), and compare again: pentad disk verify NAME",
+    "a device or its controller has silently corrupted data, or something has written " +
+    "to the device directly, bypassing DRBD",
+    "check the device of the other node (smartctl -a), and compare again with pentad disk " +
+    "verify NAME",
   ],
   "storage.copy-rejected": [
-    "a person has put an older copy to use; the newer one is kept on its node, and is not used",
+    "an administrator has switched to an older copy; the newer copy is kept on its node but " +
+    "is not used",
     "pentad disk use NAME --on NODE --accept-loss",
-    "save from that device what is needed, then: pentad disk replace NAME --on NODE",
+    "save any data you need from that device, then run pentad disk replace NAME --on NODE",
   ],
   "storage.disk-waits": [
-    "whoever writes to the disk waits; nothing is lost, and nothing fails",
-    "the other node does not answer, and this one belongs to no majority",
-    "bring the other node or another vote back; the writes then continue by themselves",
+    "writes to the disk are blocked; nothing is lost, and nothing fails",
+    "the other node is not responding, and this node is not part of a majority",
+    "bring the other node or another vote back; the writes then resume automatically",
   ],
   "storage.writer-replaced": [
-    "writes on this node never end, because its copy is old; every acknowledged write is on the other " +
+    "writes on this node will never complete, because its copy is old; every acknowledged " +
+    "write is on the other " +
     "node",
-    "somebody has run drbdadm primary on the other node while the two were cut off from each other",
-    "end what uses the disk on this node, or start the node again; the copies then become equal by " +
-    "themselves",
+    "drbdadm primary was run on the other node while the two were cut off from each other",
+    "stop everything that uses the disk on this node, or restart the node; the copies then " +
+    "resynchronize automatically",
   ],
   "storage.copies-split": [
-    "both copies have taken writes that the other one lacks; they stay apart, and one of them will be " +
+    "each copy has writes that the other lacks; they stay disconnected, and one of them will be " +
     "overwritten",
-    "somebody has made a node the writer with drbdadm primary --force, or has run drbdadm resume-io",
-    "save what you need from the copy that is to be overwritten, then run on its node: drbdadm secondary " +
-    "NAME; drbdadm connect --discard-my-data NAME; and on the other one: drbdadm connect NAME",
+    "an administrator promoted a node with drbdadm primary --force, or ran drbdadm resume-io",
+    "save what you need from the copy that will be overwritten, then run this on its node: " +
+    "drbdadm secondary " +
+    "NAME; drbdadm connect --discard-my-data NAME; and this on the other node: drbdadm " +
+    "connect NAME",
   ],
   "storage.copy-old": [
-    "the disk goes on with one copy; the other one lacks what is written from now on, so it is not " +
+    "the disk continues with one copy; the other copy misses all writes from now on, so it " +
+    "is not " +
     "used until it has been brought up to date",
     "the node with that copy is down or cut off, or its device has failed",
-    "bring the node back; the copies become equal by themselves: pentad disk list",
+    "bring the node back; the copies resynchronize automatically (check with pentad disk list)",
   ],
-  "storage.disk-exists": ["nothing was changed", "a replicated disk has this name already"],
-  "storage.no-disk": ["nothing was changed", "a typing mistake, or somebody has removed the disk"],
+  "storage.disk-exists": ["nothing was changed", "a replicated disk with this name already exists"],
+  "storage.no-disk": ["nothing was changed", "a typo, or the disk has been removed"],
   "storage.disk-used": [
     "nothing was changed: the resource would lose its data",
     "the disk is still a resource of the cluster",
   ],
   "storage.no-copy": [
-    "one of the two nodes could not prepare its device, and nothing is left of the disk",
-    "the device is not empty or missing there, drbd-utils is not installed, or the nodes do not " +
+    "one of the two nodes could not prepare its device, so the disk was not created",
+    "the device is missing or not empty, drbd-utils is not installed, or the nodes cannot " +
     "reach each other",
   ],
   "storage.copy-unready": [
-    "the change is not done, or only in part; the copy in use is not affected",
-    "a node has no room or no such device, or the nodes do not reach each other",
+    "the change was not made, or was made only in part; the copy in use is not affected",
+    "a node lacks the space or the device, or the nodes cannot reach each other",
   ],
   "storage.no-adoption": [
     "nothing was changed",
-    "the resource has another form than pentad's disks: two nodes, one volume, internal metadata",
+    "the resource does not have the layout that pentad requires: two nodes, one volume, " +
+    "internal metadata",
   ],
   "storage.ready": [
     "this node can use the disk, and the disk would refuse its writes after another node has removed it",
@@ -69,120 +76,131 @@ export const STORAGE: Explanations = {
     NORMAL,
   ],
   "storage.disk-lost": [
-    "this node cannot use a shared disk any more; what runs here continues, but the disk can neither " +
-    "prove a death nor break a tie",
+    "this node can no longer use a shared disk; its resources keep running, but the disk can " +
+    "neither prove that a node is dead nor break a tie",
     "a broken path to the storage, a restarted target, or a reservation by another program",
-    "check the paths (multipath -ll, dmesg); the node opens the disk again by itself",
+    "check the paths (multipath -ll, dmesg); the node reopens the disk automatically",
   ],
   "storage.pulse-seen": [
-    "another node writes to the shared disk, and so shows that it is alive, even without a network",
-    "that node has started, or reaches the disk again",
+    "another node is writing to the shared disk, which shows that it is alive, even without " +
+    "a network",
+    "that node has started, or can reach the disk again",
     NORMAL,
   ],
   "storage.pulse-silent": [
     "a node no longer writes to the shared disk",
     "the node is down, or has lost the disk",
-    "pentad storage show on that node says whether it reaches the disk",
+    "run pentad storage show on that node to see whether it can reach the disk",
   ],
   "storage.head-start": [
-    "the nodes of a pair do not hear each other; the one that holds more disk locks may claim the " +
-    "witness vote first, because more would have to stop there",
-    "the network between the two is cut, or the other node is down",
+    "the nodes of a pair cannot reach each other; the node that holds more disk locks may " +
+    "claim the " +
+    "witness vote first, because it would have more resources to stop",
+    "the network between the two has failed, or the other node is down",
     "repair the network between the two nodes",
   ],
   "storage.claimed": [
-    "this node continues alone: it has the third vote, and the other one can write to the disk no more",
-    "the other node is down, or the network between the two is cut",
-    "bring the other node back, or repair the network; it registers again by itself",
+    "this node continues alone: it has the third vote, and the other node can no longer " +
+    "write to the disk",
+    "the other node is down, or the network between the two has failed",
+    "bring the other node back, or repair the network; it registers again automatically",
   ],
   "storage.claimed-plain": [
-    "this node continues alone; it had to wait first, because this target cannot abort writes that " +
-    "are on their way",
+    "this node continues alone; it had to wait first, because this target cannot abort " +
+    "in-flight writes",
     "the other node is down or cut off, and the target lacks PREEMPT AND ABORT",
     "bring the other node back; a target with PREEMPT AND ABORT makes the wait unnecessary",
   ],
   "storage.claim-alone": [
-    "this node continues alone, and had nobody to remove from the disk",
+    "this node continues alone, and did not need to remove any node from the disk",
     "the other node is down, and was not registered on the disk",
     "bring the other node back",
   ],
   "storage.claim-lost": [
-    "this node wanted the witness vote, and did not get it; without a quorum, it ends its resources",
-    "the other node was faster, or the disk does not answer",
+    "this node failed to win the witness vote; without a quorum, it stops its resources",
+    "the other node was faster, or the disk is not responding",
     "repair the network between the two nodes, or the path to the disk",
   ],
   "storage.registration-lost": [
-    "this node may write to the disk no more; where that matters, it ends everything that it runs, " +
-    "because another node may run it now",
-    "the other node won the tie-break after the network was cut, or another host or a person " +
+    "this node can no longer write to the disk; if necessary, it kills all its resources, " +
+    "because another node may now be running them",
+    "the other node won the tie-break after a network partition, or another host or an " +
+    "administrator " +
     "removed the registration",
-    "repair the network between the nodes; pentad storage reservations show lists who is registered",
+    "repair the network between the nodes; pentad storage reservations show lists the " +
+    "registered hosts",
   ],
   "storage.forgotten": [
-    "the storage forgot which hosts may write; no other node has won, so this one registers again",
-    "the target was restarted without APTPL, or somebody cleared the reservations",
-    "switch on persistent reservations (APTPL) on the target, so that they survive its restart",
+    "the storage lost all registrations; no other node has won a tie-break, so this node " +
+    "registers again",
+    "the target was restarted without APTPL, or the reservations were cleared",
+    "enable persistent reservations (APTPL) on the target, so that they survive a restart",
   ],
   "storage.unfence-waits": [
-    "this node is not registered on the disk yet, because another node might run what still runs here",
+    "this node is not registered on the disk yet, because another node might be running the " +
+    "same resources as this node",
     "the registration was lost while resources were running",
-    "wait: it registers once the other nodes hear it, or nothing runs here any more",
+    "wait: it registers once the other nodes hear from it, or once nothing is running here",
   ],
   "storage.witness-out": [
-    "the witness has no vote at present: a pair then does better with two votes than with a third one " +
-    "that is out of reach",
-    "the witness is off, or one node does not reach it",
-    "start the witness, or repair the way to it; its vote comes back by itself",
+    "the witness currently has no vote: a pair is better off with two votes than with an " +
+    "unreachable third vote",
+    "the witness is off, or one node cannot reach it",
+    "start the witness, or repair the connection to it; its vote is restored automatically",
   ],
   "storage.witness-in": [
     "the witness has its vote back, so one node can continue without the other again",
-    "both nodes have reached it for half a minute",
+    "both nodes have been able to reach it for half a minute",
     NORMAL,
   ],
   "storage.witness-released": [
-    "the node that continued alone needs the third vote no more",
+    "the node that continued alone no longer needs the third vote",
     "the other node is back, and has caught up",
     NORMAL,
   ],
   "storage.tested": [
-    "the disk refuses hosts that are not registered, so it can prove that a node writes no more",
+    "the disk refuses hosts that are not registered, so it can prove that a node can no " +
+    "longer write",
     "the disk is tested after each start, and every day",
     NORMAL,
   ],
   "storage.tested-short": [
     "the disk may be unable to keep a removed node from writing; pentad does not rely on it for that",
     "the target lacks a feature, or no other node was registered when it was tested",
-    "pentad storage check tests a disk that is not in use, step by step",
+    "run pentad storage check for a step-by-step test of a disk that is not in use",
   ],
   "storage.no-abort": [
-    "a removed node's last writes may still arrive, so taking over by the disk takes longer",
-    "the target does not support PREEMPT AND ABORT, or did not answer in time",
-    "nothing has to be done; a target that supports it makes takeovers faster",
+    "a removed node's last writes may still arrive, so a takeover that relies on the disk " +
+    "takes longer",
+    "the target does not support PREEMPT AND ABORT, or did not respond in time",
+    "no action is needed; a target that supports it makes takeovers faster",
   ],
   "storage.fenced": [
-    "the disk refuses all writes of that node, so resources that need only this proof may start elsewhere",
-    "the node was silent, and another one removed its registration",
-    "bring the node back; it registers again by itself",
+    "the disk refuses all writes from that node, so resources that need only this proof may " +
+    "start elsewhere",
+    "the node was silent, and another node removed its registration",
+    "bring the node back; it registers again automatically",
   ],
   "storage.pill-left": [
-    "in case the silent node is alive and still reads the disk, it finds there that it has to stop",
-    "a node was silent, and the others decided to take over what it ran",
+    "if the silent node is alive and still reading the disk, it will find a command to stop " +
+    "its resources",
+    "a node was silent, and the other nodes decided to take over its resources",
     "bring the node back, or repair its network",
   ],
   "storage.pill-read": [
-    "the others had given this node up, so it ended everything that it ran",
-    "its heartbeats did not reach them, while it still reached the disk",
-    "check the network of this node; it takes resources again once the others hear it",
+    "the other nodes had given up on this node, so it killed all its resources",
+    "its heartbeats did not reach them, although it could still reach the disk",
+    "check this node's network; it can run resources again once the other nodes hear from it",
   ],
   "storage.degraded": [
     "a disk or the witness is missing; resources keep running, but there is less protection",
-    "a disk that does not answer, or on which this node is not registered",
-    "pentad storage show says which one, and why",
+    "a disk is not responding, or this node is not registered on it",
+    "run pentad storage show for details",
   ],
   "storage.failed": [
-    "this node can use none of its disks",
+    "this node cannot use any of its disks",
     "the storage is off, or the paths to it are broken",
-    "pentad storage show says why; then check the storage network",
+    "run pentad storage show to see why, then check the storage network",
   ],
   "storage.foreign-disk": [
     "pentad formats only empty disks, so that it never destroys data; the disk is unchanged",
@@ -190,19 +208,21 @@ export const STORAGE: Explanations = {
   ],
   "storage.wrong-cluster": [
     "the label on the disk names another cluster; the disk is unchanged",
-    "the storage shows this host a disk of another cluster, or the disk was used before",
+    "the storage presents another cluster's disk to this host, or the disk was used before",
   ],
   "storage.unusable": [
     "the disk could not be opened, read or written",
     "a mistyped path, a missing disk, or one that is too small",
   ],
   "storage.witness-unfit": [
-    "a witness must be reached by every voter, and must keep out a node that lost; this one was " +
+    "a witness must be reachable from every voter and able to lock out the loser of a " +
+    "tie-break; this one was " +
     "not accepted, and nothing was changed",
-    "one of the nodes does not reach it, or the disk cannot fence",
+    "one of the nodes cannot reach it, or the disk cannot fence",
   ],
   "storage.needs-consent": [
-    "the command would let other hosts write to the disk, or would stop them; nothing was changed",
+    "the command would let other hosts write to the disk, or would prevent them from " +
+    "writing; nothing was changed",
     "other hosts are registered on the disk",
   ],
   "storage.in-use": [
@@ -210,15 +230,15 @@ export const STORAGE: Explanations = {
     "the disk belongs to a running cluster",
   ],
   "storage.conflict": [
-    "another host holds the reservation, or this one is not registered; nothing was changed",
+    "another host holds the reservation, or this host is not registered; nothing was changed",
     "another cluster or program uses the disk, or this node was removed from it",
   ],
   "storage.unsupported": [
-    "the storage does not know this command",
+    "the storage does not support this command",
     "a simple target, or a RAID controller that hides the reservations",
   ],
   "storage.hung": [
-    "the disk took the command, and has not answered it; it may still carry it out",
+    "the disk received the command but has not responded; the command may still take effect",
     "a broken path, or a storage system that is busy or restarting",
   ],
   "witness.bad-ticket": [
@@ -226,15 +246,15 @@ export const STORAGE: Explanations = {
     "part of it was lost when it was copied",
   ],
   "witness.used-ticket": [
-    "each ticket admits one cluster, once",
+    "each ticket can be used only once, by one cluster",
     "the ticket was used before, or is too old",
   ],
   "witness.unreachable": [
     "no connection to the witness was possible",
-    "its server is not running, a firewall, or a wrong address",
+    "the witness server is not running, a firewall blocks it, or the address is wrong",
   ],
   "witness.on-member": [
-    "a witness on a member would fail together with it, and so help nobody",
+    "a witness on a member would fail together with it, which would make it useless",
     "the command was run on a node of a cluster",
   ],
   "witness.no-server": [
@@ -242,7 +262,7 @@ export const STORAGE: Explanations = {
     "its port or its directory cannot be used",
   ],
   "witness.no-such-volume": [
-    "this witness has no volume of that name",
+    "this witness has no volume with that name",
     "a mistyped name, or the volume was removed",
   ],
 };

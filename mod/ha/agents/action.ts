@@ -38,7 +38,7 @@ export interface ExecAction {
   readonly monitor: readonly string[] | null;
   /**
    * A command that stops everything that another service (such as dockerd) started for `command`,
-   * and exits with 0 once nothing of it is left. In the record of a started resource, an empty
+   * and exits with 0 once all of it has stopped. In the record of a started resource, an empty
    * array means that another service does the work, and that no command to stop that work is known.
    */
   readonly cleanup?: readonly string[];
@@ -96,14 +96,17 @@ export interface VmAction {
    * virtual machine is started; see `Arrival.build`.
    */
   readonly build?: number;
-  /** The version of pentad that calculated `build`; another one may build another command line. */
+  /**
+   * The version of pentad that calculated `build`; another version may build a different command
+   * line.
+   */
   readonly version?: string;
   /**
    * Set if the virtual machine was created for a live migration, so that it did not run until the
    * memory had arrived.
    */
   readonly received?: true;
-  /** Names of the replicated disks that it uses, set when the virtual machine is started. */
+  /** Names of the virtual machine's replicated disks, set when it is started. */
   readonly disks?: readonly string[];
 }
 
@@ -111,14 +114,14 @@ export interface VmAction {
 export interface CtAction {
   readonly kind: "ct";
   readonly vmid: number;
-  /** Its definition, as in {@link VmAction}. */
+  /** The container's definition, as in {@link VmAction}. */
   readonly file: VmAction["file"];
 }
 
 /**
- * Programs from which pentad takes over resources, by their names in /proc/PID/comm: they leave what
- * they started as it is if they end in the right way. For a replicated disk, the program is
- * `drbdadm`, with which a person or a script has promoted one of the copies.
+ * Programs from which pentad takes over resources, by their names in /proc/PID/comm: they leave
+ * their resources running if they are terminated in the right way. For a replicated disk, the
+ * program is `drbdadm`, which an administrator or a script has used to promote one of the copies.
  */
 export const FORMER_MANAGERS = ["keepalived", "pacemakerd", "drbdadm"] as const;
 /** The cluster manager that ran a resource before pentad. */
@@ -127,9 +130,9 @@ export type FormerManager = (typeof FORMER_MANAGERS)[number];
 const START_SUMS = new WeakMap<Action, string>();
 
 /**
- * Returns a checksum of what takes effect only when the resource starts; null for kinds whose
- * definitions say nothing of that sort. Every later version must return the same one for the same
- * definition, because it compares it with that of a resource which an earlier version started.
+ * Returns a checksum of the settings that take effect only when the resource starts; null for kinds
+ * that have no such settings. The checksum of a definition must never change between versions,
+ * because it is compared with checksums that earlier versions recorded.
  */
 export function startSum(action: Action): string | null {
   const parts = startParts(action);
@@ -164,7 +167,7 @@ function startParts(action: Action): readonly unknown[] | null {
   }
 }
 
-/** True for a resource whose definition lies in the directory of the node that owns it. */
+/** True for a resource whose definition is stored in the directory of the node that owns it. */
 export function isGuest(action: Action): action is GuestAction {
   return action.kind === "vm" || action.kind === "ct";
 }
@@ -202,7 +205,7 @@ export const KIND_TIMEOUTS: Readonly<
   systemd: { start: 100_000, stop: 100_000, monitor: 20_000 },
   // A guest needs time to shut down and to write its data to disk.
   vm: { start: 60_000, stop: 120_000, monitor: 20_000 },
-  // DRBD may wait for the answer of a majority.
+  // DRBD may wait for a majority to respond.
   disk: { start: 60_000, stop: 30_000, monitor: 20_000 },
   // The engine's own grace period is 10 s, too.
   container: { start: 60_000, stop: 10_000, monitor: 20_000 },
@@ -235,7 +238,7 @@ export function readAction(
     case "ct":
       return VMID.test(name) ? { kind, vmid: Number(name), file: null } : guestFault(name);
     case "disk":
-      return isDiskName(name) ? { kind: "disk", disk: name } : `"${name}" is no name of a disk`;
+      return isDiskName(name) ? { kind: "disk", disk: name } : `"${name}" is not a valid disk name`;
     case "container":
       return readContainer(name, properties);
     default:
@@ -283,7 +286,7 @@ function readIp(name: string, properties: ReadonlyMap<string, string>): IpAction
   }
   const on = properties.get("interface") ?? null;
   if (on !== null && (on.length > INTERFACE_MAX || !/^[^\s/]+$/.test(on) || /^\.{1,2}$/.test(on))) {
-    return `"${on}" is not the name of an interface`;
+    return `"${on}" is not a valid interface name`;
   }
   return { kind: "ip", address: formatIp(bytes), prefix, interface: on, probe: true };
 }
@@ -291,7 +294,7 @@ function readIp(name: string, properties: ReadonlyMap<string, string>): IpAction
 function readOcf(properties: ReadonlyMap<string, string>): OcfAction | string {
   const agent = properties.get("agent") ?? "";
   const match = /^(?:ocf:)?([A-Za-z0-9][\w.-]{0,63}):([A-Za-z0-9][\w.-]{0,63})$/.exec(agent);
-  if (match === null) return `agent "${agent}" is not PROVIDER:TYPE, like heartbeat:IPaddr2`;
+  if (match === null) return `agent "${agent}" must be PROVIDER:TYPE, such as heartbeat:IPaddr2`;
   const [, provider = "", type = ""] = match;
   const words = splitWords(properties.get("params") ?? "");
   if (words === null) return "a quote in params is not closed";

@@ -19,7 +19,7 @@ export interface StartSpec<Of extends Action = Action> {
   readonly timeoutMs: Millis | null;
   /** Set if this program ran the resource before; nothing is taken over while it still runs here. */
   readonly former?: FormerManager;
-  /** The checksum of the definition with which the resource starts; see `startSum`. */
+  /** The checksum of the definition that the resource is started with; see `startSum`. */
   readonly sum?: string;
 }
 
@@ -46,18 +46,18 @@ export type Done = (failure: Failure | null) => void;
 
 /**
  * The driver of one kind of resource. For any one resource, its methods are called one at a time,
- * except `monitor`, which may overlap with the others. `stop` ends what was started, as recorded at
- * the start, even if the definition has changed since.
+ * except `monitor`, which may overlap with the others. `stop` stops what was started, as recorded
+ * at the start, even if the definition has changed since.
  */
 export interface KindDriver<Of extends Action = Action> {
   start(spec: Starting<Of>, done: Done): void;
   stop(spec: StopSpec<Of>, graceMs: Millis | null, done: Done): void;
   monitor(spec: MonitorSpec<Of>, done: (health: ProcessHealth) => void): void;
   /**
-   * Takes over a resource that somebody else started here. Fails with {@link NOT_FOUND} only if the
-   * resource is certainly not running: after any other failure, it is started on no other node. A
-   * virtual machine is only reported, and not taken over. Only the kinds that `unmanaged.ts` checks
-   * have this method.
+   * Takes over a resource that was started outside pentad on this node. Fails with
+   * {@link NOT_FOUND} only if the resource is certainly not running: after any other failure, it is
+   * started on no other node. A virtual machine is only reported, and not taken over. Only the
+   * kinds that `unmanaged.ts` checks have this method.
    */
   find?(spec: Starting<Of>, done: Done): void;
 }
@@ -73,7 +73,7 @@ export const UNABLE = "It is not running here, and cannot start here: ";
 
 /**
  * The beginning of the error message if a resource is certainly not running here, and may not be able to
- * start here: what is missing may come with a disk that moves to this node first. The reason follows.
+ * start here: the missing files may be on a disk that moves to this node first. The reason follows.
  */
 export const DOUBTFUL = "It is not running here, and perhaps cannot start here: ";
 
@@ -102,9 +102,9 @@ export const CALLED_OFF = "Everything was killed after this start was requested"
 
 /**
  * Records how to remove a resource that is about to be started (see `ProcessPort.hold`). The checks
- * before this, such as those of an OCF agent, may take long. If all resources of this node were
- * killed in the meantime, the start is cancelled: the HA core no longer knows about it, so nothing
- * would ever stop the resource.
+ * before this, such as those of an OCF agent, may take a long time. If all resources of this node
+ * were killed in the meantime, the start is cancelled: the HA core no longer knows about it, so
+ * nothing would ever stop the resource.
  */
 export function holdFor(
   processes: ProcessPort,
@@ -119,7 +119,9 @@ export function holdFor(
   processes.hold({ id: spec.id, undo, note }, done);
 }
 
-/** Records how to remove a resource that somebody else started, and that is running already. */
+/**
+ * Records how to remove a resource that was started outside pentad and is already running.
+ */
 export function takeOver(
   processes: ProcessPort,
   { spec, undo }: { readonly spec: Starting; readonly undo: Held["undo"] },
@@ -137,7 +139,7 @@ export function undoHeld(processes: ProcessPort, id: ResourceId, done: Done): vo
 }
 
 /**
- * Kills any processes that are left of a resource, and deletes its record. Called once the cleanup
+ * Kills any remaining processes of a resource, and deletes its record. Called once the cleanup
  * steps in the record have succeeded.
  */
 export function endHeld(processes: ProcessPort, id: ResourceId, done: Done): void {

@@ -16,7 +16,7 @@ import type { Action, ExecAction, OcfAction } from "./action.ts";
 export interface Supervised {
   readonly command: readonly string[];
   /**
-   * A command that stops the work of that service, and exits with 0 once nothing of it is left;
+   * A command that stops the work of that service, and exits with 0 once all of it has stopped;
    * null if no such command is known.
    */
   readonly cleanup: readonly string[] | null;
@@ -72,7 +72,7 @@ export function clientIn(command: readonly string[], depth = 0): string | null {
 
 /**
  * Returns how to run a command that contains a client of another service, such as docker; null if
- * the command does the work itself. Containers get a label, by which pentad finds them again. For
+ * the command does the work itself. Containers get a label so that pentad can find them later. For
  * other clients, the administrator must name the command that stops their work.
  */
 export function supervise(
@@ -130,7 +130,7 @@ export function agentFault({ type, parameters }: OcfAction): string | null {
 export function unproven(id: ResourceId, command: readonly string[]): string {
   const remedy = isUnknown(command)
     ? NAME_IT
-    : `an older version of pentad started the resource; restart it once: pentad ha stop ${id}, ` +
+    : `an older version of pentad started the resource; to restart it, run pentad ha stop ${id}, ` +
       `then pentad ha start ${id}`;
   return `${outlives(command)}, so this node resets itself if it has to kill the client; ${remedy}`;
 }
@@ -165,13 +165,12 @@ left=$("$1" ps --quiet --filter "label=$2") && [ -z "$left" ]`;
 const NAME_IT = 'set "cleanup" to a command that stops them and then exits with 0';
 
 function outlives(command: readonly string[]): string {
-  return `processes that "${
-    clientIn(command)
-  }" starts belong to another service, and outlive that client`;
+  return `processes started by "${clientIn(command)}" belong to another service and outlive ` +
+    `that client`;
 }
 
 /**
- * True if the command contains a client whose work pentad cannot stop by itself, which is any
+ * True if the command contains a client whose work pentad cannot stop automatically, which is any
  * client except a plain `docker run …`.
  */
 function isUnknown([engine = "", ...args]: readonly string[]): boolean {

@@ -1,5 +1,5 @@
 /**
- * Driver for resources of kind `exec`: a command that pentad supervises from its start to its end.
+ * Driver for resources of kind `exec`: a command that pentad supervises from start to exit.
  *
  * @module
  */
@@ -27,14 +27,14 @@ const CLEANUP_MS: Millis = 30_000;
 
 /**
  * Runs commands. Most of them do their work in their own processes. Others are clients of a service
- * that does the work, such as docker: when they are stopped, a cleanup command must end that work.
+ * that does the work, such as docker: when they are stopped, a cleanup command must stop that work.
  * If no cleanup command is known, only a client that exits on its own proves that its work has
  * ended. So if this node has to kill such a client, the watchdog resets the node.
  */
 export class ExecDriver implements KindDriver<ExecAction> {
   readonly #processes: ProcessPort;
   /**
-   * Resources whose client was killed, and for which no command is known that stops what the client
+   * Resources whose client was killed, and that have no known command to stop what the client
    * started.
    */
   readonly #orphaned = new Set<ResourceId>();
@@ -100,8 +100,8 @@ export class ExecDriver implements KindDriver<ExecAction> {
     const { id, action } = spec;
     this.#correct(spec);
     const timeoutMs = spec.timeoutMs ?? KIND_TIMEOUTS.exec.monitor ?? GRACE_MS;
-    // A changed monitor command takes effect at once, so that a mistake in it shows before the next
-    // start.
+    // A changed monitor command takes effect immediately, so that a mistake in it shows up before
+    // the next start.
     const { monitor } = spec.defined?.kind === "exec" ? spec.defined : action;
     this.#processes.monitor({ id, command: monitor, timeoutMs }, (health) => {
       if (health.state !== "running" || this.#stopping.has(id)) return done(health);

@@ -14,7 +14,7 @@ import type { FenceDevice } from "./devices.ts";
 export type FenceAction = "off" | "on" | "status";
 
 /**
- * The answer of a fence device. `on`, `off`: whether the host has power. `done`: the agent says
+ * The answer of a fence device. `on`, `off`: whether the host has power. `done`: the agent reports
  * that it has switched the power.
  */
 export interface DeviceAnswer {
@@ -64,7 +64,7 @@ function lastWords({ parameters }: FenceDevice, output: string): string {
   let words = lines.findLast((line) => line !== "") ?? "";
   const secrets = Object.entries(parameters).filter(([name]) => SECRET.test(name))
     .map(([, value]) => value).filter(({ length }) => length >= SECRET_MIN);
-  // The longest comes first, because a shorter one may be a part of it.
+  // Mask the longest secret first, because it may contain a shorter one.
   secrets.sort((a, b) => b.length - a.length);
   for (const secret of secrets) words = words.replaceAll(secret, "•••");
   return words.length > WHY_MAX ? `${words.slice(0, WHY_MAX)}…` : words;

@@ -30,7 +30,7 @@ export const FENCE_FILE = "priv/fence-devices.cfg";
 export const FENCE_SECTION = "fence";
 /** Maximum number of fence devices; real clusters have far fewer. */
 export const DEVICES_MAX = 256;
-/** The highest level of a fence device. The lowest, which is tried first, is 1. */
+/** The highest fencing level. Levels are tried in ascending order, starting at 1. */
 export const LEVEL_MAX = 9;
 /** Timeout of a fence agent in seconds, if the device's section sets none. */
 const TIMEOUT_S = 20;
@@ -77,7 +77,7 @@ export function readDevices(bytes: Uint8Array | null): FenceDevices {
 }
 
 // Do not repeat the unreadable line: it may contain a password.
-const UNREAD = "the file cannot be read, and pentad uses no fence device until that is corrected";
+const UNREAD = "the file cannot be read, and pentad uses no fence device until it is fixed";
 
 function faultAt(line: number, why: string): FileFault {
   return { file: FENCE_FILE, line, why };
@@ -95,11 +95,11 @@ export function deviceOf(section: Section): FenceDevice | string {
     return `line ${odd.line} of "${name}" cannot be read, or repeats a property`;
   }
   if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(name)) {
-    return "a name has at most 64 characters of A-Z a-z 0-9 _ . -";
+    return "a name must be at most 64 characters from A-Z a-z 0-9 _ . -";
   }
   const properties = propertiesOf(section);
   const odds = [...properties.keys()].filter((key) => !KEYS.has(key));
-  if (odds.length > 0) return `"${name}" has the unknown property "${odds[0]}"`;
+  if (odds.length > 0) return `"${name}" has an unknown property "${odds[0]}"`;
   const [node = "", agent = ""] = [properties.get("node"), properties.get("agent")];
   if (!/^[A-Za-z0-9][A-Za-z0-9.-]{0,62}$/.test(node)) return `"${name}" has no valid node`;
   if (!/^fence_[A-Za-z0-9_]{1,58}$/.test(agent)) {
@@ -112,7 +112,7 @@ export function deviceOf(section: Section): FenceDevice | string {
     return `the timeout of "${name}" is not a number from 1 to ${TIMEOUT_S_MAX}`;
   }
   const member = numberIn(properties.get("member"), { none: 0, max: 65_535 });
-  if (member === null) return `"member" of "${name}" is not the number of a member`;
+  if (member === null) return `"member" of "${name}" is not a member number`;
   const parameters = parametersIn(properties.get("params") ?? "");
   if (typeof parameters === "string") return `params of "${name}": ${parameters}`;
   const about = { name, node, member: member === 0 ? null : member, agent, level };
@@ -133,8 +133,8 @@ function numberIn(
 }
 
 /**
- * Parses the parameters of a device, words of the form `NAME=VALUE`. Returns an error message if
- * that fails, which never contains a value.
+ * Parses the parameters of a device, words of the form `NAME=VALUE`. On failure, returns an error
+ * message that never contains a value.
  */
 export function parametersIn(line: string): Readonly<Record<string, string>> | string {
   const words = splitWords(line);
@@ -146,7 +146,7 @@ export function parametersIn(line: string): Readonly<Record<string, string>> | s
     if (name === undefined) {
       return `word ${at + 1} is not NAME=VALUE; a value with spaces needs quotes`;
     }
-    if (name === "action" || name === "option") return `pentad itself sets "${name}"`;
+    if (name === "action" || name === "option") return `"${name}" is set by pentad itself`;
     if (parameters.has(name)) return `"${name}" appears twice`;
     if (/\p{Cc}/u.test(value)) return `"${name}" contains a control character`;
     parameters.set(name, value);

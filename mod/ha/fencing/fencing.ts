@@ -1,6 +1,6 @@
 /**
  * Power fencing: decides which silent nodes are switched off, and when that proves their death. A
- * fence device speeds up the proof of a death but is never required: all other proofs continue
+ * fence device proves a node dead sooner but is never required: all other proofs continue
  * while the device is tried.
  *
  * @module
@@ -21,7 +21,7 @@ import { type FenceDeviceView, viewOfDevice } from "./view.ts";
 /** What power fencing needs from the rest of the HA core. */
 export interface FencingWorld {
   readonly files: HaFiles;
-  /** True if this node is the manager and hears a majority. */
+  /** True if this node is the manager and hears from a majority. */
   manages(): boolean;
   /** Silent nodes that must be proven dead before some resource can start elsewhere. */
   awaited(): ReadonlySet<NodeId>;
@@ -36,8 +36,8 @@ export class Fencing {
   readonly #switches: Switches;
   readonly #shots = new Map<NodeId, Shot>();
   /**
-   * For each node that its fence devices reported to be off: the incarnation that had thus ended,
-   * these devices, and the time of the query.
+   * For each node whose fence devices reported "off": the incarnation presumed to have ended, the
+   * devices, and the time of the query.
    */
   readonly #ended = new Map<
     NodeId,
@@ -90,7 +90,7 @@ export class Fencing {
 
   /**
    * Called when a member's health has changed. If a node keeps running in an incarnation that had
-   * ended according to its fence devices, they do not switch that node's power, and are no longer
+   * ended according to its fence devices, those devices do not control its power and are no longer
    * trusted.
    */
   onMember({ node, state, boot }: MemberHealth): void {
@@ -124,8 +124,8 @@ export class Fencing {
     const known = health(member.id);
     const incarnation = known?.boot ?? entry?.boot;
     const said = words(member.id);
-    // A node that shut down cleanly is not switched off, because somebody may be working on its
-    // host.
+    // A node that shut down cleanly is not switched off, because an administrator may be working on
+    // its host.
     const hasLeft = said?.words === "clean-stop" && said.boot === incarnation;
     const levels = levelsOf(files.fenceDevices, member);
     const isMember = memberOf(this.#context.spec, member.id) !== undefined;

@@ -31,7 +31,10 @@ const SOON_MS: Millis = 2000;
  */
 const ONS_MAX = 30;
 
-/** If a node is still heard this long after its devices reported "off", it was never off. */
+/**
+ * If a node is still sending heartbeats this long after its devices reported "off", it was never
+ * off.
+ */
 export const DECEIVED_MS: Millis = 30_000;
 
 /** What is known about the silent node that is being fenced, evaluated again in each step. */
@@ -42,8 +45,8 @@ export interface Target {
    */
   readonly isAimed: boolean;
   /**
-   * True if a person is dealing with the silent node: it was removed or confirmed dead, so its
-   * power stays as it is.
+   * True if an administrator is dealing with the silent node: it was removed or confirmed dead, so
+   * its power stays as it is.
    */
   readonly isAttended: boolean;
   readonly isOnline: boolean;
@@ -72,8 +75,8 @@ export class Shot {
   #hasShot = false;
   #wasOff = false;
   /**
-   * When the node's devices first reported "off" although other members hear the node; null if they
-   * have not.
+   * When the node's devices first reported "off" although other members hear from the node; null if
+   * they have not.
    */
   #firstOff: Instant | null = null;
   /** Devices that have switched the node's power on again. */
@@ -106,17 +109,17 @@ export class Shot {
     if (!target.isAimed) return this.#restore(target);
     if (this.offAt === null) return this.#prepare(target);
     if (this.offAt >= target.lastHeard || now - this.offAt < this.#context.timing.beatMs) return;
-    // A member has heard the node since its devices reported "off": a heartbeat arrived late, the
-    // node came back by itself, or the devices switched another host off.
+    // A member has heard from the node since its devices reported "off": a heartbeat arrived late,
+    // the node came back on its own, or the devices switched another host off.
     this.#firstOff ??= this.offAt;
     if (target.lastHeard - this.#firstOff >= DECEIVED_MS) return this.#disbelieve();
     this.#look(this.by);
   }
 
   /**
-   * Called when a read barrier has ended. A manager that lost its majority may not know that there
-   * is a newer manager, or that the node is back. So a node is switched off only in the very step
-   * in which a read barrier confirms that all conditions still hold.
+   * Called when a read barrier has completed. A manager that lost its majority may not know that
+   * there is a newer manager, or that the node is back. So a node is switched off only in the very
+   * step in which a read barrier confirms that all conditions still hold.
    */
   onBarrier(tag: string, ok: boolean, target: Target): void {
     if (tag !== this.#barrier) return;
@@ -137,8 +140,8 @@ export class Shot {
   /**
    * Queries the devices of a level before they switch the node off. If the node has already lost
    * power, nothing more is needed. The query also shows whether the devices work at all, and it is
-   * the last chance for a device to report "on": the "off" of a device that never did is not
-   * trusted.
+   * the last chance for a device to report "on": "off" is not trusted from a device that has never
+   * reported "on".
    */
   #prepare({ levels }: Target): void {
     const devices = levels[this.#level % Math.max(1, levels.length)];
@@ -206,7 +209,8 @@ export class Shot {
     readonly levels: number;
   }): void {
     const { orders, answers } = how;
-    // A device that does not answer comes first: until the node is switched off, "on" is no failure.
+    // Report an unresponsive device first: "on" is not a failure until the node has been switched
+    // off.
     const answer = answers.find(({ state }) => state === "failed") ??
       answers.find(({ state }) => state === "on");
     const at = answer === undefined

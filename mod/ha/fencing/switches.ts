@@ -1,7 +1,7 @@
 /**
- * The fence devices as this node knows them. This node queries each device every few minutes, so
- * that a wrong password is found long before the device is needed. Every node does this, because
- * any node may be the manager by then.
+ * Tracks the state of the fence devices as seen from this node. This node queries each device every
+ * few minutes, so that a wrong password is found long before the device is needed. Every node does
+ * this, because any node may be the manager by then.
  *
  * @module
  */
@@ -19,8 +19,8 @@ const LOOK_MS: Millis = 300_000;
 /** Interval between queries of a fence device that does not answer. */
 const FAILED_LOOK_MS: Millis = 60_000;
 /**
- * Delay of the next query after a fence device did not answer once: a busy management board has
- * recovered by then.
+ * Delay before retrying after a fence device first fails to respond, long enough for a busy
+ * management board to recover.
  */
 const AGAIN_MS: Millis = 10_000;
 /** Delay between the first query by one node and the first query by the next node. */
@@ -41,7 +41,7 @@ export interface DeviceKnowledge {
   /** How long the fence agent took to report the device's state. */
   readonly tookMs: Millis | null;
   /**
-   * True if the device has reported "on" since this node has known it. A device that has never
+   * True if the device has reported "on" since this node learnt of it. A device that has never
    * reported "on" may be connected to nothing: an unused outlet is off, which says nothing about
    * any host.
    */
@@ -68,7 +68,7 @@ export class Switches {
   readonly #deceived = new Set<string>();
   /** Devices that missed one answer; only a second missed answer in a row counts as a failure. */
   readonly #missed = new Set<string>();
-  /** What to do with the results of the fence agents that are running. */
+  /** Callbacks for the results of running fence agents. */
   readonly #runs = new Map<number, (result: OperationResult) => void>();
   #looking = false;
 
@@ -95,7 +95,7 @@ export class Switches {
     this.#context.do({ kind: "fence-device", tag, call: callOf(device, action) });
   }
 
-  /** Called when a run of a fence agent has ended. */
+  /** Called when a fence agent has exited. */
   onEnd(tag: number, result: OperationResult): void {
     const done = this.#runs.get(tag);
     this.#runs.delete(tag);
@@ -182,7 +182,7 @@ export class Switches {
     const seen = state === "done" ? "on" : state;
     if (seen !== "off" || !lives) this.#offSince.delete(name);
     else if (!this.#offSince.has(name)) this.#offSince.set(name, now);
-    // The node may have just lost power, and fall silent in a moment. So "off" from a device
+    // The node may have just lost power and be about to fall silent. So "off" from a device
     // contradicts its node's heartbeats only after a while.
     const offFor = now - (this.#offSince.get(name) ?? now);
     const contradicts = offFor >= 2 * timing.deadMs;
@@ -209,10 +209,11 @@ export class Switches {
 }
 
 const NOT_ITS =
-  "the device reports that the node has no power, but the node is running: the device switches something else";
+  "the device reports that the node has no power, but the node is running: the device " +
+  "controls a different host or outlet";
 const DECEIVED: Pick<DeviceKnowledge, "state" | "shownOn" | "why"> = {
   state: "failed",
   shownOn: false,
-  why:
-    "the device reported that the node was off, but the node kept running: the device switches something else",
+  why: "the device reported that the node was off, but the node kept running: the device " +
+    "controls a different host or outlet",
 };

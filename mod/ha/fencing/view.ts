@@ -1,6 +1,6 @@
 /**
- * What users see of the fence devices, and how long the devices should take to prove a death. The
- * parameters of a device, which may contain a password, are never included.
+ * The user-facing view of the fence devices, and the expected time they take to prove a node dead.
+ * The parameters of a device, which may contain a password, are never included.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import type { Instant, Millis } from "../../base/time.ts";
 import { type FenceDevice, isOf } from "./devices.ts";
 import type { DeviceKnowledge } from "./switches.ts";
 
-/** A fence device as this node knows it. */
+/** A fence device as seen from this node. */
 export interface FenceDeviceView {
   readonly name: string;
   /** Name of the member whose power the device switches. */
@@ -26,7 +26,7 @@ export interface FenceDeviceView {
   readonly tookMs: Millis | null;
 }
 
-/** Returns what users see of a fence device, without its parameters. */
+/** Returns the user-facing view of a fence device, without its parameters. */
 export function viewOfDevice(
   device: FenceDevice,
   { state, why, at, tookMs }: DeviceKnowledge,
@@ -43,7 +43,7 @@ export function viewOfDevice(
 }
 
 /**
- * How long the fence devices should take to prove the death of `node` once it is down. Null if no
+ * Expected time for the fence devices to prove `node` dead once it is down. Null if no
  * level of devices works, so that only the other proofs are left.
  */
 export function fenceProofMs(devices: readonly FenceDeviceView[], node: string): Millis | null {

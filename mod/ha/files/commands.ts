@@ -9,7 +9,10 @@ export type Command =
     readonly id: ResourceId;
     readonly node: NodeId;
     readonly cold?: true;
-    /** What the move gains. Only the manager itself sets it, to balance the load. */
+    /**
+     * The expected change in both nodes' loads, as text for the log. Set only on the manager's own
+     * rebalancing moves.
+     */
     readonly gain?: string;
   }
   /** Tries again to start a resource that has failed on every node. */
@@ -40,8 +43,8 @@ export type Command =
 
 /**
  * Parses a command; returns null for an invalid line, which the manager ignores. `former` contains
- * nodes that are no longer members. The only valid command for these confirms their death, and
- * names them by name or number.
+ * nodes that are no longer members. The only valid command for such a node confirms that it is
+ * dead, and identifies it by name or number.
  */
 export function parseCommand(
   line: string,
@@ -76,7 +79,7 @@ export function parseCommand(
 }
 
 /**
- * Returns the word by which a command refers to a node whose name may be unknown: `#` and the
+ * Returns the token that a command uses for a node whose name may be unknown: `#` and the
  * node's number, because digits alone could be the name of another node.
  */
 export function numberWord(node: NodeId): string {

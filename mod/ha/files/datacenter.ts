@@ -28,17 +28,17 @@ export type ShutdownPolicy = typeof SHUTDOWN_POLICIES[number];
  */
 export type Scheduling = "basic" | "static" | "dynamic";
 
-/** How the manager balances the load; shares are from 0 to 1. */
+/** How the manager balances the load; fractions range from 0 to 1. */
 export interface Rebalancing {
   /** `ha-rebalance-on-start`: a stopped virtual machine starts on the best node. */
   readonly onStart: boolean;
-  /** `ha-auto-rebalance`: resources move while they run. */
+  /** `ha-auto-rebalance`: running resources are moved. */
   readonly running: boolean;
-  /** By how much the busiest node must be busier than the idlest one. */
+  /** Minimum load difference between the busiest and the least busy node. */
   readonly threshold: number;
-  /** Number of rounds, of ten seconds each, for which it must be. */
+  /** Number of ten-second rounds for which the threshold must be exceeded. */
   readonly hold: number;
-  /** By how much a move must bring two nodes closer to each other. */
+  /** Minimum amount by which a move must reduce the load difference between two nodes. */
   readonly margin: number;
 }
 
@@ -47,7 +47,10 @@ export interface Datacenter {
   readonly shutdownPolicy: ShutdownPolicy;
   readonly scheduling: Scheduling;
   readonly rebalancing: Rebalancing;
-  /** `migration: network=…`: where migrations send memory; null: no network of their own. */
+  /**
+   * `migration: network=…`: the network for migration traffic; null if there is no dedicated
+   * network.
+   */
   readonly migrationNetwork: OwnNetwork | null;
   /** `max_workers`: how many resources may be starting on one node at a time. */
   readonly maxWorkers: number;
@@ -59,7 +62,7 @@ const WORKERS = 4;
 /** The highest valid value of `max_workers`. */
 const WORKERS_MAX = 64;
 
-/** The defaults. Like Proxmox VE, pentad moves nothing unless told so. */
+/** The defaults. Like Proxmox VE, pentad moves nothing unless configured to. */
 const NO_REBALANCING: Rebalancing = {
   onStart: false,
   running: false,
@@ -121,7 +124,7 @@ export function readDatacenter(text: string): Datacenter {
   return { shutdownPolicy, scheduling, rebalancing, migrationNetwork, maxWorkers, faults };
 }
 
-/** Reads the settings of `crs` that are about rebalancing; `refuse` reports a value that is none. */
+/** Reads the rebalancing settings in `crs`; `refuse` reports an invalid value. */
 function readRebalancing(
   value: string,
   refuse: (what: string, word: string, known: readonly string[]) => void,
@@ -143,7 +146,7 @@ function readRebalancing(
     running: read("ha-auto-rebalance", running, isOn),
     threshold: read("ha-auto-rebalance-threshold", threshold, percent),
     hold: read("ha-auto-rebalance-hold-duration", hold, {
-      known: ["the numbers of rounds, such as 3"],
+      known: ["the round counts, such as 3"],
       of: (word) => /^\d{1,6}$/.test(word) ? Number(word) : null,
     }),
     margin: read("ha-auto-rebalance-margin", margin, percent),
@@ -151,8 +154,8 @@ function readRebalancing(
 }
 
 /**
- * Reads a percentage as a share from 0 to 1. The first versions of Proxmox VE that balanced loads
- * wrote shares such as `0.3`, and nobody means a third of a percent.
+ * Reads a percentage as a fraction from 0 to 1. The first versions of Proxmox VE with load
+ * balancing wrote fractions such as `0.3`, which is never meant as 0.3 percent.
  */
 function shareOf(word: string): number | null {
   const value = /^\d{1,3}(\.\d{1,6})?%?$/.test(word) ? parseFloat(word) : NaN;

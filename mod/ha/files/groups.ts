@@ -8,7 +8,7 @@
  * 	nofailback 1
  * ```
  *
- * A group has the effect of the node-affinity rule to which Proxmox VE 9 converts it.
+ * A group has the effect of the node-affinity rule that Proxmox VE 9 converts it to.
  *
  * @module
  */
@@ -126,8 +126,7 @@ export function withGroups(definitions: Definitions, groups: Groups): Grouped {
 }
 
 /**
- * Returns the rule that has the same effect as a group, with the name that Proxmox VE 9 gives to
- * it.
+ * Returns the rule that has the same effect as a group, with the name that Proxmox VE 9 gives it.
  */
 function ruleOf(
   name: string,

@@ -1,6 +1,6 @@
 /**
  * The part of the replicated tree that the HA core reads, in the version that this node has
- * applied: the resources, the manager's decisions, the commands that wait for the manager, and the
+ * applied: the resources, the manager's decisions, the commands queued for the manager, and the
  * holder of the manager's lock.
  *
  * @module
@@ -55,12 +55,12 @@ export class HaFiles {
   /** The definitions of resources, rules and groups. */
   readonly sections = new SectionFiles();
   datacenter: Datacenter = readDatacenter("");
-  /** By name: the nodes that have reported that they run on battery. */
+  /** The nodes that have reported running on battery, keyed by name. */
   power: ReadonlyMap<string, BatteryNote> = new Map();
   /** The fence devices that switch the members' power. */
   fenceDevices: FenceDevices = NO_DEVICES;
   readonly machines = new Machines();
-  /** By the resource of each replicated disk: the names of the nodes whose copies are current. */
+  /** Maps each replicated disk's resource to the names of the nodes whose copies are current. */
   readonly currentCopies = new Map<string, readonly string[]>();
   readonly fenceTimes = new FenceTimes();
   readonly removed = new RemovedResources();
@@ -84,7 +84,7 @@ export class HaFiles {
    * True if the list of nodes that were removed by force cannot be read, so it may name any node.
    */
   outDamaged = false;
-  /** The lines of that list that cannot be read. */
+  /** The unparsable lines in the list of nodes that were removed by force. */
   outUnread: readonly string[] = [];
   outVersion = 0;
   mode: Mode = "armed";
@@ -93,7 +93,7 @@ export class HaFiles {
   /** Version in which `ha/manager_status` was created; 0 if that is not known. */
   #createdAt = 0;
   readonly #directories = new Set<string>();
-  /** Files that nobody reads because of their names, each with the path that was probably meant. */
+  /** Files that are ignored because of their names, each with the path that was probably meant. */
   readonly #misnamed = new Map<string, string>();
 
   /**
@@ -139,12 +139,12 @@ export class HaFiles {
     return [...own, ...sections.faults, ...datacenter.faults, ...fenceDevices.faults];
   }
 
-  /** Files that administrators meant for pentad, but that nobody reads because of their names. */
+  /** Files that administrators meant for pentad, but that are ignored because of their names. */
   get misnamed(): readonly MisnamedFile[] {
     return Array.from(this.#misnamed, ([file, meant]) => ({ file, meant }));
   }
 
-  /** True if a version of `ha/manager_status` belongs to a file that was removed since. */
+  /** True if a version of `ha/manager_status` belongs to a file that has since been removed. */
   wasRemoved(version: number): boolean {
     return version > 0 && (this.statusVersion === 0 || version < this.#createdAt);
   }
@@ -250,7 +250,7 @@ export class HaFiles {
   }
 }
 
-/** The directories above the files of the HA core, parents first. */
+/** The directories that contain the HA core's files, outermost first. */
 export const DIRECTORIES: readonly string[] = ["ha", "priv", "priv/lock"];
 
 const FILES: ReadonlySet<string> = new Set([
@@ -266,7 +266,7 @@ const FILES: ReadonlySet<string> = new Set([
   ...DIRECTORIES,
 ]);
 
-/** True if the HA core reads the path, or has to say that nobody does. */
+/** True if the HA core reads the path, or must warn that the path is ignored. */
 export function isHaPath(path: string): boolean {
   return FILES.has(path) || isSectionPath(path) || isMachinePath(path) || diskAt(path) !== null ||
     meantPath(path) !== null;

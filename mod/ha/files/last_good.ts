@@ -1,8 +1,8 @@
 /**
  * Reads a file of sections, such as `ha/resources.cfg`, and decides which of its definitions are in
- * force. A section that cannot be read keeps its last good definition. So does a missing section
- * while a line of the file may have defined it: a typing mistake must not end the protection of a
- * resource.
+ * force. A section that cannot be read keeps its last good definition. So does a missing section,
+ * as long as some line in the file may be a garbled form of it: a typo must not leave a resource
+ * unprotected.
  *
  * The manager records the definitions in force in another file (`ha/resources.good`), so that all
  * nodes agree on them, even after a power cut of the whole cluster. A file without errors needs no
@@ -23,8 +23,7 @@ import {
 } from "./section_config.ts";
 
 /**
- * An error in a file: where it is, and a message that says what is wrong and what follows from
- * that.
+ * An error in a file: its location, and a message that describes the error and its consequence.
  */
 export interface FileFault {
   /** Path of the file in the replicated tree. */
@@ -33,7 +32,7 @@ export interface FileFault {
   readonly why: string;
 }
 
-/** A file of the tree as text. */
+/** The text of a file in the replicated tree. */
 export interface FileText {
   readonly text: string;
   /** True if the file was not UTF-8, so that U+FFFD replaces what could not be decoded. */
@@ -63,7 +62,8 @@ export interface Format<Value> {
    */
   isMisplaced?(type: string, key: string): boolean;
   /**
-   * Returns an error message if the file defines too much: too many sections, or too long names.
+   * Returns an error message if the file defines too much: too many sections, or names that are too
+   * long.
    */
   excess?(names: Iterable<string>): string | null;
 }
@@ -95,13 +95,16 @@ export interface Holding<Value> {
 }
 
 const EMPTY = "the file is missing or empty, as after a failed save; to restore it, run pentad " +
-  "config undo; if it should define nothing, write a comment line into it";
+  "config undo; if it should define nothing, add a comment line to it";
 
 const CUT =
   "the file ends in the middle of a section, as after an interrupted save; to restore it, " +
   "run pentad config undo; if it is complete, end its last line with a newline";
 
-/** Maximum size of a record in bytes, because a record is a file of the tree like any other. */
+/**
+ * Maximum size of a record in bytes, because a record is stored as an ordinary file in the
+ * replicated tree.
+ */
 const RECORD_BYTES_MAX = 1024 * 1024;
 
 /**
@@ -117,7 +120,7 @@ export function holdingOf<Value>(
   return finish(holdingInSlices(format, file, record));
 }
 
-/** Does the same as {@link holdingOf}, with pauses if the file is long. */
+/** Like {@link holdingOf}, but yields periodically if the file is long. */
 export function* holdingInSlices<Value>(
   format: Format<Value>,
   { text, lossy }: FileText,
@@ -192,8 +195,8 @@ class Reader<Value> {
   readonly #missing = new Set<string>();
   readonly #faults: FileFault[] = [];
   /**
-   * The first section that was good before and has an error now. Whatever spoilt it may also have
-   * removed other sections: an interrupted save, for example.
+   * The first section that was good before and has an error now. Whatever damaged it, such as an
+   * interrupted save, may also have removed other sections.
    */
   #spoilt: SectionFault | null = null;
   /** The first header that may be the mistyped header of a missing section. */
@@ -315,7 +318,7 @@ class Reader<Value> {
     const before = this.#known().get(name);
     if (before === undefined || this.#sections.get(name) !== last) return;
     const [text, whole] = [printRecord([last]).trimEnd(), printRecord([before]).trimEnd()];
-    // Somebody who removes the last properties leaves whole lines.
+    // A user who deliberately removes the last properties leaves only complete lines.
     if (text === whole || !whole.startsWith(text) || whole[text.length] === "\n") return;
     this.#again(name, before, last.at);
     const what = `${this.#format.called(name)} keeps its last good definition`;
@@ -354,7 +357,7 @@ class Reader<Value> {
     const record = printRecord(this.#sections.values());
     const excess = this.#format.excess?.(this.#values.keys()) ??
       (textLength(record) > RECORD_BYTES_MAX
-        ? `the definitions can take at most ${RECORD_BYTES_MAX} bytes`
+        ? `the definitions must not exceed ${RECORD_BYTES_MAX} bytes`
         : null);
     if (excess !== null) return this.onlyBefore(file, excess);
     return this.#made(this.#faults.concat(this.#straysOf(file)), {
@@ -402,7 +405,7 @@ class Reader<Value> {
   }
 
   /**
-   * Keeps the recorded definition of a section; `at` is the line where users find the section now.
+   * Keeps the recorded definition of a section; `at` is the section's current line number.
    */
   #again(name: string, before: Section, at: number): void {
     const section = { ...before, at };

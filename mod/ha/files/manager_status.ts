@@ -23,7 +23,10 @@ import type { DeathProof, ServiceState } from "../../streams.ts";
 export const STATUS_FILE = "ha/manager_status";
 /** Format version of `ha/manager_status`; a file with any other version is invalid. */
 const FORM = 1;
-/** Maximum size of `ha/manager_status` in bytes with reasons; a file of the tree holds 1 MiB. */
+/**
+ * Maximum size of `ha/manager_status` in bytes, including reasons; files in the replicated tree are
+ * limited to 1 MiB.
+ */
 const REASONS_BYTES_MAX = 768 * 1024;
 /** Maximum length of a value in a shortened reason, in characters. */
 const WORD_MAX = 24;
@@ -40,11 +43,11 @@ export interface NodeEntry {
   readonly state: NodeDecision;
   readonly maintenance: boolean;
   /**
-   * True if the node had a watchdog when it was last heard. It is recorded for managers that have
-   * never heard the node themselves.
+   * True if the node had a watchdog when it was last heard from. Recorded for managers that have
+   * never heard from the node themselves.
    */
   readonly armed: boolean;
-  /** True if a person confirmed the node's death; reset when the node is back. */
+  /** True if an administrator confirmed that the node is dead; reset when the node is back. */
   readonly confirmed: boolean;
   readonly proof: DeathProof | null;
   /**
@@ -66,8 +69,8 @@ export interface NodeEntry {
    */
   readonly unguarded: boolean;
   /**
-   * The node's incarnation when it was last heard; missing if the entry was written by a version
-   * that does not record it.
+   * The node's incarnation when it was last heard from; missing if the entry was written by a
+   * version that does not record it.
    */
   readonly boot?: BootId;
   /** The reason for the node's state; null if the state never changed. */
@@ -92,7 +95,7 @@ export interface ServiceEntry {
    * that way.
    */
   readonly live?: number;
-  /** Nodes on which the resource failed since it last ran well. */
+  /** Nodes on which the resource failed since it last ran successfully. */
   readonly tried: readonly NodeId[];
   /**
    * Nodes to which a rule or `home` would move the resource back, although it failed there. The
@@ -135,13 +138,16 @@ const STATES: readonly string[] = [
 
 /**
  * Encodes `ha/manager_status`, with one line for each entry; equal decisions give equal bytes.
- * Reasons are only for people: if the file grows too large they are shortened, and then left out.
+ * Reasons are informational only: if the file grows too large they are shortened, and then left
+ * out.
  */
 export function printStatus(status: ManagerStatus): Uint8Array {
   return finish(printInSlices(status));
 }
 
-/** Returns the same bytes as {@link printStatus}, with pauses if there are many entries. */
+/**
+ * Returns the same bytes as {@link printStatus}, but yields periodically if there are many entries.
+ */
 export function* printInSlices(status: ManagerStatus): Sliced<Uint8Array> {
   const bytes = (yield* printWith(status, whole, REASONS_BYTES_MAX)) ??
     (yield* printWith(status, cut, REASONS_BYTES_MAX));
@@ -151,7 +157,7 @@ export function* printInSlices(status: ManagerStatus): Sliced<Uint8Array> {
 /** Returns the document without any reasons, for when there is no room for them. */
 export function* printBare(status: ManagerStatus): Sliced<Uint8Array> {
   const bytes = yield* printWith(status, () => null, Infinity);
-  assert(bytes !== null, "What has no bound fits");
+  assert(bytes !== null, "Encoding without a size limit always succeeds");
   return bytes;
 }
 
@@ -254,8 +260,8 @@ export function parseStatus(bytes: Uint8Array): ManagerStatus | null {
   if (document === null || document.form !== FORM) return null;
   const nodes = new Map<NodeId, NodeEntry>();
   const services = new Map<ResourceId, ServiceEntry>();
-  // Do not skip an invalid entry: the manager would decide about that node or resource again, as if
-  // it had never decided.
+  // Do not skip an invalid entry: the manager would treat that node or resource as new and decide
+  // on it from scratch.
   const [nodeList, serviceList] = [entriesOf(document.nodes), entriesOf(document.services)];
   if (nodeList === null || serviceList === null) return null;
   for (const [key, value] of nodeList) {

@@ -1,6 +1,6 @@
 /**
- * Recognizes files that administrators meant for pentad, but that nobody reads because of their
- * names or places, such as `ha/resource.cfg`.
+ * Recognizes files that administrators meant for pentad, but that are ignored because of their
+ * names or locations, such as `ha/resource.cfg`.
  *
  * @module
  */
@@ -10,26 +10,26 @@ import { DATACENTER_FILE } from "./datacenter.ts";
 import { GROUPS_FILE } from "./groups.ts";
 import { RESOURCES_FILE } from "./resources.ts";
 
-/** A file that nobody reads. */
+/** A file that is ignored because of its name or location. */
 export interface MisnamedFile {
   readonly file: string;
   /** The path that was probably meant. */
   readonly meant: string;
 }
 
-/** The files that administrators write, by their names without directory and extension. */
+/** The files that administrators write, keyed by base name without extension. */
 const WRITTEN: ReadonlyMap<string, string> = new Map(
   [RESOURCES_FILE, RULES_FILE, GROUPS_FILE, DATACENTER_FILE]
     .map((path) => [path.replace(/^ha\/|\.cfg$/g, ""), path]),
 );
 
 /**
- * Matches a name that may have been typed for one of these files, also without an extension. Backups
- * and temporary files of editors do not match: `resources.cfg.bak`, `resources.cfg~`, `rules2.cfg`.
+ * Matches a possible misspelling of one of these file names, with or without an extension. Editor
+ * backups and temporary files do not match: `resources.cfg.bak`, `resources.cfg~`, `rules2.cfg`.
  */
 const TYPED = /^([a-z_-]+)(\.(?:cfg|cgf|gfc|cfgs|conf|config|cnf|ini|txt|cfg\.txt))?$/;
 
-/** Returns the path that was probably meant by that of a file; null if the file is no mistake. */
+/** Returns the path that a misnamed file was probably meant to have; null if it is not misnamed. */
 export function meantPath(path: string): string | null {
   const [, directory, name = ""] = /^(ha\/)?([^/]+)$/.exec(path) ?? [];
   const [, stem = "", extension] = TYPED.exec(name.toLowerCase()) ?? [];

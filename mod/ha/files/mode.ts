@@ -3,9 +3,9 @@
  * started, stopped, moved or fenced. `arming`: not every node has reported yet that it holds its
  * lease again. Without the file, the stack is armed.
  *
- * Which nodes may run resources without a lease is written in their entries in `ha/manager_status`.
- * The mode is in a file of its own, so that removing one of the two files cannot make a node look
- * as if it held its lease.
+ * Each node's entry in `ha/manager_status` records whether it may run resources without a lease.
+ * The mode is kept in a separate file, so that removing one of the two files cannot make a node
+ * look as if it held its lease.
  *
  * @module
  */

@@ -1,10 +1,10 @@
 /**
  * `ha/power`: the nodes that run on the battery of an uninterruptible power supply. Each line has the
- * form `NODE battery|low BOOT`; it is void once the node's daemon has another incarnation, because
- * the host has then started again.
+ * form `NODE battery|low BOOT`; it is void once the node's daemon has a new incarnation, because
+ * the host has then rebooted.
  *
  * If one battery is low and no running node has mains power, all resources stop in order: moving
- * them to a node that is about to end would only interrupt them again.
+ * them to a node that is about to lose power would only interrupt them again.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import type { Definitions, Resource } from "./resources.ts";
 
 export const POWER_FILE = "ha/power";
 
-/** What a node runs on, if that is not mains power; `low`: its host is about to switch itself off. */
+/** The battery state of a node without mains power; `low`: its host is about to power off. */
 export type Battery = "battery" | "low";
 
 /** What a node has reported about its power supply, in the incarnation `boot` of its daemon. */
@@ -23,7 +23,7 @@ export interface BatteryNote {
   readonly boot: string;
 }
 
-/** Parses the file; lines that are not valid are left out. */
+/** Parses the file; invalid lines are skipped. */
 export function parsePower(text: string): ReadonlyMap<string, BatteryNote> {
   return new Map(
     text.split("\n").flatMap((line) => {
@@ -34,12 +34,12 @@ export function parsePower(text: string): ReadonlyMap<string, BatteryNote> {
   );
 }
 
-/** A member as it was last heard. */
+/** A member's state as of its last heartbeat. */
 export interface PoweredMember {
   readonly id: NodeId;
   readonly name: string;
   readonly isOnline: boolean;
-  /** Null if the member was never heard. */
+  /** Null if the member was never heard from. */
   readonly boot: string | null;
 }
 
@@ -75,7 +75,7 @@ export function batteriesOf(
 
 /**
  * Returns the name of a node whose battery is low, if no running node has mains power, so that the
- * whole cluster is about to end; otherwise null.
+ * whole cluster is about to lose power; otherwise null.
  */
 export function lastBattery(
   notes: ReadonlyMap<string, BatteryNote>,

@@ -1,8 +1,7 @@
 /**
  * Decides when the manager records which definitions are in force (`last_good.ts`). A record is
- * written together with a decision if both fit into one transaction, so that the definitions on
- * which the decision is based survive a power cut of the whole cluster. But a record never delays a
- * decision.
+ * written together with a decision if both fit into one transaction, so that the definitions behind
+ * the decision survive a power cut of the whole cluster. But a record never delays a decision.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
- * Recognizes renamed resources. A renamed section looks like a resource that was removed, and a new
- * one that does the same. The new one must not start while the old one is still running, or the
- * program would run twice.
+ * Recognizes renamed resources. A renamed section looks like one resource being removed and another
+ * being added with the same action. The new resource must not start while the old one is still
+ * running, or the program would run twice.
  *
  * @module
  */
@@ -13,8 +13,8 @@ import { type Definitions, isUnread } from "./resources.ts";
 /** Keeps the former names of renamed resources for as long as the old resources may still run. */
 export class RemovedResources {
   /**
-   * For each removed resource, its action and those that it had under later names, as texts that
-   * can be compared.
+   * For each removed resource, the actions that it had under its own name and any later names, as
+   * comparable strings.
    */
   readonly #actions = new Map<ResourceId, Set<string>>();
   /** Maps the new ID of a renamed resource to all of its former IDs. */
@@ -31,7 +31,8 @@ export class RemovedResources {
     if (before === now) return;
     for (const [id, { action }] of before.resources) {
       if (now.resources.has(id)) continue;
-      // If this resource waited for an earlier one, whatever gets its action next must do so, too.
+      // If this resource was waiting for a predecessor to stop, the next resource with the same
+      // action must also wait.
       for (const each of [id, ...this.formerIds(id)]) {
         this.#actions.set(each, (this.#actions.get(each) ?? new Set()).add(textOf(action)));
       }
@@ -63,8 +64,8 @@ export class RemovedResources {
 }
 
 /**
- * Returns what an action runs, as text that can be compared. How the resource is monitored or
- * cleaned up does not matter: somebody may change that together with the name.
+ * Returns what an action runs, as a comparable string. How the resource is monitored or
+ * cleaned up does not matter: a user may change that together with the name.
  */
 function textOf(action: Action): string {
   switch (action.kind) {

@@ -42,7 +42,7 @@ export const DECISIONS_BYTES_MAX = 1_000_000;
 const DECISION_BYTES = 80;
 /** Maximum number of properties of a resource. */
 const PROPERTIES_MAX = 100;
-/** Maximum number of properties without effect that messages name one by one. */
+/** Maximum number of ineffective properties that are reported individually. */
 const IDLE_TOLD_MAX = 8;
 /** Maximum number of shared disks of a resource. */
 const LUNS_MAX = 8;
@@ -70,15 +70,16 @@ export interface Resource {
   /** Name of the resource's group in `ha/groups.cfg`; null if it has none. */
   readonly group: string | null;
   /**
-   * True if the resource moves back to a node to which its rule gives a higher priority, once that
+   * True if the resource moves back to a node that has a higher priority in its rule, once that
    * node is available again.
    */
   readonly failback: boolean;
   /** Resources with a higher priority are placed first. */
   readonly priority: number;
   /**
-   * Which proof about a silent node allows another node to take over the resource. `death`: the
-   * silent node is dead. `storage`: it is enough that it can no longer write to the shared disks.
+   * The proof required before another node may take over the resource from a silent node. `death`:
+   * the silent node is dead. `storage`: it is enough that it can no longer write to the shared
+   * disks.
    */
   readonly recoverOn: "death" | "storage";
   /**
@@ -86,7 +87,7 @@ export interface Resource {
    * there.
    */
   readonly onStopFailure: "fence" | "block";
-  /** Timeout of a start; if null, the one that the resource agent declares. */
+  /** Start timeout; if null, the resource agent's declared timeout applies. */
   readonly startTimeoutMs: Millis | null;
   readonly stopTimeoutMs: Millis | null;
   readonly monitorIntervalMs: Millis;
@@ -105,13 +106,13 @@ export interface Resource {
   readonly diskLock: number;
   readonly size: GivenSize;
   /**
-   * Whether rebalancing may move the resource while it runs; null if the definition does not say,
-   * so that it moves only if it can migrate live.
+   * Whether rebalancing may move the resource while it runs; null if unspecified, in which case it
+   * moves only if it can migrate live.
    */
   readonly autoRebalance: boolean | null;
-  /** The cluster manager from which the resource is taken over where it runs. */
+  /** The previous cluster manager, from which pentad adopts the running resource in place. */
   readonly former?: FormerManager;
-  /** Why the manager wants another state than the definition does; missing if it does not. */
+  /** Why the manager overrides the state in the definition; absent if there is no override. */
   readonly because?: Reason;
 }
 
@@ -155,7 +156,7 @@ const FORMAT: Format<Resource> = {
     const ids = Array.from(names) as ResourceId[];
     if (ids.length > RESOURCES_MAX) return `a cluster can have at most ${RESOURCES_MAX} resources`;
     return decisionBytes(ids) > DECISIONS_BYTES_MAX
-      ? "the ids of all resources together are too long"
+      ? "the total length of all resource IDs exceeds the limit"
       : null;
   },
 };
@@ -169,7 +170,7 @@ export function readResources(file: string | FileText, record: string | null = n
   return finish(resourcesInSlices(text, record));
 }
 
-/** Does the same as {@link readResources}, with pauses if there are many resources. */
+/** Like {@link readResources}, but yields periodically if there are many resources. */
 export function* resourcesInSlices(file: FileText, record: string | null): Sliced<Definitions> {
   const { values, ...rest } = yield* holdingInSlices(FORMAT, file, record);
   return { resources: values as ReadonlyMap<ResourceId, Resource>, ...rest };
@@ -184,7 +185,7 @@ export function resourceFault(section: Section): string | null {
 
 /**
  * True if a resource has no readable definition although it was not removed. It is then left as it
- * is, because a typing mistake must not stop a running resource.
+ * is, because a typo must not stop a running resource.
  */
 export function isUnread({ resources, unreadable, hides }: Definitions, id: ResourceId): boolean {
   return unreadable.has(id) || (hides && !resources.has(id));
@@ -199,7 +200,7 @@ export function decisionBytes(ids: Iterable<ResourceId>): number {
 
 /**
  * Returns a message for each property of a section that has no effect. If there are many, the last
- * message only gives the number of the others.
+ * message just counts the rest.
  */
 export function idleProperties({ type, lines }: Pick<Section, "type" | "lines">): string[] {
   const own = ownKeys(type);
@@ -220,7 +221,7 @@ function readOne(section: Section, doubt: (why: string) => void): Resource | str
   const id = `${kind}:${name}`;
   if (!isResourceId(id)) return resourceIdFault(id);
   if (CONTAINERS.includes(kind)) {
-    return `the kind "${kind}" is unknown; containers of Proxmox VE are named ct:NUMBER`;
+    return `the kind "${kind}" is unknown; Proxmox VE containers are named ct:NUMBER`;
   }
   const properties = propertiesOf(section);
   if (properties.size > PROPERTIES_MAX) {
@@ -266,9 +267,9 @@ function readOne(section: Section, doubt: (why: string) => void): Resource | str
   }
   const adopt = properties.get("adopt");
   const former = FORMER_MANAGERS.find((each) => each === adopt);
-  // Without its former manager, it could start beside what that one still runs.
+  // If the former manager is unknown, the resource could start while that manager still runs it.
   if (adopt !== undefined && former === undefined) {
-    return `adopt "${adopt}" is none of ${FORMER_MANAGERS.join(", ")}`;
+    return `adopt "${adopt}" is not one of ${FORMER_MANAGERS.join(", ")}`;
   }
   // After a storage proof, the former owner of the address may be alive and still have it, so a
   // probe would fail.
@@ -332,7 +333,7 @@ export function spoken(id: ResourceId): string {
 }
 
 /**
- * The wanted state of a resource, as a reason; `removed` if it is no longer
+ * The desired state of a resource, as a reason; `removed` if it is no longer
  * defined.
  */
 export function wantedNow(id: ResourceId, resource: Resource | undefined): Reason {

@@ -38,12 +38,13 @@ export interface Section {
   /** The first line of the section that cannot be read. */
   readonly fault?: SectionFault;
   /**
-   * The first line that gives a property another value than an earlier line; the last value counts.
+   * The first line that gives a property a different value from an earlier line; the last value
+   * wins.
    */
   readonly doubt?: SectionFault;
   /**
    * The first property that may belong to a section whose header was deleted. It matters only if a
-   * section is missing, because many people put blank lines between properties.
+   * section is missing, because many users put blank lines between properties.
    */
   readonly seam?: SectionFault;
 }
@@ -54,7 +55,7 @@ export interface SectionFile {
   readonly sections: readonly Section[];
   /** The first {@link STRAYS_MAX} lines that belong to no section. */
   readonly strays: readonly SectionFault[];
-  /** The number of all lines that belong to no section. */
+  /** The total number of lines that belong to no section. */
   readonly strayCount: number;
   /**
    * The first line that may have been a header, or shows that a header was lost; null if there is
@@ -100,7 +101,7 @@ export function parseSections(text: string, hints: SectionHints = {}): SectionFi
   return finish(parseInSlices(text, hints));
 }
 
-/** Does the same as {@link parseSections}, with pauses if the text is long. */
+/** Like {@link parseSections}, but yields periodically if the text is long. */
 export function* parseInSlices(text: string, hints: SectionHints = {}): Sliced<SectionFile> {
   const reader = new SectionReader(hints);
   const lines = linesIn(text);
@@ -127,7 +128,7 @@ export function printSections(
   return lines.length === 0 ? "" : `${lines.join("\n")}\n`;
 }
 
-/** Returns the properties of a section; if a key occurs twice, the last value counts. */
+/** Returns the properties of a section; if a key occurs twice, the last value wins. */
 export function propertiesOf(section: Pick<Section, "lines">): ReadonlyMap<string, string> {
   const properties = new Map<string, string>();
   for (const line of section.lines) if ("key" in line) properties.set(line.key, line.value);
@@ -136,7 +137,7 @@ export function propertiesOf(section: Pick<Section, "lines">): ReadonlyMap<strin
 
 /**
  * Returns the section with changed values; null removes a property. Existing keys keep their
- * places, and new ones come last.
+ * positions, and new ones come last.
  */
 export function withProperties(
   section: Section,
@@ -191,8 +192,8 @@ export function quoted(text: string): string {
 }
 
 /**
- * Splits text into lines that end as on Unix, Windows or old Macs. A line end at the very end of
- * the text does not begin another line.
+ * Splits text at Unix, Windows or classic Mac line endings. A trailing line ending does not begin
+ * another line.
  */
 export function linesIn(text: string): string[] {
   const lines = text.split(text.includes("\n") ? "\n" : "\r");
@@ -245,7 +246,7 @@ class SectionReader {
   }
 
   line(whole: string, at: number): void {
-    // Files that were joined may have a byte order mark in the middle.
+    // Concatenated files may have a byte order mark in the middle.
     const line = whole.startsWith(BOM) ? whole.slice(BOM.length) : whole;
     const text = line.trim();
     if (text === "" || text.startsWith("#")) {
@@ -264,7 +265,7 @@ class SectionReader {
   /** Returns why the characters of a line are invalid; null if they are valid. */
   #oddity(text: string): string | null {
     if (text.includes("\0")) return "the file contains NUL characters";
-    // Comments are for people only, so broken characters in them do no harm.
+    // Comments are not interpreted, so invalid characters in them are harmless.
     const isSaid = this.#hints.lossy !== true || /^comment\s/i.test(text);
     return !isSaid && text.includes("\ufffd") ? "the file is not UTF-8" : null;
   }
@@ -343,8 +344,8 @@ class SectionReader {
     if (before !== undefined && before !== value) {
       const doubt = { line: at, why: `"${key}" appears twice, with different values` };
       section.doubt ??= doubt;
-      // A property that appears again with another value may belong to a section whose header was
-      // deleted.
+      // A property that appears again with a different value may belong to a section whose header
+      // was deleted.
       this.#hides ??= doubt;
     }
     if (this.#apart || this.#commented || before !== undefined) {

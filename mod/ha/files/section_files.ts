@@ -1,7 +1,7 @@
 /**
  * The section files that users edit, each with a record of the definitions that were in force
  * before, such as `ha/resources.cfg` and `ha/resources.good`. The definitions that are in force now
- * follow from both files, so they are the same on every node.
+ * are derived from both files, so they are the same on every node.
  *
  * @module
  */
@@ -111,7 +111,7 @@ export class SectionFiles {
     const held = [
       [RESOURCES_FILE, this.#written.record],
       // If an unreadable line may have defined rules that were never recorded, do not record the
-      // readable rules: they would count as all rules.
+      // readable rules: they would be mistaken for the complete set.
       [RULES_FILE, this.#ruleFile.unknown ? null : this.#ruleFile.record],
       [GROUPS_FILE, this.#known.has(GROUPS_FILE) ? this.#groups.record : null],
     ] as const;
@@ -158,7 +158,7 @@ export class SectionFiles {
   }
 
   /**
-   * Does the same as {@link SectionFiles.read}, with pauses if the files are long. The files must
+   * Like {@link SectionFiles.read}, but yields periodically if the files are long. The files must
    * not change in the meantime.
    */
   *readInSlices(): Sliced<void> {
@@ -171,8 +171,8 @@ export class SectionFiles {
       );
     }
     if (changed(GROUPS_FILE)) {
-      // Proxmox VE 9 replaces groups with rules and removes `ha/groups.cfg`, so it is no mistake if
-      // that file is missing.
+      // Proxmox VE 9 replaces groups with rules and removes `ha/groups.cfg`, so it is not an error
+      // if that file is missing.
       const isThere = (this.#known.get(GROUPS_FILE)?.file ?? null) !== null;
       this.#groups = readGroups(
         this.textOf(GROUPS_FILE),

@@ -1,4 +1,8 @@
-/** Decodes files of the tree, in whatever encoding a user's editor saved them. @module */
+/**
+ * Decodes files in the replicated tree, in whatever encoding a user's editor saved them.
+ *
+ * @module
+ */
 import { decodeText } from "../../base/codec/bytes.ts";
 import type { FileText } from "./last_good.ts";
 

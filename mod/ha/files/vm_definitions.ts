@@ -1,6 +1,6 @@
 /**
- * Definitions of virtual machines in the tree, and of Proxmox VE's containers, for which the same
- * applies. A virtual machine belongs to the node whose directory contains its file. A decision that
+ * Virtual machine definitions in the replicated tree; Proxmox VE containers are handled the same
+ * way. A virtual machine belongs to the node whose directory contains its file. A decision that
  * gives it to another node moves the file in the same transaction.
  *
  * @module
@@ -51,7 +51,7 @@ function guestOf(id: string): { readonly kind: GuestAction["kind"]; readonly vmi
 
 /** The virtual machine definitions in the tree. */
 export class Machines {
-  /** By the id of the resource that would run the guest, such as `vm:100`. */
+  /** Keyed by the ID of the resource that would run the guest, such as `vm:100`. */
   readonly #files = new Map<string, MachineFile>();
   readonly #folders = new Set<string>();
 
@@ -144,7 +144,7 @@ export function ownerOf(
   const owner = spec.members.find(({ name }) => name === file.node);
   if (owner !== undefined) return { node: owner.id, name: owner.name };
   return {
-    why:
-      `"${file.path}" is not in the directory of a member; move it to the node that should own the guest`,
+    why: `"${file.path}" is not in any member's directory; move it to the node that should own ` +
+      `the guest`,
   };
 }

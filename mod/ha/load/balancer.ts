@@ -1,12 +1,14 @@
 /**
- * Rebalancing while resources run: if some nodes stay much busier than others, the manager moves
+ * Rebalancing of running resources: if some nodes stay much busier than others, the manager moves
  * resources, one after another.
  *
  * These rules keep moves few, and keep a resource from moving back and forth:
  *
- * - It starts only if the imbalance has lasted, and ends when it is down to half the threshold.
- * - A resource that was moved rests for an hour, and at most one resource in ten moves in an hour.
- * - A move needs a clear gain, and obeys rules, soft ones too, as any other move.
+ * - Rebalancing starts only if the imbalance persists, and stops once the imbalance falls to half
+ *   the threshold.
+ * - A resource that was moved is not moved again for an hour, and at most one resource in ten moves
+ *   in an hour.
+ * - A move needs a clear gain, and obeys all rules, including soft ones, like any other move.
  *
  * @module
  */
@@ -29,9 +31,9 @@ const ROUND_MS = 10_000;
 /** How long a new manager watches before its first move: it does not know the past load. */
 const WATCH_MS = 5 * 60_000;
 const HOUR_MS = 60 * 60_000;
-/** Share of all resources that may move within an hour, besides the first move. */
+/** Fraction of all resources that may move within an hour, in addition to the first move. */
 const MOVED_MAX = 0.1;
-/** Number of moves that are compared with the rules, best first. */
+/** Number of moves that are checked against the rules, best first. */
 const TRIED_MAX = 32;
 
 type MoveCommand = Extract<Command, { readonly order: "migrate" }>;
@@ -39,7 +41,7 @@ type MoveCommand = Extract<Command, { readonly order: "migrate" }>;
 /** Decides which resource moves next to balance the load. */
 export class Balancer {
   readonly #loads = new NodeLoads();
-  /** When each resource was moved, for an hour. */
+  /** When each resource was last moved; entries expire after an hour. */
   readonly #moved = new Map<ResourceId, Instant>();
   #next: Instant = EPOCH;
   #since: Instant | null = null;
@@ -48,8 +50,8 @@ export class Balancer {
   #isBalancing = false;
 
   /**
-   * Returns the next move; null if none is due. It is a command like that of a user, so that groups
-   * move as a whole.
+   * Returns the next move; null if none is due. The move takes the form of a user command, so that
+   * groups move as a whole.
    */
   next(
     situation: Situation,
@@ -77,7 +79,7 @@ export class Balancer {
     return { order: "migrate", id, node: to, gain: gainOf(situation, move) };
   }
 
-  /** Updates and returns whether nodes differ enough for moves. */
+  /** Re-evaluates whether the imbalance is large enough to justify moves. */
   #isDue(situation: Situation, { threshold, hold }: Rebalancing): boolean {
     const imbalance = imbalanceOf(this.#loads.nodes(situation));
     this.#rounds = imbalance > threshold ? this.#rounds + 1 : 0;
@@ -88,7 +90,7 @@ export class Balancer {
 
   #choose(situation: Situation, { margin }: Rebalancing): BalancingMove | null {
     const { services } = situation.status;
-    // While something else changes, the loads are about to change too.
+    // While other changes are in progress, the loads are about to change too.
     const isCalm = [...services].every(([id, { state, node }]) =>
       ["stopped", "error"].includes(state) ||
       (state === "started" && node !== null && localOf(situation, id, node).state === "running")
@@ -108,7 +110,7 @@ export class Balancer {
     return moves.find((move) => isAllowed(situation, draft, move)) ?? null;
   }
 
-  /** Returns everything that may move, with resources that stay together as one. */
+  /** Returns the movable resources; those that must stay together form a single unit. */
   #units(situation: Situation): readonly Unit[] {
     const { status: { services }, rules } = situation;
     const seen = new Set<ResourceId>();
@@ -140,12 +142,12 @@ export class Balancer {
     if (entry.tried.length > 0 || this.#moved.has(id) || !steady(id)) return false;
     const machine = news(entry.node)?.machines.find((each) => each.id === id);
     const isLive = machine !== undefined && !machine.stayed;
-    // What needs this resource would have to stop with it, and nobody agreed to that.
+    // This resource's dependents would have to stop with it, which the user has not allowed.
     return isLive || (resource.autoRebalance === true && rules.after(id).length === 0);
   }
 }
 
-/** True if no rule, however soft, speaks against the move. */
+/** True if the move violates no rule, not even a soft one. */
 function isAllowed(situation: Situation, draft: Draft, { unit, to }: BalancingMove): boolean {
   return unit.ids.every((id) => {
     const order = { order: "migrate", id, node: to } as const;
@@ -158,7 +160,10 @@ function isAllowed(situation: Situation, draft: Draft, { unit, to }: BalancingMo
   });
 }
 
-/** Says what a move gains, for example `nodeA 81 % → 70 %, nodeC 30 % → 42 %`. */
+/**
+ * Describes how a move changes the load on both nodes, for example `nodeA 81 % → 70 %, nodeC 30 % →
+ * 42 %`.
+ */
 function gainOf({ spec }: Situation, { unit, to, before, after }: BalancingMove): string {
   const percent = (share: number) => `${Math.round(100 * share)} %`;
   return `${nameOf(spec, unit.node)} ${percent(before.from)} → ${percent(after.from)}, ` +

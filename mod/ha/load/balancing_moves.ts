@@ -1,4 +1,4 @@
-/** Which moves would balance the load of the nodes, and by how much. @module */
+/** Finds and ranks the moves that would balance the load across nodes. @module */
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import { busyShare, type NodeLoad } from "./node_loads.ts";
 import type { Size } from "./sizes.ts";
@@ -10,7 +10,7 @@ export interface Unit {
   readonly uses: Size;
 }
 
-/** A move that would balance the load; shares are of each node's processors or memory. */
+/** A move that would balance the load; loads are fractions of each node's CPU or memory. */
 export interface BalancingMove {
   readonly unit: Unit;
   readonly to: NodeId;
@@ -18,7 +18,10 @@ export interface BalancingMove {
   readonly after: { readonly from: number; readonly to: number };
 }
 
-/** Returns by how much the busiest node is busier than the idlest one; 0 if there are no two. */
+/**
+ * Returns the load difference between the busiest and the least busy node; 0 with fewer than two
+ * nodes.
+ */
 export function imbalanceOf(nodes: readonly NodeLoad[]): number {
   if (nodes.length < 2) return 0;
   const shares = nodes.map(({ has, used }) => busyShare(has, used));
@@ -26,9 +29,9 @@ export function imbalanceOf(nodes: readonly NodeLoad[]): number {
 }
 
 /**
- * Returns the moves that bring two nodes closer to each other by at least `margin` (a share of the
- * distance between them), best first, and at most `most` of them. The best one reduces the sum of
- * the squares of all loads most.
+ * Returns up to `most` moves, best first, that reduce the load difference between two nodes by at
+ * least `margin` (a fraction of that difference). Moves are ranked by how much they reduce the sum
+ * of squared loads.
  */
 export function balancingMoves(
   nodes: readonly NodeLoad[],
@@ -53,7 +56,7 @@ export function balancingMoves(
   return found.sort((a, b) => b.gain - a.gain).slice(0, most).map(({ move }) => move);
 }
 
-/** Returns what a move would do to both nodes; null if it leads to a busier node. */
+/** Returns a move's effect on both nodes; null unless the target is less busy than the source. */
 function moveOf(unit: Unit, source: NodeLoad, target: NodeLoad): BalancingMove | null {
   const shares = (by: 0 | 1) => ({
     from: busyShare(source.has, plus(source.used, unit.uses, -by)),

@@ -1,11 +1,11 @@
-/** The sizes of nodes and resources, as far as this node knows them now. @module */
+/** The sizes of nodes and resources, as currently known to this node. @module */
 import { isResourceId, type NodeId } from "../../base/id.ts";
 import type { HaFiles } from "../files/ha_files.ts";
 import type { Report } from "../wire.ts";
 import { type Sizes, sizesOf } from "./sizes.ts";
 import type { Usages } from "./usages.ts";
 
-/** Returns the sizes; null if no node has reported what it has. */
+/** Returns the sizes; null if no node has reported its capacity. */
 export function currentSizes(
   { sections, machines }: Pick<HaFiles, "sections" | "machines">,
   { usages, present }: {

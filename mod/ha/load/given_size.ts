@@ -1,19 +1,19 @@
-/** The size of a resource as its definition in `ha/resources.cfg` states it. @module */
+/** The size of a resource as specified in `ha/resources.cfg`. @module */
 import { parseSize } from "../../base/size.ts";
 
-/** The size that the definition of a resource states; null where it states nothing. */
+/** The size specified in a resource's definition; unspecified fields are null. */
 export interface GivenSize {
   readonly memory: number | null;
   readonly cores: number | null;
 }
 
-/** The least memory that can be given; a smaller number is a size in MiB without its unit. */
+/** Minimum value of `memory`; a smaller number is probably a size in MiB with the unit omitted. */
 const MEMORY_MIN = 1024 ** 2;
 const CORES_MAX = 4096;
 
 /**
  * Reads the properties `memory` and `cores` of a resource. Calls `doubt` for a value that cannot be
- * read, which then counts as not given.
+ * read, which then counts as unset.
  */
 export function readGivenSize(
   properties: ReadonlyMap<string, string>,

@@ -1,6 +1,6 @@
 /**
- * How busy each node is, averaged over some minutes, with every resource counted where it runs now:
- * a move shows at once, and a short burst hardly does.
+ * How busy each node is, averaged over several minutes, with every resource counted where it runs
+ * now: a move shows up immediately, whereas a short burst barely registers.
  *
  * @module
  */
@@ -10,22 +10,22 @@ import type { Situation } from "../manager/plan_input.ts";
 import type { Size, Sizes } from "./sizes.ts";
 import type { Usages } from "./usages.ts";
 
-/** A lasting change of the load counts by about two thirds after this time. */
+/** After this time, the average reflects about two thirds of a sustained change in load. */
 const SMOOTHING_MS = 5 * 60_000;
 
-/** What a node has, and what is in use there. */
+/** A node's capacity and current usage. */
 export interface NodeLoad {
   readonly node: NodeId;
   readonly has: Size;
   readonly used: Size;
 }
 
-/** Returns the share of a node that is in use: of its processors or memory, whichever is higher. */
+/** Returns a node's CPU or memory utilization as a fraction, whichever is higher. */
 export function busyShare(has: Size, used: Size): number {
   return Math.max(used.cores / Math.max(1, has.cores), used.memory / Math.max(1, has.memory));
 }
 
-/** Averages what resources and other programs use. */
+/** Averages the CPU usage of resources and other programs. */
 export class NodeLoads {
   /** Processor cores that each resource uses. */
   readonly #resources = new Map<ResourceId, number>();
@@ -60,7 +60,7 @@ export class NodeLoads {
     }
   }
 
-  /** Returns what a resource uses: its processor time as measured, its memory as its size says. */
+  /** Returns a resource's usage: its measured CPU time, and the memory given by its size. */
   of(id: ResourceId, { sizes }: { readonly sizes?: Sizes | undefined }): Size {
     return { memory: sizes?.resource(id).memory ?? 0, cores: this.#resources.get(id) ?? 0 };
   }

@@ -1,9 +1,9 @@
 /**
- * Memory as a bound: a node gets no resource for which it has too little memory.
+ * The memory constraint: a resource is not placed on a node that lacks the memory for it.
  *
- * The bound yields in one case only: if no node has enough, a resource that runs nowhere is started
- * all the same, where most memory is free. Sizes are upper limits, which most programs never reach,
- * so waiting would turn a possible shortage into a certain outage. A resource that runs is never
+ * There is one exception: if no node has enough, a resource that is not running is started anyway,
+ * on the node with the most free memory. Sizes are upper limits, which most programs never reach,
+ * so waiting would turn a possible shortage into a certain outage. A running resource is never
  * moved to such a node.
  *
  * @module
@@ -55,7 +55,7 @@ export function isTight(room: Room | null): room is Room {
   return room !== null && room.needed > room.free;
 }
 
-/** Says in words why there is no room; the sentence continues the name of the node. */
+/** Describes the memory shortage, as a phrase that follows the node's name. */
 export function formatShortage({ needed, free }: Room): string {
   return `has ${formatBytes(free)} of memory free, and ${formatBytes(needed)} is needed`;
 }

@@ -1,8 +1,9 @@
 /**
  * Sizes: how much memory and how many processor cores a node has and a resource needs.
  *
- * The size of a resource is what its definition says (`memory`, `cores`); for a virtual machine
- * that says nothing, what `qemu-server/VMID.conf` gives it; otherwise what its node has measured.
+ * The size of a resource is what its definition says (`memory`, `cores`); failing that, a virtual
+ * machine's size comes from `qemu-server/VMID.conf`, and any other resource's size from its node's
+ * measurements.
  *
  * @module
  */
@@ -20,7 +21,7 @@ export interface Size {
   readonly cores: number;
 }
 
-/** What a node has. */
+/** A node's capacity. */
 export interface NodeSize extends Size {
   /** Memory in use by everything that pentad does not run, in bytes. */
   readonly othersMemory: number;
@@ -57,7 +58,7 @@ function machineSize(file: MachineFile): Size {
   return size;
 }
 
-/** What sizes are computed from. */
+/** The inputs for computing sizes. */
 export interface SizeSources {
   readonly definitions: Definitions;
   readonly machines: Machines;
@@ -113,7 +114,7 @@ function nodeSize(
   const sizes = host(node);
   if (sizes === null) return null;
   const measured = new Map(sizes.resources.map(({ id, memory }) => [id, memory]));
-  // Units and the machines of Proxmox VE run in control groups of others, and are not measured.
+  // Systemd units and Proxmox VE guests run outside pentad's control groups and are not measured.
   const own = running(node).reduce(
     (sum, id) => sum + (measured.get(id) ?? resource(id).memory),
     0,

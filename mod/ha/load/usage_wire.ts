@@ -1,6 +1,6 @@
 /**
- * What a node reports about its size and about what its resources use, to every member. This is a
- * frame of its own: a node whose version does not know the frame ignores it.
+ * The frame in which a node reports its capacity and its resources' usage to every member. It is a
+ * separate frame, which versions that do not support it ignore.
  *
  * @module
  */
@@ -18,7 +18,7 @@ import {
 import type { HostSizes } from "../../host/ports.ts";
 import { RESOURCES_MAX } from "../files/resources.ts";
 
-/** First byte of this frame, by which it is told apart from the other frames of the HA core. */
+/** First byte of this frame, which distinguishes it from the other frames of the HA core. */
 const VERSION = 9;
 const MIB = 1024 ** 2;
 const U32_MAX = 0xffffffff;
@@ -47,7 +47,10 @@ export function encodeUsage(sizes: HostSizes): Uint8Array {
   return encode(USAGE, usage);
 }
 
-/** Decodes the sizes from untrusted bytes; returns null if they are something else, or invalid. */
+/**
+ * Decodes the sizes from untrusted bytes; returns null for an invalid frame or a frame of another
+ * type.
+ */
 export function decodeUsage(input: Uint8Array): HostSizes | null {
   const usage = input[0] === VERSION ? decode(USAGE, input) : null;
   if (usage === null) return null;

@@ -6,8 +6,8 @@ import type { Size } from "./sizes.ts";
 import { decodeUsage, encodeUsage } from "./usage_wire.ts";
 
 /**
- * Keeps the newest measurement of every node and resource. It outlives the node, because what a
- * resource used on a dead node tells where it fits now.
+ * Keeps the newest measurement of every node and resource. Measurements outlive the node, because a
+ * resource's usage on a dead node shows where it will fit now.
  */
 export class Usages {
   readonly #context: HaContext;
@@ -28,7 +28,7 @@ export class Usages {
     }
   }
 
-  /** Called with a frame from another node; returns false if it contains something else. */
+  /** Called with a frame from another node; returns false if it is not a usage frame. */
   onFrame(from: NodeId, bytes: Uint8Array): boolean {
     const sizes = decodeUsage(bytes);
     if (sizes !== null) this.#note(from, sizes);

@@ -16,7 +16,7 @@ export interface Words {
   readonly at: Instant;
 }
 
-/** The evidence for the death of a silent node that is in state `fence`. */
+/** The evidence that a silent node in state `fence` is dead. */
 export interface Evidence {
   readonly health: MemberHealth;
   /**
@@ -30,8 +30,8 @@ export interface Evidence {
    */
   readonly armed: boolean;
   /**
-   * True if HA was disarmed and the node may run resources without a lease, so that no silence
-   * proves that they have stopped.
+   * True if HA was disarmed and the node may run resources without a lease, so that no amount of
+   * silence proves that they have stopped.
    */
   readonly unguarded: boolean;
   /** The shutdown marker that the node left on the disk or sent to the manager. */
@@ -49,7 +49,8 @@ export interface Evidence {
 }
 
 /**
- * True if no majority hears the node: it is dead, or it may run nothing until it is heard again.
+ * True if no majority hears from the node: either it is dead, or it must not run anything until it
+ * is heard from again.
  */
 export function isLost(health: MemberHealth | null): boolean {
   return health?.state === "down" || health?.state === "unheard";
@@ -61,7 +62,7 @@ export function isLost(health: MemberHealth | null): boolean {
  */
 export function proofOf(evidence: Evidence, timing: Timing): DeathProof | null {
   const { health, fencedSince, armed, unguarded, words, confirmed, offAt } = evidence;
-  // If the node has been heard again, older evidence no longer counts.
+  // If the node has been heard from again, older evidence no longer counts.
   if (!isLost(health)) return null;
   // A node without power runs nothing, whatever lease or watchdog it had. If it boots again, the
   // decision to fence it forbids it to start resources. So there is no need to wait for a period of
@@ -70,22 +71,22 @@ export function proofOf(evidence: Evidence, timing: Timing): DeathProof | null {
   if (offAt !== null && offAt >= fencedSince && offAt >= health.lastHeard) return "fence-agent";
   // How long the node has been silent, as far as a majority confirms it.
   const silence = health.silentMs;
-  // All other proofs require silence for the length of a lease: some member may have heard the
+  // All other proofs require silence for the length of a lease: some member may have heard from the
   // node, perhaps in an incarnation that is unknown here, and that heartbeat lets the node run
   // resources until its lease ends. By then, the node itself has stopped them.
   if (silence < timing.leaseMs + timing.slackMs) return null;
   // A majority must have confirmed the silence after the fence decision. Otherwise the node may
   // have regained its majority in the meantime, and started resources under older decisions.
   if (health.silentUntil < fencedSince) return null;
-  // If some member still hears the node, a confirmation of its death is wrong, and its shutdown
-  // marker is out of date.
+  // If some member still hears from the node, a confirmation of its death is wrong, and its
+  // shutdown marker is out of date.
   const lives = health.state === "unheard";
   if (confirmed && !lives) return "confirmed";
   // Nothing stops the resources of a node that may run them without a lease, so neither silence nor
   // a shutdown marker proves that they have stopped.
   if (unguarded) return null;
-  // A shutdown marker counts only if it is from the incarnation that was heard last. If no
-  // incarnation was ever heard, the marker may be from an older one.
+  // A shutdown marker counts only if it is from the incarnation that was last heard from. If the
+  // node was never heard from, the marker may be from an older one.
   if (words !== null && !lives && words.boot === health.boot) {
     if (words.words === "clean-stop") return "clean-stop";
     // A node that fenced itself may start resources again in the same incarnation; a heartbeat

@@ -64,7 +64,7 @@ export function frozenPlan(situation: Situation): Plan {
 }
 
 /**
- * The entry of a member about which nothing was decided yet, and which may be running any resource.
+ * The entry for a member that has no decision yet and may be running any resource.
  */
 export const UNKNOWN: NodeEntry = {
   ...{ state: "online", maintenance: false, armed: false, confirmed: false, proof: null },

@@ -1,5 +1,5 @@
 /**
- * Finds out where resources run that the manager has not decided about yet, because they are new,
+ * Locates running resources for which the manager has no decision yet, either because they are new
  * or because its decisions were lost.
  *
  * @module
@@ -24,8 +24,8 @@ const BLANK: ServiceEntry = {
 
 /**
  * Adds resources that run without a decision of the manager to the draft of the plan. The plan then
- * decides about each of them in its turn. That includes ignored ones: once they are wanted again,
- * their node may be out of reach, and nothing else would show that they run there.
+ * decides on each of them in turn. Ignored resources are included: by the time they are managed
+ * again, their node may be unreachable, and nothing else would show that they run there.
  */
 export function adopt(situation: Situation, draft: Draft): void {
   const { definitions, status } = situation;
@@ -39,7 +39,7 @@ export function adopt(situation: Situation, draft: Draft): void {
 /**
  * Returns the first entry of a resource that the manager has not decided about yet: `started` on
  * the node that reports that the resource runs there, or else `stopped`. Returns null while a node
- * about which nothing is known may be running the resource.
+ * in an unknown state may be running the resource.
  */
 export function found(situation: Situation, draft: Draft, id: ResourceId): ServiceEntry | null {
   const { spec, status } = situation;
@@ -73,14 +73,18 @@ export function found(situation: Situation, draft: Draft, id: ResourceId): Servi
  * entry says which node has not answered.
  */
 export const LOOK_WAIT_MS: Millis = 120_000;
-/** The same for a resource with a former manager, because a person waits for the answer. */
+/**
+ * Like {@link LOOK_WAIT_MS}, for a resource with a former manager; shorter, because an
+ * administrator is waiting.
+ */
 const FORMER_WAIT_MS: Millis = 5000;
 
 /**
- * For a resource that is to be placed, returns the node on which it already runs because somebody
- * else started it; null if there is none. While it is not known whether the resource runs on some
- * node, returns `unseen`, or after {@link LOOK_WAIT_MS} the reason, without a node. If the resource has
- * a former manager, every node must first have reported that this one has ended there.
+ * For a resource that is to be placed, returns the node on which it already runs because it was
+ * started outside of pentad; null if there is none. While it is not known whether the resource runs
+ * on some node, returns `unseen`, or after {@link LOOK_WAIT_MS} the reason, without a node. If the
+ * resource has a former manager, every node must first have reported that the former manager has
+ * stopped there.
  */
 export function strayOf(
   situation: Situation,
@@ -111,7 +115,7 @@ export function strayOf(
   const waitMs = former === undefined ? LOOK_WAIT_MS : FORMER_WAIT_MS;
   if (situation.unseenFor(id) < waitMs) return "unseen";
   const why = former === undefined
-    ? `"${unseen}" does not report whether it is already running there; see its log`
-    : `${former} may still run on "${unseen}"; see its log`;
+    ? `"${unseen}" has not reported whether the resource is already running there; see that node's log`
+    : `${former} may still be running on "${unseen}"; see that node's log`;
   return { node: null, because: reason("ha.no-node", { id, why }) };
 }

@@ -1,5 +1,5 @@
 /**
- * Decides which nodes cannot take resources now, and on which nodes strict rules do not allow a
+ * Decides which nodes cannot take resources now, and which nodes strict rules exclude for a
  * resource.
  *
  * @module
@@ -14,8 +14,8 @@ import type { Situation } from "./plan_input.ts";
 import { stateIn, STOPPED, toldIn } from "../wire.ts";
 
 /**
- * Returns why a node cannot take resources now, in words that follow the node's name; null if it
- * can. `kept`: the node had the resource until now and no other node may run it, so maintenance
+ * Returns why a node cannot take resources now, as a phrase that follows the node's name; null if
+ * it can. `kept`: the node had the resource until now and no other node may run it, so maintenance
  * does not exclude the node.
  */
 export function unfit(
@@ -36,8 +36,8 @@ export function unfit(
 }
 
 /**
- * Returns why a node cannot start this resource now, although it could take others, in words that follow
- * the node's name; null if nothing is known to prevent it.
+ * Returns why a node cannot start this resource now, although it could take others, as a phrase
+ * that follows the node's name; null if nothing is known to prevent it.
  */
 export function unable(
   { definitions, present }: Pick<Situation, "definitions" | "present">,
@@ -47,12 +47,12 @@ export function unable(
   const report = present(node);
   if (report === null || !needsStandby(definitions.resources.get(id)?.action)) return null;
   const told = toldIn(report, id);
-  if (told === undefined) return "has not said yet whether it can run it";
+  if (told === undefined) return "has not yet reported whether it can run the resource";
   const isUnable = told.state === "stopped" && told.why.startsWith(UNABLE);
   return isUnable ? `cannot run it: ${told.why.slice(UNABLE.length)}` : null;
 }
 
-/** Like {@link unable}, for what may prevent it, but does not exclude the node. */
+/** Like {@link unable}, but for problems that might prevent a start and do not exclude the node. */
 export function doubt(
   { present }: Pick<Situation, "present">,
   id: ResourceId,
@@ -65,8 +65,8 @@ export function doubt(
 }
 
 /**
- * True if the node is heard, but has held no lease for as long as a silent node takes to count as
- * down.
+ * True if the node is sending heartbeats but has held no lease for as long as it takes to declare a
+ * silent node down.
  */
 export function isLeaseless({ mode, leaseless, timing }: Situation, node: NodeId): boolean {
   return mode === "armed" && leaseless(node) >= timing.deadMs;

@@ -1,6 +1,6 @@
 /**
- * Decides what happens to a resource that failed on its node: it moves to a node on which it was
- * not tried. Once it has failed on every allowed node, its state is `error`, but not forever,
+ * Decides what happens to a resource that failed on its node: it moves to a node where it has not
+ * been tried yet. Once it has failed on every allowed node, its state is `error`, but not forever,
  * because the cause may disappear unnoticed: the resource is tried again on a node that returns,
  * and after a while on every node.
  *
@@ -131,7 +131,7 @@ export function triedAgain(
     if (!gone && draft.nodes.get(node)?.state !== "dead") return asked ? ending(old, node) : null;
     if (!asked) return { ...old, node: null };
   }
-  // Somebody may have started the resource by hand on the node where it failed last.
+  // An administrator may have started the resource by hand on the node where it failed last.
   const last = tried.at(-1) ?? null;
   if (last !== null && draft.isOnline(last) && !isGone(situation, id, last)) {
     return asked ? ending(old, last) : null;

@@ -1,7 +1,7 @@
 /**
- * Records from which shared disks the registrations of nodes were removed. The storage core reports
+ * Records which shared disks each node's registration was removed from. The storage core reports
  * these removals, and they count as a storage proof while the node is in `fence`. A node that is
- * heard again may have registered again, so its records are dropped.
+ * heard from again may have registered again, so its records are dropped.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
- * Members that are heard but hold no lease. A node that reaches only some members may be heard by
+ * Members that send heartbeats but hold no lease. A node that reaches only some members may reach
  * the manager and still lack a majority: it has stopped its resources and starts none. The manager
- * itself holds no lease while a kill of its resources does not end.
+ * itself holds no lease while an attempt to kill its resources is still pending.
  *
  * @module
  */
@@ -12,15 +12,15 @@ import type { MemberHealth } from "../../streams.ts";
 /** A node that has lost its lease this often within this time will probably lose it again. */
 const UNSTEADY = { times: 3, withinMs: 10 * 60_000 };
 
-/** Tracks for how long online members have held no lease, and how often they lost it. */
+/** Tracks how long online members have held no lease, and how often they lost it. */
 export class LeaselessNodes {
   readonly #since = new Map<NodeId, Instant>();
-  /** Nodes that held their lease when they were last heard. */
+  /** Nodes that held their lease when they were last heard from. */
   readonly #holders = new Set<NodeId>();
   /** When each node lost its lease, or fell silent, newest last. */
   readonly #losses = new Map<NodeId, readonly Instant[]>();
 
-  /** Records a member's state and what it says about its lease in its newest heartbeat. */
+  /** Records a member's state and the lease status in its newest heartbeat. */
   note({ node, state, vitals }: MemberHealth, now: Instant): void {
     const isOnline = state === "online" && vitals !== null;
     this.set(node, isOnline && vitals.guardMarginMs <= 0, now);
@@ -47,12 +47,12 @@ export class LeaselessNodes {
     else if (!this.#since.has(node)) this.#since.set(node, now);
   }
 
-  /** Forgets what a member said about its lease. Called for members that cannot hold one. */
+  /** Forgets a member's reported lease status. Called for members that cannot hold one. */
   forget(node: NodeId): void {
     this.#since.delete(node);
   }
 
-  /** Returns for how long the node has held no lease; 0 if it holds one. */
+  /** Returns how long the node has held no lease; 0 if it holds one. */
   for(node: NodeId, now: Instant): Millis {
     const since = this.#since.get(node);
     return since === undefined ? 0 : now - since;

@@ -63,7 +63,7 @@ export type Knowledge =
     | "sizes"
   >
   & {
-    /** What the nodes have measured. */
+    /** The usage that the nodes have measured. */
     readonly usages?: Usages;
   };
 
@@ -72,7 +72,7 @@ interface PendingDecision {
   readonly kind: "lock" | "decision";
   readonly plan: Plan | null;
   readonly since: Instant;
-  /** Log index of the newest change that this node had applied when it made the transaction. */
+  /** Log index of the newest change that this node had applied when it created the transaction. */
   readonly index: number;
 }
 
@@ -138,13 +138,16 @@ export class Manager {
     } else if (!this.#downAt.has(health.node)) this.#downAt.set(health.node, this.#context.now);
   }
 
-  /** Records whether this node itself holds no lease although it hears a majority. */
+  /** Records whether this node itself holds no lease although it hears from a majority. */
   noteLease(isLeaseless: boolean): void {
     const { self, now } = this.#context;
     this.#leaseless.set(self, isLeaseless && this.#needsLease(self), now);
   }
 
-  /** False while HA is disarmed, and before the node votes: it then holds no lease anyway. */
+  /**
+   * False while HA is disarmed, and until the node is a voter: in both cases it holds no lease
+   * anyway.
+   */
   #needsLease(node: NodeId): boolean {
     const votes = memberOf(this.#context.spec, node)?.role === "voter";
     return votes && this.#files.mode === "armed";
@@ -166,7 +169,7 @@ export class Manager {
     if (other && (leader === this.wider || this.#isStuck(knowledge, leader))) return this.resign();
     if (this.isDc) return this.#plan(knowledge);
     // A restarted holder takes the lock again itself, wherever the Raft leader is now: the leader
-    // sees the holder alive, so no other node would take it.
+    // sees that the holder is alive, so no other node would take it.
     const ours = this.#files.lock?.holder === this.#context.self;
     const leads = position?.leader === this.#context.self && position.writable;
     if (ours || (leads && this.#isLockFree(knowledge))) this.#takeLock();
@@ -257,8 +260,8 @@ export class Manager {
   }
 
   /**
-   * True if a member that this node hears has lagged behind the decisions for `deadMs`, which means
-   * that the Raft leader does not reach it.
+   * True if a member that this node hears from has lagged behind the decisions for `deadMs`, which
+   * means that the Raft leader does not reach it.
    */
   #isStuck({ health, report, present }: Knowledge, leader: NodeId): boolean {
     const { spec, self, now, timing } = this.#context;
@@ -315,7 +318,8 @@ export class Manager {
     if (isSame && !turned && lines.length === 0) return this.#record();
     const said = [...next.said, ...unread.flatMap(droppedLine)];
     const decided = isSame && !turned ? null : bytes;
-    // A record may have been removed in the meantime, so see only now which ones are due.
+    // A record may have been removed in the meantime, so wait until now to check which records are
+    // due.
     const { due } = this.#files.sections;
     const transaction = decisionOf(this.#clerk, this.#files, {
       epoch: this.#epoch,
@@ -329,7 +333,7 @@ export class Manager {
     this.#propose("decision", { ...next, said }, transaction);
   }
 
-  /** Adds the move that balances the load, if one is due and no user has a command. */
+  /** Adds the move that balances the load, if one is due and no user command is pending. */
   #balanced(situation: Situation, { usages }: Knowledge): Situation {
     if (usages === undefined || situation.commands.length > 0) return situation;
     const { rebalancing: settings } = this.#files.datacenter;
@@ -413,7 +417,8 @@ export class Manager {
     for (const { text, because } of said) this.#context.say(text, because);
     for (const takeover of takeovers) {
       const health = knowledge.health(takeover.from);
-      // If some member still hears the node, the outage began when a majority last heard it.
+      // If some member still hears from the node, the outage began when a majority last heard from
+      // it.
       const lastHeard = health?.state === "unheard"
         ? after(health.silentUntil, -health.silentMs)
         : health?.lastHeard ?? since;
@@ -421,8 +426,8 @@ export class Manager {
       const isOld = status.nodes.get(takeover.from)?.proof === takeover.proof;
       this.#claims.set(takeover.id, {
         ...takeover,
-        // If the node was still heard, but no longer heard the others, it was cut off before it was
-        // last heard.
+        // If the node could still send but no longer receive, it was cut off before its last
+        // heartbeat arrived.
         lastHeard: earliest(lastHeard, downAt),
         downAt,
         // If the proof is older than this plan, the resource did not wait for the proof, but for a
@@ -441,7 +446,7 @@ export class Manager {
 }
 
 /**
- * Returns what is logged about an invalid command. It was written by hand, or names a node that is
+ * Returns the log entry for an invalid command, which was written by hand, or names a node that is
  * no longer a member.
  */
 function droppedLine(line: string, at: number): Plan["said"] {

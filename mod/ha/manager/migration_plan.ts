@@ -20,8 +20,8 @@ import type { ServiceEntry } from "../files/manager_status.ts";
 /**
  * Returns the entry of a resource that moves; with a migration number, it moves live. The number is
  * the version of the decisions that the plan started from, so no other migration of this virtual
- * machine ever has it. After a live migration failed recently, the resource moves live only if a
- * user asks for it.
+ * machine ever has the same number. After a live migration failed recently, the resource moves live
+ * only if a user asks for it.
  */
 export function sentOff(
   { news, statusVersion }: Situation,
@@ -61,9 +61,9 @@ export interface Turn {
 
 /**
  * Returns the next step of a live migration. Returns null if there is no migration, or if the
- * virtual machine must be started from scratch, because it runs nowhere and no node has its memory.
- * `gone`: the source reported, for this decision, that nothing of the virtual machine runs there.
- * `room` tells whether this plan may move one more definition.
+ * virtual machine must be started from scratch, because it is not running anywhere and no node has
+ * its memory. `gone`: the source reported, for this decision, that nothing of the virtual machine
+ * runs there. `room` tells whether this plan may move one more definition.
  */
 export function turnOf(
   situation: Situation,

@@ -1,5 +1,5 @@
 /**
- * Decides whether a resource that runs well should move. A command, a rule, maintenance or the end
+ * Decides whether a healthy resource should move. A command, a rule, maintenance or the end
  * of maintenance can move it, but a better score never does: `load/balancer.ts` balances the load,
  * with commands of its own.
  *
@@ -39,7 +39,7 @@ export interface Move {
 export interface Placed {
   readonly id: ResourceId;
   readonly node: NodeId;
-  /** Nodes on which the resource has failed since it last ran well. */
+  /** Nodes on which the resource has failed since it last ran successfully. */
   readonly tried: readonly NodeId[];
   /**
    * The node on which the resource ran before it was moved away; null if it does not return there.
@@ -74,7 +74,7 @@ export function orderedMove(
   const there = { id, node: order.node, tried: [], home: null };
   const better = failbackTarget(situation, draft, there);
   if (better !== null) {
-    return refuse(`rule "${better.rule}" would bring it back to ${better.name} at once`);
+    return refuse(`rule "${better.rule}" would immediately move it back to ${better.name}`);
   }
   const from = nameOf(spec, node);
   const why = `an administrator requested it${order.id === id ? "" : ` for ${order.id}`}`;
@@ -131,8 +131,8 @@ export function stayed(
 }
 
 /**
- * Clears the failures of a resource that has run well for a while, so that it may be placed again
- * on the nodes where it failed. Those nodes to which a rule or `home` would move it back stay
+ * Clears the failures of a resource that has been healthy for a while, so that it may be placed
+ * again on the nodes where it failed. Nodes that a rule or `home` would move it back to stay
  * barred: otherwise it would be stopped over and over, only to fail there again.
  */
 function forgiven(
@@ -167,8 +167,8 @@ function forgiven(
 }
 
 /**
- * Adds to the decision the reason why a resource does not stop, once its node has reported it, so
- * that the reason survives the death of any node.
+ * Records in the decision why a resource fails to stop, once its node has reported the reason, so
+ * that the reason survives any node failure.
  */
 export function unended(situation: Situation, id: ResourceId, old: ServiceEntry): ServiceEntry {
   const { node } = old;
@@ -180,8 +180,8 @@ export function unended(situation: Situation, id: ResourceId, old: ServiceEntry)
 }
 
 /**
- * Returns the reason for each command that has no effect. A command is carried out at once or
- * never.
+ * Returns the reason for each command that has no effect. A command is carried out immediately or
+ * not at all.
  */
 export function idleOrders(situation: Situation): Reason[] {
   const { commands, spec, health, self } = situation;
@@ -333,7 +333,7 @@ export function homeTarget(
 }
 
 /**
- * Returns a node to which the resource's rule gives a higher priority than to its current one; null
+ * Returns a node that has a higher priority in the resource's rule than its current node; null
  * if there is none.
  */
 function failbackTarget(

@@ -41,8 +41,8 @@ export function planNodes(
 }
 
 /**
- * Returns the next entry of a former member. No member hears it, so only a person can confirm its
- * death.
+ * Returns the next entry of a former member. No member hears from it, so only an administrator can
+ * confirm that it is dead.
  */
 function formerEntry(situation: Situation, id: NodeId, old: NodeEntry): NodeEntry {
   const vouched = isVouchedFor(situation, id);
@@ -62,7 +62,7 @@ export function isVouchedFor({ commands }: Situation, node: NodeId): boolean {
   return commands.some((each) => each.order === "confirm-dead" && each.node === node);
 }
 
-/** Returns the evidence about a node's death; null if the node was never heard. */
+/** Returns the evidence about a node's death; null if the node was never heard from. */
 export function evidenceOf(
   situation: Situation,
   node: NodeId,
@@ -119,7 +119,7 @@ function nextEntry(
     ...(report !== null && { boot: bootId(report.boot) }),
   };
   if (state === "online") return { ...entry, state: "online", confirmed: false, proof: null };
-  // A node that any member hears is not dead, whatever a user confirmed.
+  // A node that any member hears from is not dead, whatever a user confirmed.
   const confirmed = state !== "unheard" &&
     (entry.confirmed || (!isHeard(state) && isVouchedFor(situation, id)));
   if (old.state === "online") {

@@ -36,8 +36,8 @@ export interface PlacementRequest {
    */
   readonly from?: NodeId | null;
   /**
-   * True if the resource runs nowhere: if no node has enough memory, it then starts where most is
-   * free.
+   * True if the resource is not running, so that it may start on the node with the most free memory
+   * even if no node has enough.
    */
   readonly idle?: boolean;
 }
@@ -48,7 +48,10 @@ const TOLD_MAX = 8;
 /** The nodes that can take a resource now, best first, and the nodes that strict rules exclude. */
 export interface Table {
   readonly rows: readonly Score[];
-  /** Nodes that could take the resource if they had more memory free, those with most first. */
+  /**
+   * Nodes that could take the resource if they had more free memory, sorted by free memory in
+   * descending order.
+   */
   readonly tight: readonly (Score & { readonly room: Room })[];
   readonly closed: readonly ({ readonly name: string } & Closed)[];
 }
@@ -84,7 +87,8 @@ export function candidates(
   });
   const without = new Set(tight.map(({ node }) => node));
   const rows = all.filter(({ node }) => !without.has(node));
-  // The start on an old copy fails, and says why; the copy may also be complete by then.
+  // Nodes with an old copy are a last resort: the start there fails with a clear reason, unless the
+  // copy has caught up by then.
   const copies = situation.currentCopies?.get(id);
   const current = ifAny(rows, ({ name }) => copies?.includes(name) ?? true);
   return {
@@ -101,7 +105,7 @@ function ifAny(rows: readonly Score[], test: (row: Score) => boolean): readonly 
   return passed.length > 0 ? passed : rows;
 }
 
-/** Returns a node's load, including what it was given and does not run yet. */
+/** Returns a node's load, including resources that are assigned to it but not yet running. */
 function loadOf({ scheduling, vitals }: Situation, draft: Draft, node: NodeId) {
   const measured = scheduling === "basic" ? null : vitals(node);
   if (measured === null) return null;
@@ -174,8 +178,8 @@ export function choose(situation: Situation, draft: Draft, ask: PlacementRequest
 }
 
 /**
- * Chooses a node although none has enough memory: one that the rules prefer, with most memory free.
- * See `load/room.ts` for the reason.
+ * Chooses a node although none has enough memory: one that the rules prefer, with the most free
+ * memory. See `load/room.ts` for the reason.
  */
 function squeezed(
   situation: Situation,
@@ -191,7 +195,7 @@ function squeezed(
   return { node: best.node, because: reason("ha.squeezed", { id, node: best.name, ...sizes }) };
 }
 
-/** Says how much memory the resource needs, and which nodes have too little. */
+/** Describes how much memory the resource needs, and which nodes have too little. */
 function printRoom(room: Room | null, tight: Table["tight"]): string {
   if (room === null) return "";
   const { needed, free } = room;
@@ -225,7 +229,7 @@ function keptBy(
 
 /**
  * Formats a score with everything that changed it, for example
- * `nodeB 75 of 100 (load 22 %, memory 3 %)`. Only the first score says what the maximum is.
+ * `nodeB 75 of 100 (load 22 %, memory 3 %)`. Only the first score shows the maximum.
  */
 function printRow(row: Score, at: number): string {
   const { name, score, load, memory, ioDelay, placed, lean } = row;

@@ -53,7 +53,7 @@ export function plan(situation: Situation): Plan {
 }
 
 /**
- * Makes the same plan as {@link plan}, with pauses if there are many resources. Its input must not
+ * Like {@link plan}, but yields periodically if there are many resources. Its input must not
  * change in the meantime.
  */
 export function* planInSlices(situation: Situation): Sliced<Plan> {
@@ -92,8 +92,8 @@ class Planner {
       situation.sizes,
     );
     this.#proofs = new Proofs(this.#situation, nodes);
-    // A node's load does not include resources that it was given but does not run yet, so count
-    // these.
+    // A node's load does not include resources that are assigned to it but not yet running, so
+    // count them.
     for (const [id, { state, node }] of situation.status.services) {
       if (state !== "started" || node === null) continue;
       if (this.#local(id, node).state !== "running") this.#draft.place(node, id);
@@ -141,8 +141,8 @@ class Planner {
     // the file became unreadable.
     if (known === undefined && definitions.missing.has(id)) return;
     if (isUnread(definitions, id) || resource?.wanted === "ignored") {
-      // A live migration in progress is completed, because the virtual machine runs nowhere in the
-      // middle of it.
+      // A live migration in progress is completed, because the virtual machine is not running on
+      // any node partway through it.
       return known?.live === undefined ? undefined : this.#draft.set(id, this.#ended(id, known));
     }
     const old = known ?? this.#draft.get(id) ?? found(this.#situation, this.#draft, id);
@@ -244,8 +244,8 @@ class Planner {
     if (parted !== null) return parted;
     const lacking = lacks(this.#situation, this.#draft, { id, runs: state !== "stopped" });
     if (lacking !== null) return this.#stopFor(id, old, lacking);
-    // The resource ended when its node lost its lease, even if other killed resources are not gone
-    // yet. It starts elsewhere once the node reports that it no longer runs there.
+    // The resource was killed when its node lost its lease, even if other killed resources are not
+    // gone yet. It starts elsewhere once the node reports that it no longer runs there.
     if (state === "stopped" || state === "starting") {
       const away = this.#away(id, old, { node, name });
       if (away !== null) return away;
@@ -255,7 +255,7 @@ class Planner {
     if (order !== null && "refused" in order) {
       this.#said.push({ text: `${spoken(id)} stays`, because: order.refused });
     } else {
-      // A resource that does not run well yet is moved only for maintenance, or while it waits for
+      // A resource that is not healthy yet is moved only for maintenance, or while it waits for
       // others.
       const { maintenance, shutdown } = this.#draft.nodes.get(node) ?? {};
       const comes = old.live !== undefined && state !== "running";
@@ -315,8 +315,8 @@ class Planner {
   }
 
   /**
-   * Moves a resource that does not run away from a node without a lease, or from one that keeps losing
-   * it; null if it stays, or if no other node can take it.
+   * Reassigns a resource that is not running if its node has no lease or keeps losing it. Returns
+   * null if the resource stays, or if no other node can take it.
    */
   #away(
     id: ResourceId,
@@ -332,8 +332,8 @@ class Planner {
     const isBetter = this.#situation.unsteady?.(choice.node) !== true;
     if (!isBetter && !isLeaseless(this.#situation, node)) return null;
     const why = isUnsteady
-      ? "that node keeps losing its lease, and would soon end the resource again"
-      : "that node does not hold its lease, so it starts nothing";
+      ? "that node keeps losing its lease, and would soon kill the resource again"
+      : "that node does not hold its lease, so it cannot start anything";
     const to = nameOf(this.#situation.spec, choice.node);
     const because = reason("ha.migrated", { id, from: name, node: to, why });
     return this.#say(id, { ...old, state: "relocate", target: choice.node }, because);
@@ -384,8 +384,8 @@ class Planner {
   }
 
   /**
-   * Returns the next entry of a resource whose node shut down cleanly and is expected back. Only a
-   * person's confirmation that the node is dead lets the resource start elsewhere.
+   * Returns the next entry of a resource whose node shut down cleanly and is expected back. Only an
+   * administrator's confirmation that the node is dead lets the resource start elsewhere.
    */
   #frozen(id: ResourceId, old: ServiceEntry, resource: Wanted): ServiceEntry | null {
     const { node } = old;
@@ -411,7 +411,7 @@ class Planner {
     // True if the node is back. After a storage proof, it may still run the resource.
     const back = node !== null && this.#draft.isOnline(node);
     if (back && !isGone(this.#situation, id, node)) return old;
-    // The node may have been back since it was proven dead, so that proof is outdated.
+    // The node may have come back since it was proven dead, so that proof is outdated.
     const proof = back || node === null ? null : this.#proofs.of(node, resource);
     if (proof === null && !back && node !== null) return old;
     if (resource?.wanted !== "started") {
@@ -527,7 +527,7 @@ class Planner {
 
   /**
    * Returns the entry of a resource that no node may run now: the resource waits, and the entry
-   * says for what.
+   * records what it is waiting for.
    */
   #unplaced(
     id: ResourceId,

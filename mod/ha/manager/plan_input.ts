@@ -1,4 +1,4 @@
-/** What the manager knows when it makes a plan, and what a plan is. @module */
+/** The input and output types of the manager's planner. @module */
 import type { ClusterSpec } from "../../base/cluster/cluster.ts";
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import type { Reason } from "../../base/reason.ts";
@@ -35,7 +35,7 @@ export interface Situation {
   readonly rebalanceOnStart?: boolean;
   /** Missing if no node has reported its size. */
   readonly sizes?: Sizes;
-  /** By the resource of each replicated disk: the names of the nodes whose copies are current. */
+  /** Maps each replicated disk's resource to the names of the nodes whose copies are current. */
   readonly currentCopies?: ReadonlyMap<string, readonly string[]>;
   readonly mode: Mode;
   readonly commands: readonly Command[];
@@ -44,7 +44,10 @@ export interface Situation {
    * starts.
    */
   readonly out: ReadonlyMap<NodeId, string>;
-  /** Returns the health of another member; null if it was never heard, and for this node itself. */
+  /**
+   * Returns the health of another member; null if it was never heard from, and for this node
+   * itself.
+   */
   health(node: NodeId): MemberHealth | null;
   vitals(node: NodeId): Vitals | null;
   /**
@@ -54,22 +57,24 @@ export interface Situation {
   present(node: NodeId): Report | null;
   /**
    * Returns the same report as `present`, but only if the node has applied the decisions from which
-   * this plan starts. Only then is it final if the node reports that a resource no longer runs
+   * this plan starts. Only such a report is conclusive evidence that a resource no longer runs
    * there.
    */
   report(node: NodeId): Report | null;
-  /** Returns what an online node says about live migrations, in its current incarnation. */
+  /** Returns what an online node reports about live migrations, in its current incarnation. */
   news(node: NodeId): MigrationNews | null;
   /** When the node was barred from starting resources; see `FenceTimes.since`. */
   fencedSince(node: NodeId): Instant;
-  /** For how long the removal of a former member has been known; see `HaContext.goneFor`. */
+  /** How long the removal of a former member has been known; see `HaContext.goneFor`. */
   goneFor(node: NodeId): Millis;
   /** How long an online member, or this node itself, has held no lease. */
   leaseless(node: NodeId): Millis;
-  /** True if the node keeps losing its lease, so that what starts there will soon be killed. */
+  /**
+   * True if the node keeps losing its lease, so that anything started there will soon be killed.
+   */
   readonly unsteady?: (node: NodeId) => boolean;
   /**
-   * For how long this resource has waited, in successive plans, until all nodes have checked
+   * How long this resource has been waiting, across successive plans, for all nodes to check
    * whether it runs there.
    */
   unseenFor(id: ResourceId): Millis;
@@ -84,7 +89,7 @@ export interface Situation {
    */
   storageFenced(node: NodeId, luns: readonly string[]): boolean;
   /**
-   * True if the resource has run well, or been in `error`, for so long that earlier failures are
+   * True if the resource has been healthy, or in `error`, long enough for earlier failures to be
    * cleared.
    */
   steady(id: ResourceId): boolean;

@@ -9,7 +9,7 @@ import type { Gathering, RuleBook } from "../rules/lookup.ts";
 import type { Sizes } from "../load/sizes.ts";
 import type { NodeEntry, ServiceEntry } from "../files/manager_status.ts";
 
-/** States in which a resource takes up capacity of its node. */
+/** States in which a resource takes up capacity on its node. */
 const HOLDS: ReadonlySet<string> = new Set([
   "request_start",
   "started",
@@ -23,8 +23,8 @@ const HOLDS: ReadonlySet<string> = new Set([
 export class Draft {
   readonly nodes: Map<NodeId, NodeEntry>;
   /**
-   * Number of resources that each node was given in this plan, or was given earlier and does not
-   * run yet.
+   * Number of resources assigned to each node in this plan, or assigned earlier and not yet
+   * running.
    */
   readonly placed = new Map<NodeId, number>();
   readonly #book: RuleBook;
@@ -33,7 +33,9 @@ export class Draft {
   readonly #sizes: Sizes | null;
   /** Memory that the resources on each node need, in bytes. */
   readonly #memory = new Map<NodeId, number>();
-  /** Processor cores for resources that each node was given, and that its load does not show. */
+  /**
+   * CPU cores needed by resources that are assigned to each node but not yet reflected in its load.
+   */
   readonly #comingCores = new Map<NodeId, number>();
   readonly #gathered = new Map<Gathering, Map<NodeId, number>>();
   /** For each group, how many of its resources failed on each node. */
@@ -76,13 +78,13 @@ export class Draft {
     return this.nodes.get(node)?.state === "online";
   }
 
-  /** Returns the number of resources that take up capacity of a node. */
+  /** Returns the number of resources that take up capacity on a node. */
   held(node: NodeId): number {
     return this.#held.get(node) ?? 0;
   }
 
   /**
-   * Returns how many of the resources that a rule wants together (`gathering`) will be on a node,
+   * Returns how many of the resources that a rule keeps together (`gathering`) will be on a node,
    * not counting `id`.
    */
   gathered(gathering: Gathering, node: NodeId, id: ResourceId): number {
@@ -100,7 +102,7 @@ export class Draft {
     return (this.#tried.get(group)?.get(node) ?? 0) > 0;
   }
 
-  /** Counts one more resource that a node was given but does not run yet. */
+  /** Counts one more resource that is assigned to a node but not yet running. */
   place(node: NodeId, id?: ResourceId): void {
     add(this.placed, node, 1);
     const cores = id === undefined ? 0 : this.#sizes?.resource(id).cores ?? 0;
@@ -108,7 +110,7 @@ export class Draft {
   }
 
   /**
-   * Returns the memory that is left on a node, in bytes, once everything that was given to it runs;
+   * Returns the memory that is left on a node, in bytes, once everything assigned to it is running;
    * null if the node has not reported its size.
    */
   freeMemory(node: NodeId): number | null {
@@ -117,8 +119,9 @@ export class Draft {
   }
 
   /**
-   * Returns the shares of a node's memory and processors that its measured load does not show yet:
-   * `memory` is the share that is spoken for, `coming` what starts there soon.
+   * Returns a node's commitments, which its measured load may not show yet: `memory` is the
+   * fraction of memory that is committed, and `coming` is the fraction of CPU needed by resources
+   * that are about to start.
    */
   spokenFor(node: NodeId): { readonly memory: number; readonly coming: number } {
     const size = this.#sizes?.node(node) ?? null;
@@ -150,7 +153,7 @@ export class Draft {
 }
 
 /**
- * Returns the nodes on which a resource failed, except the node that it runs on or was given to,
+ * Returns the nodes on which a resource failed, except the node that it runs on or is assigned to,
  * because the resource is tried there again.
  */
 function blamed(entry: ServiceEntry | undefined): readonly NodeId[] {

@@ -39,7 +39,8 @@ export class Proofs {
     if (entry === undefined || resource?.recoverOn !== "storage") return null;
     const evidence = evidenceOf(this.#situation, node, entry, resource.luns);
     const proof = evidence && proofFor(evidence, this.#situation.timing, "storage");
-    // A node that shows signs of life (its disk pulse, or a member hears it) keeps its resources.
+    // A node that shows signs of life (its disk pulse, or a heartbeat that some member receives)
+    // keeps its resources.
     const silent = evidence?.health.state === "down";
     if (proof === null && silent) this.#wantEjected(node, resource.luns);
     return proof;

@@ -1,6 +1,6 @@
 /**
- * What users see of the resources: the decisions, as far as the nodes report that they were carried
- * out.
+ * The user-facing view of the resources: the manager's decisions, combined with the nodes' reports
+ * on carrying them out.
  *
  * @module
  */
@@ -40,13 +40,13 @@ export interface Shown {
 /** The report that is assumed for a node that does not report. */
 const NOTHING: Pick<Report, "services"> = { services: [] };
 
-/** Tracks what users see of the resources, and publishes every change. */
+/** Tracks the user-facing state of the resources, and publishes every change. */
 export class ResourceBoard {
   readonly #context: HaContext;
   readonly #shown = new Map<ResourceId, Shown>();
   /**
-   * When each resource that runs well, or is in `error`, will have done so for long enough to clear
-   * its failures.
+   * When each resource will have been healthy, or in `error`, long enough for its failures to be
+   * cleared.
    */
   readonly #steadyAt = new Map<ResourceId, Instant>();
   /**
@@ -65,16 +65,16 @@ export class ResourceBoard {
   }
 
   /**
-   * True if the resource has run well on its node, or been in `error`, without interruption for so
-   * long that its failures are cleared.
+   * True if the resource has been continuously healthy on its node, or in `error`, long enough for
+   * its failures to be cleared.
    */
   isSteady(id: ResourceId): boolean {
     return this.#context.now >= (this.#steadyAt.get(id) ?? NEVER);
   }
 
   /**
-   * Updates what users see of every resource. `onRunning` is called for each resource that its node
-   * reports as running.
+   * Updates the user-facing state of every resource. `onRunning` is called for each resource that
+   * its node reports as running.
    */
   refresh(
     files: HaFiles,

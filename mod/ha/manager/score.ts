@@ -8,8 +8,8 @@ import type { NodeId } from "../../base/id.ts";
 import type { Vitals } from "../../streams.ts";
 
 /**
- * How many points a node loses for each resource that it was given but does not run yet, because
- * its load does not show that resource.
+ * How many points a node loses for each resource that is assigned to it but not yet running,
+ * because its load does not show that resource.
  */
 export const PLACEMENT_COST = 1;
 
@@ -20,7 +20,9 @@ export interface Candidate {
   readonly vitals: Vitals | null;
   /** Number of resources that the node has, or was just given. */
   readonly resources: number;
-  /** Number of resources that the node was given in this plan, or does not run yet. */
+  /**
+   * Number of resources assigned to the node in this plan, or assigned earlier and not yet running.
+   */
   readonly placed: number;
   /** Points that soft rules add to the score or subtract from it. */
   readonly lean?: number;

@@ -73,8 +73,8 @@ export function decisionOf(
     /** Virtual machine definitions that move to their new owners with this decision. */
     readonly moves?: Pick<Transaction, "expect" | "operations"> | null;
     /**
-     * What was logged about the decision. The history also keeps why a command was refused, so that
-     * users can read it on every member.
+     * What was logged about the decision. The history also records why a command was refused, so
+     * that users can read it on every member.
      */
     readonly said?: readonly Reason[];
   },
@@ -103,7 +103,8 @@ export function decisionOf(
   }
   if (out !== null) {
     expect.push({ path: OUT_FILE, version: files.outVersion });
-    // A line that cannot be read may name any node, so nothing starts until a person removes it.
+    // A line that cannot be read may name any node, so nothing starts until an administrator
+    // removes it.
     const lines = [...out].map(([id, name]) => `${id} ${name}\n`);
     lines.push(...files.outUnread.map((line) => `${line}\n`));
     if (lines.length === 0) operations.push({ op: "remove", path: OUT_FILE });

@@ -38,14 +38,14 @@ type Kind =
 export type ActionEffect = Extract<HaEffect, { readonly kind: Kind }>;
 type Stop = Extract<HaEffect, { readonly kind: "stop" }>;
 /**
- * Like {@link Done}, but a `receive` also reports where the new virtual machine waits for the
- * memory of the migrating one.
+ * Like {@link Done}, but a `receive` also reports where the new virtual machine listens for the
+ * incoming migration.
  */
 type Ending = (failure: Failure | null, arrival?: Arrival) => void;
 
 /**
- * Looks for a program in the network namespace of this host, so that those in containers do not count
- * (pgrep(1)).
+ * Looks for a program in the network namespace of this host, so that instances in containers do not
+ * count (pgrep(1)).
  */
 const RUNS_HERE = 'exec pgrep --ns $$ --nslist net --exact "$0"';
 /** The exit status of pgrep(1) if there is no such process. */
@@ -72,8 +72,7 @@ export class ActionDriver {
   readonly #vm: VmDriver;
   readonly #kinds: { readonly [Kind in Action["kind"]]: KindDriver<never> };
   /**
-   * The actions in progress and waiting for each resource, whose starts and stops run one at a
-   * time.
+   * Each resource's queue of running and pending actions; its starts and stops run one at a time.
    */
   readonly #lanes = new Map<ResourceId, (() => void)[]>();
   /** Number of times that all resources of this node were killed. */
@@ -134,10 +133,12 @@ export class ActionDriver {
         const driver = this.#of(effect.spec.action);
         return this.#unlessKilled(effect, (spec, done) => {
           const held = processes.note(spec.id) !== null;
-          // Processes that are left of a virtual machine may still write to its disks, so the
+          // A virtual machine's leftover processes may still write to its disks, so the
           // virtual machine counts as running.
           if (held && isGuest(effect.spec.action)) return done(null);
-          if (held) return done(once("What pentad itself started here has not been removed yet"));
+          if (held) {
+            return done(once("An instance that pentad started here has not been cleaned up yet"));
+          }
           if (driver.find === undefined) return done(once(NOT_FOUND));
           this.#unlessManaged(effect.spec, done, () => driver.find?.(spec, done));
         });
@@ -165,7 +166,7 @@ export class ActionDriver {
   }
 
   /**
-   * Queues a start, and cancels it if all resources of this node are killed before it has ended.
+   * Queues a start, and cancels it if all resources of this node are killed before it completes.
    */
   #unlessKilled(
     { spec, tag }: { readonly spec: StartSpec; readonly tag: number },
@@ -189,8 +190,8 @@ export class ActionDriver {
       { id, command, environment, timeoutMs: LOOK_MS, role: "look", output: "all" },
       ({ status, failure, output }) => {
         if (status === NONE_RUNS) return next();
-        const why = status === 0 ? "it still runs here" : failure?.why ?? output.trim();
-        done(once(`${former} must have ended first: ${why}`));
+        const why = status === 0 ? "it is still running here" : failure?.why ?? output.trim();
+        done(once(`${former} must be stopped first: ${why}`));
       },
     );
   }

@@ -1,7 +1,7 @@
 /**
- * The agent carries out this node's share of the plan: it starts the resources that the node was
- * given, stops others, restarts what fails, and reports the result. It decides nothing about other
- * nodes.
+ * The agent carries out this node's share of the plan: it starts the resources assigned to the
+ * node, stops the others, restarts those that fail, and reports the result. It decides nothing
+ * about other nodes.
  *
  * @module
  */
@@ -29,7 +29,7 @@ import type { ManagerStatus } from "../files/manager_status.ts";
 import { isLeft, Strays } from "./unmanaged.ts";
 import { type LocalState, type Report, stateIn } from "../wire.ts";
 
-/** Once a resource has run well for this long, its earlier failures are cleared. */
+/** Once a resource has been healthy for this long, its earlier failures are cleared. */
 export const STEADY_MS: Millis = 60_000;
 /** Maximum size of a failure description in a report, in bytes. */
 const WHY_BYTES_MAX = 300;
@@ -39,7 +39,7 @@ const WHY_BYTES_MAX = 300;
  */
 const STOPS_MAX = 32;
 /**
- * A failed stop is repeated only while fewer than this number of resources are stopping, so that
+ * A failed stop is retried only while fewer than this many resources are stopping, so that
  * resources that cannot be stopped do not keep the others from stopping.
  */
 const STOPS_REPEATED_MAX = 16;
@@ -54,13 +54,13 @@ export interface Permit {
   readonly start: boolean;
   /**
    * True if this node holds its lease, but neither it nor any other node is in contact with a
-   * majority. Nothing can be decided then, so nobody else can take over what fails here. The agent
-   * restarts what ran here, as often as necessary.
+   * majority. Nothing can be decided then, so no other node can take over a resource that fails
+   * here. The agent restarts the resources that ran here as often as necessary.
    */
   readonly alone: boolean;
   /**
-   * True if the decisions that this node has applied are recent enough to stop resources because of
-   * them.
+   * True if the decisions that this node has applied are recent enough to justify stopping
+   * resources.
    */
   readonly stop: boolean;
   /** True if the node is shutting down, so that every resource must stop. */
@@ -73,23 +73,23 @@ export interface Permit {
   readonly definitions: Definitions;
   readonly machines: Machines;
   readonly rules: RuleBook;
-  /** What another node has reported since it is online; null if the node is not heard. */
+  /** Another node's latest report since it came online; null if the node is silent. */
   readonly recent: (node: NodeId) => Report | null;
   /** Maximum number of resources that may be starting on this node at a time. */
   readonly maxWorkers: number;
-  /** The network of their own that migrations use; null if there is none. */
+  /** The dedicated migration network; null if there is none. */
   readonly network: OwnNetwork | null;
-  /** What a node says about live migrations, from its current incarnation. */
+  /** What a node reports about live migrations, from its current incarnation. */
   readonly news: (node: NodeId) => MigrationNews | null;
 }
 
-/** The result of an action that has ended. */
+/** The result of a completed action. */
 export interface Ended {
   readonly tag: number;
   readonly failure: string | null;
   readonly scope?: FailureScope;
   /**
-   * Where the new virtual machine waits for the memory of the migrating one; only after a
+   * Where the new virtual machine listens for the incoming migration; set only after a
    * `receive`.
    */
   readonly arrival?: Arrival;
@@ -144,14 +144,15 @@ export class Agent {
   }
 
   services(): Report["services"] {
-    // A virtual machine that only waits for the memory of a migrating one does not run here.
+    // A virtual machine that is only waiting for an incoming migration does not count as running
+    // here.
     const here = [...this.#locals.values()].filter((local) => !isGuestRoom(local));
     const told = here.map((local) => ({
       id: local.id,
       state: reportedState(local),
       why: clipText(remarkOn(local), WHY_BYTES_MAX),
     }));
-    const why = "somebody started the resource by hand";
+    const why = "the resource was started manually";
     return [
       ...told,
       ...this.#strays.absent.map(({ id, why: lacks }) => ({
@@ -161,7 +162,7 @@ export class Agent {
     ];
   }
 
-  /** True if the resource has run well for at least {@link STEADY_MS}. */
+  /** True if the resource has been healthy for at least {@link STEADY_MS}. */
   isSteady(id: ResourceId): boolean {
     const local = this.#locals.get(id);
     return local?.state === "running" && this.#context.now - local.since >= STEADY_MS;
@@ -185,11 +186,12 @@ export class Agent {
   }
 
   /**
-   * Called when an action on a resource has ended. Returns why the node must be fenced because the
-   * action failed; null if it need not be fenced.
+   * Called when an action on a resource has finished. Returns why the node must be fenced because
+   * the action failed; null if it need not be fenced.
    */
   onDone({ tag, failure, scope, arrival }: Ended, definitions: Definitions): Reason | null {
-    // What a check finds here runs as it is defined now, because the check followed the definition.
+    // A resource found by a check is assumed to match the current definition, because the check
+    // used that definition.
     this.#adopt(this.#strays.onDone(tag, failure), (id) => sumIn(definitions.resources.get(id)));
     const local = this.#locals.values().find(({ op }) => op === tag);
     if (local === undefined) return null;
@@ -267,11 +269,11 @@ export class Agent {
     if (health.state === "failed" && local.passed !== null && local.passed !== local.check) {
       return this.#leave(
         local,
-        `${UNCHECKED} was changed, and has never succeeded since: ${health.why}`,
+        `${UNCHECKED} was changed and has not succeeded since: ${health.why}`,
       );
     }
-    // Wait for further checks only if the resource still runs. One that has ended is certainly
-    // down.
+    // Wait for further checks only if the resource is still running. If it has exited, it is
+    // certainly down.
     if (health.state === "failed" && resource !== undefined) {
       if (++local.misses < resource.failureThreshold) {
         return this.#miss(local, resource, health.why);
@@ -309,7 +311,7 @@ export class Agent {
     this.#strays.onKilled();
   }
 
-  /** Starts, stops and monitors every resource for which that is due. */
+  /** Starts, stops and monitors resources as needed. */
   tend(permit: Permit): void {
     // Failures were left alone while HA was disarmed, so check everything now.
     if (this.#holds && !permit.hold) this.#lookAtAll();
@@ -398,8 +400,7 @@ export class Agent {
       const keeps = this.#keeps(local, permit);
       const because = keeps && state === "running" && may ? this.#order.endsFor(view, id) : null;
       if (!keeps && isDown(local)) this.#locals.delete(id);
-      // What is left of a failed resource blocks its next start, so the agent tries to stop it
-      // again.
+      // The remnants of a failed resource block its next start, so the agent retries the stop.
       else if (keeps && isStuck) {
         stopping++;
         this.#stop(local, local.then, definitions);
@@ -435,8 +436,8 @@ export class Agent {
     if (local.state === "running" && isLeft(entry, local.id, definitions)) return true;
     const ours = entry?.node === this.#context.self;
     if (ours && entry.state === "started") {
-      // A virtual machine that waits for memory must not stay once its migration is over, because
-      // it would block a start.
+      // A virtual machine that is waiting for an incoming migration must not stay once its
+      // migration is over, because it would block a start.
       return !isGuestRoom(local) || this.#migrations.keeps(local, entry);
     }
     return (ours && entry.state === "fence") || this.#migrations.keeps(local, entry);
@@ -464,7 +465,8 @@ export class Agent {
       if (state !== "started" || node !== this.#context.self) continue;
       const local = this.#locals.get(id);
       if (local !== undefined && (local.state !== "waiting" || local.op !== null)) continue;
-      // What did not run here may have been given to another node, unknown to this one.
+      // A resource that has not run here may have been assigned elsewhere without this node's
+      // knowledge.
       if (!permit.start && !local?.ranHere) continue;
       const resource = definitions.resources.get(id);
       if (resource?.wanted !== "started") continue;
@@ -513,7 +515,8 @@ export class Agent {
   }
 
   #stop(local: Local, then: Local["then"], definitions: Definitions): void {
-    // What was wrong while it ran would look like the reason why the stop takes long.
+    // Clear any error from when the resource was running, or it would be mistaken for the cause of
+    // a slow stop.
     if (local.state === "running") local.why = "";
     local.state = "stopping";
     local.then = then;
@@ -533,7 +536,8 @@ export class Agent {
   }
 
   /**
-   * Removes what is left of a failed resource, which is then restarted, or given up on this node.
+   * Cleans up a failed resource. The agent then either restarts it or gives up on running it on
+   * this node.
    */
   #onFailure(
     local: Local,
@@ -548,7 +552,7 @@ export class Agent {
     const again = scope === "once" && (local.tries <= max || this.#isAlone);
     local.state = "stopping";
     local.then = again ? "waiting" : scope === "everywhere" ? "invalid" : "failed";
-    // Resources that need the failed one must stop before what is left of it is removed: they may
+    // Resources that need the failed one must stop before it is cleaned up: they may
     // still use its mount.
     const waits = (this.#view?.rules.after(local.id) ?? []).length > 0;
     if (!waits) this.#end(local, resource);
@@ -603,7 +607,7 @@ export class Agent {
   }
 }
 
-/** What users are told about a resource on this node; empty if there is nothing to tell. */
+/** The remark shown to users for a resource on this node; empty if there is none. */
 function remarkOn({ held, state, why, isOutdated }: Local): string {
   if (held !== null) return formatReason(held);
   if (!isOutdated || state !== "running" || why.includes(OUTDATED)) return why;

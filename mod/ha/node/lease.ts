@@ -3,8 +3,8 @@
  * holds it until `provenAt + leaseMs`, where `provenAt` is the send time of its newest heartbeat
  * that no majority can have missed (`heartbeat.lease`).
  *
- * When the lease lapses, its tenure is over for good. A new one begins only when everything that
- * ran is known to be gone, and only with a heartbeat that was sent after the lapse.
+ * When the lease lapses, its tenure is permanently over. A new tenure begins only when everything
+ * that ran is known to be gone, and only with a heartbeat that was sent after the lapse.
  *
  * While HA is disarmed, the lease is suspended: it is not held, and it does not lapse either.
  *
@@ -54,8 +54,8 @@ export class Guard {
   }
 
   /**
-   * What still ran after the last kill of all resources; null if nothing did, or if no kill has
-   * ended yet.
+   * Describes what survived the last kill of all resources; null if nothing did, or if no kill has
+   * completed yet.
    */
   get left(): string | null {
     return this.#left;
@@ -119,11 +119,11 @@ export class Guard {
     return this.#held && now >= this.#until ? this.lapse(now) : "none";
   }
 
-  /** Ends the tenure at once, even if the lease has not expired. */
+  /** Ends the tenure immediately, even if the lease has not expired. */
   lapse(now: Instant): LeaseTurn {
     this.#lapsedAt = now;
-    // Set this even if no tenure is in progress: the next one must not begin until the kill that is
-    // now requested has ended.
+    // Set this even if no tenure is in progress: the next one must not begin until the kill
+    // requested here has completed.
     this.#dirty = true;
     this.#suspended = false;
     if (!this.#held) return "none";

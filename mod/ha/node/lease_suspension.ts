@@ -31,10 +31,10 @@ export class Duty {
   }
 
   /**
-   * True until a read barrier has shown whether HA is still disarmed, as it is according to the
-   * decisions that a restarted daemon finds. The resources then already run without a lease. So the
-   * daemon begins no tenure before that: it could end, and the resources with it, while the barrier
-   * cannot be answered. Until then, the keeper keeps to the last lease that it was told.
+   * True if a restarted daemon found HA disarmed in its stored decisions, and no read barrier has
+   * yet shown whether that is still so. The resources are already running without a lease, so the
+   * daemon begins no tenure yet: the tenure could expire, killing the resources, while the barrier
+   * goes unanswered. In the meantime, the keeper enforces the last lease that it was given.
    */
   get waits(): boolean {
     const { lease } = this.#parts;

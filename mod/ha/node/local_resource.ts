@@ -12,8 +12,8 @@ export interface Passage {
   readonly way: "out" | "in";
   readonly since: Instant;
   /**
-   * The port at which an arriving virtual machine waits for memory; 0 until it is known, and for a
-   * virtual machine that leaves.
+   * The port that an incoming virtual machine listens on; 0 until it is known, and for an outgoing
+   * virtual machine.
    */
   port: number;
   /**
@@ -58,7 +58,7 @@ const REPORTED: Readonly<Record<LocalPhase, LocalState>> = {
 /** Returns the state of a resource as reported to the other nodes. */
 export function reportedState({ state, held }: Local): LocalState {
   if (held !== null && state === "running") return "stopping";
-  // Nothing of a resource runs while its start is held back, so no node needs to wait for it to
+  // No part of a resource runs while its start is held back, so no node needs to wait for it to
   // stop.
   return held !== null && state === "waiting" ? "stopped" : REPORTED[state];
 }
@@ -72,8 +72,8 @@ export interface Local {
   then: "gone" | "waiting" | "failed" | "invalid";
   tries: number;
   /**
-   * True once the resource has run here, and until this node reports it as stopped. Nobody can have
-   * given it to another node in the meantime.
+   * True once the resource has run here, and until this node reports it as stopped. It cannot have
+   * been assigned to another node in the meantime.
    */
   ranHere: boolean;
   /** Number of consecutive failed checks. */
@@ -85,9 +85,12 @@ export interface Local {
    * none did.
    */
   passed: string | null;
-  /** The checksum of the definition with which it was started (`startSum`); null if not known. */
+  /**
+   * The checksum of the definition that the resource was started with (`startSum`); null if not
+   * known.
+   */
   sum: string | null;
-  /** True if it runs with another definition than the one that is in force now. */
+  /** True if the resource is running with a definition other than the one now in force. */
   isOutdated: boolean;
   /** Number of consecutive failed stops. */
   stops: number;
@@ -103,16 +106,16 @@ export interface Local {
   held: Reason | null;
   /** Stop timeout from the resource's last known definition; if null, the default of its kind. */
   graceMs: Millis | null;
-  /** The last live migrations of the resource that failed, so that it stayed here. */
+  /** The resource's recent failed live migrations, which left it on this node. */
   stayed: {
-    /** When the last one failed; -∞ if none did. */
+    /** When the last migration failed; -∞ if none did. */
     readonly at: Instant;
-    /** Until then, only a user can request the next one. */
+    /** Until this time, only a user can request another migration. */
     readonly until: Instant;
   };
 }
 
-/** Returns the initial state of a resource about which nothing is known yet. */
+/** Returns the initial state of a resource that the agent has not seen before. */
 export function freshLocal(id: ResourceId, now: Instant): Local {
   return {
     id,
@@ -140,7 +143,7 @@ export function freshLocal(id: ResourceId, now: Instant): Local {
   };
 }
 
-/** True if nothing of the resource runs, and nothing is in progress. */
+/** True if no part of the resource is running and no action is in progress. */
 export function isDown({ state }: Local): boolean {
   return state === "failed" || state === "invalid" || state === "waiting";
 }

@@ -23,8 +23,8 @@ import type { ServiceEntry } from "../files/manager_status.ts";
 export const ARRIVAL_MS: Millis = 30_000;
 /**
  * After a live migration of a virtual machine has failed, only a user can request another one for
- * this long. Each further failure makes the pause longer, so that one bad moment does not keep a
- * machine away from its group, and a machine that cannot migrate is not tried over and over.
+ * this long. Each further failure makes the pause longer, so that a transient failure does not keep
+ * a machine away from its group, and a machine that cannot migrate is not tried over and over.
  */
 const PAUSE_MS: Millis = 15_000;
 const PAUSE_GROWTH = 4;
@@ -43,7 +43,7 @@ export interface MigrationPermit {
   readonly start: boolean;
   /** Maximum number of resources that may be starting on this node at a time. */
   readonly maxWorkers: number;
-  /** The network of their own that migrations use; null if there is none. */
+  /** The dedicated migration network; null if there is none. */
   readonly network: OwnNetwork | null;
 }
 
@@ -98,7 +98,7 @@ export class Migrations {
 
   /**
    * Cancels migrations in progress that the decisions no longer contain. `entryOf` is null if all
-   * resources on this node stop.
+   * resources on this node are stopping.
    */
   review(entryOf: ((id: ResourceId) => ServiceEntry | undefined) | null): void {
     const { self } = this.#context;
@@ -141,8 +141,8 @@ export class Migrations {
   }
 
   /**
-   * Called when a `receive` has ended. Returns false if it failed, and what is left of the new
-   * virtual machine must be stopped.
+   * Called when a `receive` has finished. Returns false if it failed, in which case the remnants of
+   * the new virtual machine must be stopped.
    */
   onReceived(local: Local, end: { readonly failure: string | null } & Partial<Arrival>): boolean {
     const { passage, id } = local;
@@ -158,8 +158,8 @@ export class Migrations {
   }
 
   /**
-   * Called when a `hand-over` has ended; returns true if another node continues the virtual
-   * machine, so that this node must stop its own.
+   * Called when a `hand-over` has finished; returns true if the virtual machine continues on
+   * another node, so that this node must stop its local instance.
    */
   onSent(local: Local, failure: string | null): boolean {
     const { passage, id } = local;
@@ -246,7 +246,7 @@ export class Migrations {
     this.#context.do({ kind: "resume", tag: local.op, spec });
   }
 
-  /** Returns the address at which the target waits; both nodes compute the same. */
+  /** Returns the address that the target listens on; both nodes compute the same address. */
   #targetHost(
     network: OwnNetwork | null,
     { from, to }: { readonly from: NodeId; readonly to: NodeId },

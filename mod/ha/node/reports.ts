@@ -40,11 +40,11 @@ export class StatusReports {
     NodeId,
     { readonly boot: string; readonly code: ProblemCode }
   >();
-  /** Nodes that were online once, and are not now. */
+  /** Nodes that were online earlier but no longer are. */
   readonly #lost = new Set<NodeId>();
-  /** Nodes that have reported nothing since they were online last. */
+  /** Nodes that have reported nothing since they were last online. */
   readonly #outdated = new Set<NodeId>();
-  /** True if a node has come back, which may have lost this node's last report. */
+  /** True if a node has come back and may have missed this node's last report. */
   #isOwed = false;
   #vitals: Vitals | null = null;
   #said = "";
@@ -104,7 +104,7 @@ export class StatusReports {
     this.#outdated.add(node);
   }
 
-  /** Nodes that reported a failure and have not been back since. */
+  /** Nodes that reported a failure and have not come back since. */
   failures(): readonly { readonly node: NodeId; readonly code: ProblemCode }[] {
     return [...this.#failures].map(([node, { code }]) => ({ node, code }));
   }
@@ -130,7 +130,7 @@ export class StatusReports {
 
   /**
    * Returns the newest report of an online node, from its current incarnation. This node's own
-   * report is made now.
+   * report is built on demand.
    */
   present(node: NodeId): Report | null {
     if (node === this.#context.self) return this.#parts.agent.ready ? this.#own() : null;
@@ -139,14 +139,14 @@ export class StatusReports {
 
   /**
    * Like {@link present}, but null until a node that comes back has reported again: when it was cut
-   * off, its lease may have ended, and with it everything that ran there.
+   * off, its lease may have expired, killing everything that ran there.
    */
   recent(node: NodeId): Report | null {
     return this.#outdated.has(node) ? null : this.present(node);
   }
 
   /**
-   * Returns what a node said, if the node is online and said it in its current incarnation;
+   * Returns a node's message if the node is online and sent it in its current incarnation;
    * otherwise null.
    */
   #ofNow<T extends { readonly boot: string }>(node: NodeId, said: T | undefined): T | null {
@@ -172,7 +172,7 @@ export class StatusReports {
     if (changed) this.tellVitals();
   }
 
-  /** Reports virtual machines and migrations. A node that has none says so only once. */
+  /** Reports virtual machines and migrations. A node that has none reports that only once. */
   #reportNews(anyway: boolean): void {
     const news = this.#parts.agent.migrations();
     const empty = Object.values(news).every(({ length }) => length === 0);

@@ -89,7 +89,7 @@ export class Departure {
 
   /**
    * Continues the shutdown, and reboots the host if a user requested that. `sends`: a virtual
-   * machine's memory is being sent from here, which may take long.
+   * machine's memory is being sent from here, which may take a long time.
    */
   tend(isEmpty: boolean, sends: boolean): void {
     const { now, self, name } = this.#see();
@@ -117,13 +117,13 @@ export class Departure {
   }
 
   /**
-   * True if this node, on which nothing runs any more, may leave. Resources that the manager moves
-   * away start elsewhere once this node has reported that they no longer run here, so the node
-   * stays long enough to report that.
+   * True if this node may leave, now that nothing is running on it. Resources that the manager
+   * moves away start elsewhere once this node has reported that they no longer run here, so the
+   * node stays long enough to report that.
    */
   isSettled(): boolean {
     const { now, timing, self } = this.#see();
-    // While HA is disarmed, the manager decides nothing, and a single node has no other to report
+    // While HA is disarmed, the manager decides nothing, and a single node has no peer to report
     // to.
     if (this.#files.mode === "disarmed" || this.#context.spec.members.length === 1) return true;
     if (this.#emptyAt === NEVER) this.#emptyAt = now;
@@ -145,7 +145,7 @@ export class Departure {
 
   #ask(): void {
     const { now, timing, name } = this.#see();
-    // If another command is written at the same time, this one is refused. So write it again later.
+    // If another command is written at the same time, this one is refused, so schedule a retry.
     this.#askAt = after(now, timing.haRoundMs);
     const line = `shutdown ${name} ${this.#parting} ${this.#context.boot}`;
     const transaction = orderOf(this.#clerk, this.#files, line);

@@ -1,6 +1,7 @@
 /**
- * What this node lacks to start resources that run elsewhere, such as a container's image. Each node
- * reports that to the others, so that no takeover goes to a node that cannot carry it out.
+ * Tracks the prerequisites, such as a container image, that this node is missing for resources that
+ * run elsewhere. Each node reports that to the others, so that no takeover goes to a node that
+ * cannot carry it out.
  *
  * @module
  */
@@ -9,12 +10,12 @@ import type { Millis } from "../../base/time.ts";
 import type { Action } from "../agents/action.ts";
 import { DOUBTFUL, NOT_FOUND, UNABLE } from "../agents/agent_driver.ts";
 
-/** How often a node looks for what it lacks; meanwhile it fetches that. */
+/** How often a node rechecks missing prerequisites, which it fetches in the meantime. */
 const LACKING_LOOK_MS: Millis = 10_000;
 
 /**
- * True for a resource that starts only on nodes that have said they can. A version that does not know
- * this kind of resource says nothing, so it is never chosen.
+ * True for a resource that starts only on nodes that have reported being able to run it. A node
+ * whose version does not support this kind of resource reports nothing, so it is never chosen.
  */
 export function needsStandby(action: Action | undefined): boolean {
   return action?.kind === "container";
@@ -26,7 +27,7 @@ export function isAbsent(failure: string | null): boolean {
     [UNABLE, DOUBTFUL].some((words) => failure?.startsWith(words) === true);
 }
 
-/** What this node could start now, by the results of its checks. */
+/** Tracks which resources this node could start now, according to its checks. */
 export class Standby {
   /**
    * The newest check of each resource that does not run here: what was checked, and what is missing;
@@ -46,7 +47,10 @@ export class Standby {
     else this.#checks.set(id, { action, lacks: failure === NOT_FOUND ? "" : failure ?? "" });
   }
 
-  /** What the node lacks to start the resource; empty if nothing is known to be missing. */
+  /**
+   * What the node is missing in order to start the resource; empty if nothing is known to be
+   * missing.
+   */
   lacks(id: ResourceId): string {
     return this.#checks.get(id)?.lacks ?? "";
   }
@@ -59,7 +63,7 @@ export class Standby {
       (check.lacks.startsWith(UNABLE) && sinceMs >= LACKING_LOOK_MS);
   }
 
-  /** Forgets the checks of resources that need none any more. */
+  /** Forgets the checks of resources that no longer need them. */
   keep(isNeeded: (id: ResourceId) => boolean): void {
     for (const id of this.#checks.keys()) if (!isNeeded(id)) this.#checks.delete(id);
   }

@@ -1,8 +1,8 @@
 /**
- * Finds resources that somebody else started: a person, or systemd at boot. Before a systemd unit
- * or an OCF agent is started anywhere, each node checks whether it already runs there, and reports
- * the result. Units that run on another node are checked every minute. What a node finds is taken
- * over as if the cluster had started it.
+ * Finds resources that were started outside of pentad, by an administrator or by systemd at boot.
+ * Before a systemd unit or an OCF agent is started anywhere, each node checks whether it already
+ * runs there, and reports the result. Units that run on another node are checked every minute. Any
+ * resource that a node finds is adopted as if the cluster had started it.
  *
  * @module
  */
@@ -23,21 +23,21 @@ const LOOKS_MAX = 4;
 
 /**
  * The kinds of resources that are checked. Others need no check: an address is probed on the
- * network, and a virtual machine has an owner. A command that somebody else started cannot be
- * recognized. An address is checked only if the definition names its former manager: any other
+ * network, and a virtual machine has an owner. A command that was started outside of pentad cannot
+ * be recognized. An address is checked only if the definition names its former manager: any other
  * address on an interface may be the host's own.
  */
 const KINDS: readonly Action["kind"][] = ["systemd", "ocf", "container"];
 
-/** True if the resource should run, and somebody else may have started it. */
+/** True if the resource should run and may have been started outside of pentad. */
 export function maybeStray(resource: Resource | undefined): boolean {
   if (resource?.wanted !== "started") return false;
   return KINDS.includes(resource.action.kind) || resource.former !== undefined;
 }
 
 /**
- * True if a resource should run, the manager has given it to no node, and somebody else may have
- * started it. False for a resource in `error`, because a person may be running it by hand.
+ * True if a resource should run, is not assigned to any node, and may have been started outside of
+ * pentad. False for a resource in `error`, because an administrator may be running it manually.
  */
 export function isOpen(entry: ServiceEntry | undefined, resource: Resource | undefined): boolean {
   return (entry === undefined || entry.state === "stopped") && maybeStray(resource);
@@ -67,13 +67,13 @@ export function isLeft(
   return entry === undefined && (isUnread(definitions, id) || resource?.wanted === "ignored");
 }
 
-/** Looks for resources that somebody else started on this node. */
+/** Looks for resources that were started on this node outside of pentad. */
 export class Strays {
   readonly #context: HaContext;
   readonly #locals: ReadonlyMap<ResourceId, Local>;
   readonly #lookedAt = new Map<ResourceId, Instant>();
   /**
-   * Checks in progress, by tag. `open`: the manager had given the resource to no node when the
+   * Checks in progress, by tag. `open`: the resource was not assigned to any node when the
    * check began.
    */
   readonly #looks = new Map<
@@ -85,15 +85,15 @@ export class Strays {
       readonly action: Action;
     }
   >();
-  /** Virtual machines of this node that somebody started outside pentad. */
+  /** Virtual machines of this node that were started outside of pentad. */
   readonly #byHand = new Set<ResourceId>();
   /**
-   * Resources that the manager has given to no node, and that the latest check did not find here.
+   * Resources that are not assigned to any node, and that the latest check did not find here.
    */
   readonly #absent = new Set<ResourceId>();
   /**
    * Number of successive checks that failed, so that it is not known whether the resource runs
-   * here. Such a resource is not reported at all, and the manager starts it nowhere.
+   * here. Such a resource is not reported at all, and the manager does not start it anywhere.
    */
   readonly #failures = new Map<ResourceId, number>();
   readonly #standby = new Standby();
@@ -112,25 +112,26 @@ export class Strays {
   }
 
   /**
-   * Resources that are to be placed, and that do not run here. `why`: what this node lacks to start the
-   * resource; empty if nothing.
+   * Resources that are to be placed, and that do not run here. `why`: what this node is missing in
+   * order to start the resource; empty if nothing.
    */
   get absent(): readonly { readonly id: ResourceId; readonly why: string }[] {
     const open = this.#told.filter((id) => this.#absent.has(id));
-    // An older check says nothing about a resource that is to be placed: a person may have started it since.
+    // An older check says nothing about a resource that is to be placed: an administrator may have
+    // started it since.
     const all = [...open, ...this.#standby.ids.filter((id) => !this.#open.has(id))];
     return all.filter((id) => !this.#locals.has(id))
       .map((id) => ({ id, why: this.#standby.lacks(id) }));
   }
 
-  /** Virtual machines that somebody started here by hand. The agent leaves them alone. */
+  /** Virtual machines that were started here manually. The agent leaves them alone. */
   get byHand(): readonly ResourceId[] {
     return [...this.#byHand].filter((id) => !this.#locals.has(id));
   }
 
   /**
-   * Called when an action has ended. Returns the resource if the action was a check that found it
-   * running here.
+   * Called when an action has finished. Returns the resource if the action was a check that found
+   * it running here.
    */
   onDone(tag: number, failure: string | null): ResourceId[] {
     const look = this.#looks.get(tag);
@@ -191,15 +192,15 @@ export class Strays {
       may && (leaving.has(each.id) || isOpen(services.get(each.id), each))
     );
     const isNow = this.#open = new Set(open.map(({ id }) => id));
-    // Drop the result of a check once the resource no longer needs one: a person may start it
-    // later.
+    // Drop the result of a check once the resource no longer needs one: an administrator may start
+    // it later.
     for (const found of [this.#absent, this.#byHand, this.#failures]) {
       for (const id of found.keys()) if (!isNow.has(id)) found.delete(id);
     }
     this.#standby.keep((id) => maybeStray(resources.get(id)));
     this.#tell();
     if (!may || this.#looks.size >= LOOKS_MAX) return;
-    // Of the resources that run on another node, check no OCF agents, because some of their checks are
+    // Skip OCF resources that run on another node, because some of their checks are
     // expensive.
     const placed = known.filter(({ id, action }) => {
       const entry = services.get(id);
@@ -215,11 +216,11 @@ export class Strays {
     // Resources that wait for a check come first, however many others are due again.
     const awaited = open.filter((each) =>
       !this.#absent.has(each.id) && !busy.has(each.id) &&
-      // A failed check is repeated in the next round, and so is that of a virtual machine.
+      // A failed check is retried in the next round, and virtual machines are checked every round.
       ((!leaving.has(each.id) && !this.#failures.has(each.id)) ||
         now - lookedAt(each) >= timing.haRoundMs)
     );
-    // Checks that take long and fail must not keep the others from their turn.
+    // Slow, failing checks must not starve the others.
     awaited.sort((a, b) => lookedAt(a) === lookedAt(b) ? 0 : lookedAt(a) - lookedAt(b));
     const due = new Set([...awaited, ...open.filter(isDue), ...placed.filter(isDue)]);
     const twins = twinsIn(resources);

@@ -10,7 +10,7 @@ import type { Report } from "../wire.ts";
 
 /**
  * After this time, a node without a watchdog looks for one again: another cluster manager may have
- * ended and left it free, or somebody has loaded a driver.
+ * exited and released it, or a driver may have been loaded.
  */
 const AGAIN_MS: Millis = 60_000;
 
@@ -21,7 +21,10 @@ export class Arming {
   #petAt: Instant = NEVER;
   /** When to look again for a watchdog, while the state is `none`. */
   #lookAt: Instant = NEVER;
-  /** True while such a look lasts. Until it succeeds, the node is known to have no watchdog. */
+  /**
+   * True while a retry to open a watchdog is in progress. Until it succeeds, the node is known to
+   * have no watchdog.
+   */
   #looking = false;
   identity: string | null = null;
   /** Why there is no watchdog, if the host could tell. */
@@ -35,7 +38,7 @@ export class Arming {
     return this.#state === "armed";
   }
 
-  /** True once the attempt to open the watchdog has ended, successfully or not. */
+  /** True once the attempt to open the watchdog has finished, successfully or not. */
   get known(): boolean {
     return this.#state === "armed" || this.#state === "none";
   }
@@ -65,7 +68,7 @@ export class Arming {
 
   onOpened(identity: string | null, why: string | null = null): void {
     if (this.#state !== "opening" && !this.#looking) return;
-    // The watchdog is tried again and again, but the same reason is logged only once.
+    // Opening the watchdog is retried indefinitely, but the same reason is logged only once.
     if (why !== null && why !== this.why) this.#context.say(`no watchdog: ${why}`, null);
     if (this.#looking && identity !== null) this.#context.say(`watchdog armed: ${identity}`, null);
     this.#looking = false;

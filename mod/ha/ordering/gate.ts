@@ -17,30 +17,30 @@ export interface OrderView {
   readonly rules: RuleBook;
   readonly definitions: Definitions;
   entry(id: ResourceId): ServiceEntry | undefined;
-  /** The state of a resource as a node reports it; `unknown` while that node is not heard. */
+  /** The state of a resource as a node reports it; `unknown` while that node is silent. */
   stateOn(id: ResourceId, node: NodeId): LocalState | "unknown";
 }
 
-/** Reported states in which nothing of a resource runs on that node. */
+/** Reported states in which no part of a resource is running on that node. */
 export const DOWN: ReadonlySet<LocalState | "unknown"> = new Set(["stopped", "failed", "invalid"]);
 /**
  * Reported states of a resource that is stopping or has failed. Right after a live migration, only
- * these states show that the resource has ended, because its new node may not report it as running
- * yet.
+ * these states show that the resource has stopped, because its new node may not report it as
+ * running yet.
  */
 const ENDING: ReadonlySet<string> = new Set(["stopping", "stuck", "failed", "invalid"]);
 /**
- * If the manager has decided on one of these states, the resource runs nowhere until the next
- * decision.
+ * If the manager has decided on one of these states, the resource does not run anywhere until the
+ * next decision.
  */
 const AT_REST: ReadonlySet<string> = new Set(["stopped", "error", "recovery"]);
 
 /** What a resource waits for before it starts. */
 export interface Blocker {
   readonly because: Reason;
-  /** True if the node of the resource that must run first is not heard. */
+  /** True if the node of the resource that must run first is silent. */
   readonly unknown: boolean;
-  /** True if the resource never runs without the other one. */
+  /** True if the resource must never run without its dependency. */
   readonly strict: boolean;
 }
 
@@ -49,15 +49,16 @@ export function blockerOf(view: OrderView, id: ResourceId): Blocker | null {
   for (const { id: other, by: rule, strict } of earlier(view, id)) {
     const entry = view.entry(other);
     const state = stateOf(view, other);
-    // One that needs another one must have it at hand: not about to stop, and not on another node.
+    // A strict dependency must be usable: it must not be about to stop, nor on another node.
     const isOfUse = !strict || !(ends(view, other) || areParted(view, id, other));
     if (state === "running" && isOfUse) continue;
-    // Without `strict`, a resource waits for another one only if that one is about to run. A
-    // resource that cannot be stopped is not.
+    // Without `strict`, a resource waits for a dependency only if the dependency is about to run,
+    // which is not the case if it is stuck stopping.
     const comes = wanted(view, other) && state !== "stuck" &&
       (entry?.state === "started" || entry?.state === "relocate");
     if (!strict && !comes) continue;
-    // Once the manager fences the node, silence is no longer a question: nothing runs until it decides.
+    // Once the manager fences the node, the dependency no longer counts as unknown: it stays down
+    // until the manager's next decision.
     const unknown = state === "unknown" && entry?.state !== "fence";
     return { because: reason("ha.waits-for", { id, other, rule }), unknown, strict };
   }
@@ -76,8 +77,8 @@ export function endsFor(view: OrderView, id: ResourceId): Reason | null {
 }
 
 /**
- * Returns why a resource must not run anywhere for now: another one that it needs should not run,
- * or cannot run. Returns null if it may run. A resource that has always run without the other one
+ * Returns why a resource must not run anywhere for now: one of its dependencies should not or
+ * cannot run. Returns null if it may run. A resource that has always run without that dependency
  * keeps running, so a rule that is added later stops nothing.
  */
 export function restsFor(view: OrderView, id: ResourceId, runs: boolean): Reason | null {
@@ -91,13 +92,13 @@ export function restsFor(view: OrderView, id: ResourceId, runs: boolean): Reason
 }
 
 /**
- * Returns the resource that this one needs beside it, if that runs on another node: then this one can
- * never start where it is.
+ * Returns a dependency that must be colocated with this resource but runs on another node, in which
+ * case this resource can never start where it is.
  */
 export function neededElsewhere(view: OrderView, id: ResourceId): ResourceId | null {
   const found = view.rules.before(id).find(({ id: other, strict }) =>
     strict && areParted(view, id, other) && stateOf(view, other) === "running" &&
-    // One that is moving may be on its way here, also if it keeps running meanwhile.
+    // A dependency that is moving may be on its way here, even if it keeps running during the move.
     !ends(view, other) && view.entry(other)?.state !== "relocate"
   );
   return found?.id ?? null;
@@ -122,8 +123,8 @@ export function stateOf(view: OrderView, id: ResourceId): LocalState | "unknown"
 }
 
 /**
- * True if a resource migrates live, and its node reports nothing of it: it runs on the other node, or
- * will in a moment.
+ * True if a resource is migrating live and its node does not report it: it runs on the other node,
+ * or will in a moment.
  */
 export function isInTransit(view: OrderView, id: ResourceId): boolean {
   return view.entry(id)?.live !== undefined && stateOf(view, id) === "stopped";

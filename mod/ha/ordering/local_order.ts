@@ -97,12 +97,14 @@ export class LocalOrder {
     return null;
   }
 
-  /** True if a stop still waits for a resource on another node, which does not say that it stops. */
+  /**
+   * True if a stop still waits for a resource on another node, which is not reported as stopping.
+   */
   #waitsFor(id: ResourceId, other: ResourceId, state: LocalState | "unknown"): boolean {
     const { deadMs, haRoundMs, leaseMs, slackMs } = this.#context.timing;
     // A silent node kills its resources at the end of its lease.
     if (state === "unknown") return this.#waits(`${id} outlasts ${other}`, leaseMs + slackMs);
-    // By then, a node that has fallen silent in the meantime counts as silent.
+    // Wait long enough to detect a node that has fallen silent in the meantime.
     return this.#waits(`${id} stops after ${other}`, deadMs + haRoundMs);
   }
 
@@ -116,8 +118,8 @@ export class LocalOrder {
 }
 
 /**
- * True if pentad starts and stops the resource, and not a person by hand. One that still runs, but
- * should not, is about to be stopped.
+ * True if the resource is started and stopped by pentad rather than manually. A resource that is
+ * still running but should not be is about to be stopped.
  */
 function isOurs({ definitions }: OrderView, id: ResourceId): boolean {
   const { wanted = "ignored" } = definitions.resources.get(id) ?? {};

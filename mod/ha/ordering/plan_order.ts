@@ -53,8 +53,8 @@ export function waitsForFormer(
 }
 
 /**
- * Returns why a resource must not run anywhere: another one that it needs should not run now, or
- * cannot. Returns null if it may run.
+ * Returns why a resource must not run anywhere: one of its dependencies should not or cannot run
+ * now. Returns null if it may run.
  */
 export function lacks(
   situation: Situation,
@@ -65,7 +65,7 @@ export function lacks(
 }
 
 /**
- * Returns why a resource must stop and start again: another one that it needs does so, too. Returns
+ * Returns why a resource must stop and start again: one of its dependencies is restarting. Returns
  * null if it keeps running.
  */
 export function stopsFor(situation: Situation, draft: Draft, id: ResourceId): Reason | null {
@@ -111,8 +111,8 @@ export function localOf(
 }
 
 /**
- * True if the node has applied the current decisions, and reports that nothing of the resource runs
- * there.
+ * True if the node has applied the current decisions, and reports that no part of the resource is
+ * running there.
  */
 export function isGone(situation: Situation, id: ResourceId, node: NodeId): boolean {
   const { state } = localOf(situation, id, node);

@@ -1,8 +1,8 @@
 /**
  * Decides on which node a stopped virtual machine starts. Its definition is in the directory of the
- * node that owns it, and somebody may have started it there by hand. So if rules or maintenance
- * require another node, the owner checks first: the definition moves only once the owner reports
- * that the virtual machine does not run there.
+ * node that owns it, and an administrator may have started it there manually. So if rules or
+ * maintenance require another node, the owner checks first: the definition moves only once the
+ * owner reports that the virtual machine does not run there.
  *
  * A decision with the state `stopped` and a `target` requests that report. The owner gives it only
  * while that decision stands, so the report is never older than the request.
@@ -28,7 +28,10 @@ import { toldIn } from "../wire.ts";
 export type Start =
   | { readonly at: "owner" }
   | { readonly at: "free" }
-  /** It cannot start yet: its owner has to report whether it runs there, or no node may run it. */
+  /**
+   * The virtual machine cannot start yet: its owner has to report whether it runs there, or no node
+   * may run it.
+   */
   | { readonly at: "nowhere"; readonly target: NodeId | null; readonly because: Reason };
 
 /** A stopped virtual machine, its entry in the manager's decisions, and the node that owns it. */
@@ -107,14 +110,14 @@ export function sentWhileStopped(
     return { next: { ...old, target, why: because }, because };
   }
   const word = wordOf(situation, { id, old, owner: owner.node });
-  if (word === "running") return refuse(`somebody started the resource on "${owner.name}" by hand`);
+  if (word === "running") return refuse(`the resource was started manually on "${owner.name}"`);
   if (word === "down") {
     const because = reason("ha.given", { id, from: owner.name, node: to });
     return { next: { ...old, node: target, target: null, home: null, why: because }, because };
   }
   return situation.unseenFor(id) < LOOK_WAIT_MS
     ? null
-    : refuse(`"${owner.name}" does not report whether the resource runs there`);
+    : refuse(`"${owner.name}" has not reported whether the resource is running there`);
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
- * Finds rules that can never hold together, before they are written, and names them in pairs. Rules
- * that cannot be met only because of the cluster's current state (a node is down) are not a
- * conflict. All functions are pure.
+ * Finds rules that can never be satisfied together, before they are written, and reports them in
+ * pairs. Rules that cannot be met only because of the cluster's current state (a node is down) are
+ * not a conflict. All functions are pure.
  *
  * @module
  */
@@ -114,7 +114,7 @@ function twiceRuled(rules: readonly NodeRule[]): Conflict[] {
   for (const { id, resources } of rules) {
     const taken = resources.find((each) => first.has(each));
     if (taken !== undefined) {
-      const why = `both say on which nodes ${taken} runs`;
+      const why = `both rules specify the nodes for ${taken}`;
       found.push({ rule: id, other: first.get(taken) ?? null, why });
     } else for (const each of resources) first.set(each, id);
   }
@@ -144,7 +144,7 @@ function groupsOf(
         const other: string = allowed.by;
         const why = `${
           members.join(" and ")
-        } must run together (rule "${by}"), but have no common node`;
+        } must run together (rule "${by}"), but have no allowed node in common`;
         conflicts.push({ rule: rule.id, other, why });
         break;
       }
@@ -219,7 +219,8 @@ function apartConflict(
   const most = nodes?.length ?? MEMBERS_MAX;
   if (rule.resources.length > most) {
     const why =
-      `${rule.resources.length} separate resources need as many nodes, and only ${most} are possible`;
+      `${rule.resources.length} resources must run on separate nodes, but only ${most} are ` +
+      `eligible`;
     return { rule: rule.id, other: null, why };
   }
   return crowded(rule, groups);
@@ -227,7 +228,7 @@ function apartConflict(
 
 /**
  * Returns a conflict if the resources cannot all have a node of their own among those that strict
- * rules leave them. Uses Kuhn's algorithm for matchings.
+ * rules allow. Uses Kuhn's matching algorithm.
  */
 function crowded(rule: ResourceRule, groups: ReadonlyMap<ResourceId, Group>): Conflict | null {
   const taken = new Map<string, ResourceId>();
@@ -289,7 +290,7 @@ function cycles(rules: readonly OrderRule[]): Conflict[] {
         done.add(top.id);
       } else if (back !== undefined) {
         // A rule names no resource twice, so a cycle always involves at least two rules. The order
-        // inside of a group is hardly ever the mistake, so name the rules between groups first.
+        // within a group is hardly ever the mistake, so name the rules between groups first.
         const involved = new Set([step.by, ...path.slice(back + 1).map(({ by }) => by)]);
         const [rule = step.by, other = null] = [
           ...[...involved].filter((by) => !isGroupOrder(by)),

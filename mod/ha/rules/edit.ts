@@ -69,7 +69,7 @@ export function editRules(text: string, edit: RuleEdit, world: RuleWorld): strin
 
 /**
  * Returns the file's text after several changes, or why they are refused. Only the result has to be
- * free of contradictions, not the steps on the way there.
+ * free of contradictions, not the intermediate steps.
  */
 export function editAllRules(
   text: string,
@@ -240,6 +240,6 @@ function strangerIn(
     const meant = askMeant(resource, [...resources]);
     return `rule "${rule.id}": no resource is called "${resource}"${meant}`;
   }
-  return `rule "${rule.id}" names "${resource}", but the file has to contain the group's members; ` +
-    `to write them: pentad ha rules set ${rule.id} --resources ${rule.resources.join(",")}`;
+  return `rule "${rule.id}" names "${resource}", but the file must list the group's members; ` +
+    `to fix this, run pentad ha rules set ${rule.id} --resources ${rule.resources.join(",")}`;
 }

@@ -54,9 +54,10 @@ export function editsOfGroup(
   const old = groups.find((each) => each.name === name);
   if (edit.edit === "add") {
     if (!isGroupName(name)) {
-      const why = "a name has at most 52 characters of A-Z a-z 0-9 _ -, and begins with a letter " +
+      const why =
+        "a name must be at most 52 characters from A-Z a-z 0-9 _ -, and begin with a letter " +
         "or digit";
-      return bad(`"${name.slice(0, 80)}" is not a group's name: ${why}`);
+      return bad(`"${name.slice(0, 80)}" is not a valid group name: ${why}`);
     }
     if (old !== undefined) return { code: "ha.exists", why: `"${groupId(name)}" already exists` };
     const variant = caseVariant(name, groups.map((each) => each.name));
@@ -130,27 +131,28 @@ function faultIn(
       const order = "pentad ha rules add ordering NAME --resources group:A,group:B --strict 1";
       return id === groupId(name)
         ? `"${id}" cannot contain itself; name the resources that belong to it`
-        : `"${id}" is a group, and a group contains only resources; to start one group after ` +
-          `another: ${order}`;
+        : `"${id}" is a group, and a group can contain only resources; to start one group after ` +
+          `another, run ${order}`;
     }
     if (!isResourceId(id)) return resourceIdFault(id);
-    if (members.indexOf(id) < at) return `"${id}" is named twice`;
+    if (members.indexOf(id) < at) return `"${id}" is listed twice`;
     if (!world.resources.includes(id)) {
       const variant = caseVariant(id, world.resources);
       return variant === undefined
-        ? `no resource is called "${id}"; add it first: pentad ha add ${id}`
+        ? `no resource is called "${id}"; add it first with pentad ha add ${id}`
         : `no resource is called "${id}"; did you mean "${variant}"?`;
     }
     const other = groups.find((each) => each.name !== name && each.members.includes(id));
     if (other !== undefined) {
-      return `"${id}" is already in ${groupId(other.name)}; take it out first: pentad ha set ` +
+      return `"${id}" is already in ${groupId(other.name)}; remove it first with pentad ha set ` +
         `${groupId(other.name)} --remove-members ${id}`;
     }
   }
   if (members.length >= 2) return null;
   const remedy = groups.some((each) => each.name === name)
-    ? `to dissolve a group and keep its resources: pentad ha remove ${groupId(name)} --keep-members`
-    : "name them, separated by commas";
+    ? `to dissolve a group and keep its resources, run pentad ha remove ` +
+      `${groupId(name)} --keep-members`
+    : "list them, separated by commas";
   return `"${groupId(name)}" needs at least two members; ${remedy}`;
 }
 
@@ -194,9 +196,9 @@ function removals(rules: readonly Rule[], name: string): readonly RuleEdit[] {
 }
 
 /**
- * Returns the changes after which a removed resource is in no group; a group of one dissolves. Only
- * the last member leaves: if others need the resource, they have to stop before it, and so the
- * order must stay in force.
+ * Returns the changes that take a removed resource out of its group; a group left with one member
+ * is dissolved. Only the last member in the order is taken out: if others need the resource, they
+ * have to stop before it, and so the order must stay in force.
  */
 function leaving(
   rules: readonly Rule[],

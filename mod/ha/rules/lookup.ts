@@ -19,7 +19,7 @@ import {
 } from "./rules.ts";
 
 /**
- * Resources that an affinity rule wants on the same node, or apart. A plan counts how many of them
+ * Resources that an affinity rule keeps on the same node, or apart. A plan counts how many of them
  * are on each node.
  */
 export interface Gathering {
@@ -56,7 +56,7 @@ export interface RuleContext {
   readonly groupRules?: readonly Rule[];
 }
 
-/** Tells which rules apply to a resource. */
+/** Looks up which rules apply to a resource. */
 export class RuleBook {
   /**
    * Errors in `ha/rules.cfg`, including rules that are not in force because they contradict earlier
@@ -109,7 +109,7 @@ export class RuleBook {
   }
 
   /**
-   * Returns the rule that says on which nodes a resource and its group run. If resources of the
+   * Returns the rule that specifies the nodes for a resource and its group. If resources of the
    * group have different rules, the first one counts.
    */
   nodeRule(id: ResourceId): NodeRule | null {
@@ -155,7 +155,8 @@ export class RuleBook {
   }
 
   /**
-   * Returns the soft rules that want this resource on the same node as others, or apart from them.
+   * Returns the soft rules that prefer this resource to be on the same node as others, or apart
+   * from them.
    */
   gatherings(id: ResourceId): readonly Gathering[] {
     return this.#soft.get(id) ?? [];
@@ -175,7 +176,7 @@ export class RuleBook {
   depth(id: ResourceId): number {
     const known = this.#depths.get(id);
     if (known !== undefined) return known;
-    // This does not recurse, because a chain may be long. It ends, because the rules in force
+    // This does not recurse, because a chain may be long. It terminates because the rules in force
     // contain no cycle.
     const open = [id];
     for (let at = open.at(-1); at !== undefined; at = open.at(-1)) {

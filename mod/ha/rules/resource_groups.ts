@@ -31,13 +31,13 @@ export interface ResourceGroup {
   /** Number of the line with the first header that belongs to the group. */
   readonly at: number;
   /**
-   * What is wrong with the group's two rules, because somebody has edited them; null if nothing is.
+   * What is wrong with the group's two rules, after a manual edit; null if they are valid.
    */
   readonly fault: string | null;
 }
 
 /**
- * A name must leave room for what the names of the rules add to it: a rule's name has at most 64
+ * A group name must leave room for the prefix and suffix of its rule names, which are limited to 64
  * characters.
  */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,51}$/;
@@ -55,7 +55,7 @@ export function groupNameIn(id: string): string | null {
   return id.startsWith(PREFIX) ? id.slice(PREFIX.length) : null;
 }
 
-/** True for a valid name of a group. */
+/** True for a valid group name. */
 export function isGroupName(name: string): boolean {
   return NAME.test(name);
 }
@@ -111,7 +111,7 @@ function groupOf(
     : together.weight !== null
     ? `rule "${names.together}" has a weight, so the members may run on different nodes`
     : !order.strict
-    ? `rule "${names.order}" is not strict, so members run on without the ones they need`
+    ? `rule "${names.order}" is not strict, so members keep running without their dependencies`
     : null;
   return { name, members, at, fault };
 }
@@ -130,15 +130,15 @@ export function groupFaultsIn(
     const leave = (member: ResourceId) => `pentad ha set ${id} --remove-members ${member}`;
     const whys = fault === null
       ? []
-      : [`${fault}; to repair it: pentad ha set ${id} --members ${members.join(",")}`];
+      : [`${fault}; to repair it, run pentad ha set ${id} --members ${members.join(",")}`];
     for (const member of members) {
       const other = owners.get(member);
       owners.set(member, other ?? name);
       if (!resources.has(member)) {
-        whys.push(`no resource is called "${member}"; to take it out: ${leave(member)}`);
+        whys.push(`no resource is called "${member}"; to remove it, run ${leave(member)}`);
       } else if (other !== undefined) {
         whys.push(
-          `${member} is also in ${groupId(other)}; to take it out of ${id}: ${leave(member)}`,
+          `${member} is also in ${groupId(other)}; to remove it from ${id}, run ${leave(member)}`,
         );
       }
     }
@@ -152,11 +152,11 @@ export function groupRulesIn(rules: readonly Rule[]): ReadonlySet<string> {
 }
 
 /**
- * Returns the resources of a rule in which groups are named, as the file contains them, or the name
- * of a group that does not exist.
+ * Returns a rule's resources with groups expanded to their members, as stored in the file, or the
+ * name of a group that does not exist.
  *
  * A rule that keeps resources apart names only the first member of a group: its members are always
- * together, so what is apart from one of them is apart from all.
+ * together, so a resource that is kept apart from one is kept apart from all.
  */
 export function membersNamed(
   words: readonly string[],
@@ -175,7 +175,7 @@ export function membersNamed(
 }
 
 /**
- * Returns the resources of a rule after a group has got other members; null if the rule does not
+ * Returns the resources of a rule after a group's members have changed; null if the rule does not
  * name the group. A rule names a group if it contains all its members; an `ordering` rule, if it
  * contains them one after another in their order; see also {@link membersNamed}.
  */

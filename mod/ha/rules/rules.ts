@@ -47,7 +47,7 @@ interface Common {
   readonly disabled: boolean;
 }
 
-/** Says on which nodes resources run. */
+/** Specifies which nodes resources run on. */
 export interface NodeRule extends Common {
   readonly kind: "node-affinity";
   /**
@@ -69,7 +69,7 @@ export interface NodeRule extends Common {
   readonly weight: number | null;
 }
 
-/** Says which resources run on the same node, or never do. */
+/** Specifies which resources run on the same node, or on different nodes. */
 export interface ResourceRule extends Common {
   readonly kind: "resource-affinity";
   readonly affinity: "positive" | "negative";
@@ -143,7 +143,7 @@ export function ruleFault(section: Section): string | null {
 /** Parses a section as a rule, or returns an error message. */
 function readRule(section: Section, doubt: (why: string) => void): Rule | string {
   const { type, id, at } = section;
-  if (!NAME.test(id)) return `"${id}" is not a rule's name`;
+  if (!NAME.test(id)) return `"${id}" is not a valid rule name`;
   const kind = RULE_KINDS.find((each) => each === type);
   if (kind === undefined) return `"${type}" is not one of ${RULE_KINDS.join(", ")}`;
   const properties = propertiesOf(section);

@@ -98,7 +98,7 @@ const COMMON = {
   WDIOF_ALARMONLY: 0x400,
 } as const;
 
-/** All constants, by the runtime's name for the architecture. */
+/** All constants, keyed by the runtime's name for the architecture. */
 export const ABI = {
   // arch/x86 uses asm-generic/fcntl.h unchanged.
   x86_64: { ...COMMON, O_DIRECT: 0o40000 },

@@ -211,7 +211,7 @@ export class CommandFile {
 }
 
 /**
- * The address of a buffer. The caller must keep a reference to the buffer until the call is over.
+ * The address of a buffer. The caller must keep a reference to the buffer until the call returns.
  */
 function addressOf(bytes: Uint8Array<ArrayBuffer>): bigint {
   return Deno.UnsafePointer.value(Deno.UnsafePointer.of(bytes));

@@ -12,7 +12,9 @@ export const STATUS_AT = 40;
 /** TIME_ERROR is what adjtimex(2) returns if the clock is not synchronised. */
 const { STA_UNSYNC, TIME_ERROR } = HERE;
 
-/** True if a time service keeps the wall clock synchronised; null if the kernel does not say. */
+/**
+ * True if a time service keeps the wall clock synchronised; null if the kernel does not report it.
+ */
 export function isClockKept(): boolean | null {
   try {
     const { adjtimex } = openLibc({

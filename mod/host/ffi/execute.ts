@@ -1,8 +1,8 @@
-/** Replaces this process by another program: execv(3). @module */
+/** Replaces this process with another program: execv(3). @module */
 import { openLibc } from "./libc.ts";
 
 /**
- * Runs a command in the place of this process, which keeps its ID, environment and terminal.
+ * Runs a command in place of this process, which keeps its ID, environment and terminal.
  * Returns only if that is not possible.
  */
 export function execute(command: readonly [string, ...string[]]): void {

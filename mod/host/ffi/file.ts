@@ -34,7 +34,7 @@ const SYMBOLS = {
   pread: { parameters: ["i32", "pointer", "usize", "i64"], result: "isize" },
   // ssize_t pwrite(int fd, const void *buf, size_t count, off_t offset);
   pwrite: { parameters: ["i32", "pointer", "usize", "i64"], result: "isize" },
-  // The same call, which waits for the disk in a thread of its own.
+  // The same call, but it waits for the disk on a separate thread.
   pwriteLater: {
     name: "pwrite",
     parameters: ["i32", "buffer", "usize", "i64"],

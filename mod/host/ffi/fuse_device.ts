@@ -177,7 +177,7 @@ export class FuseDevice {
     return code === 0 ? 0 : errno();
   }
 
-  /** Reads the next request into a new buffer, or says why there is none. Never blocks. */
+  /** Reads the next request into a new buffer, or reports why there is none. Never blocks. */
   read(): ReadResult {
     const got = Number(this.#libc.read(this.#fd, this.#buffer, BigInt(this.#buffer.length)));
     if (got >= 0) return { got: "request", bytes: this.#buffer.slice(0, got) };
@@ -203,7 +203,7 @@ export class FuseDevice {
     await aside(this.#polledBytes, this.#libc.poll(this.#polledBytes, 2n, -1));
   }
 
-  /** Wakes the current `wait`, and makes every later one return at once. */
+  /** Wakes the current `wait`, and makes every later call return immediately. */
   ring(): void {
     this.#libc.write(this.#bell, new Uint8Array([1, 0, 0, 0, 0, 0, 0, 0]), 8n);
   }

@@ -1,6 +1,6 @@
 /**
- * AES-256-GCM by the host's OpenSSL. The runtime's own functions create two streams for each
- * message, which takes ten times as long as to encrypt a heartbeat.
+ * AES-256-GCM using the host's OpenSSL. The runtime's own functions create two streams for each
+ * message, which takes ten times as long as encrypting a heartbeat.
  *
  * The C prototype of each function is given above its symbol; see EVP_EncryptInit(3).
  *
@@ -57,7 +57,7 @@ export function hostCipher(): Cipher | null {
   } catch {
     return null;
   }
-  // The host's configuration of OpenSSL may load further libraries, which pentad does not need.
+  // The host's OpenSSL configuration may load additional libraries, which pentad does not need.
   if (library.OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, null) !== 1) return null;
   const [sealing, opening] = [1, 0].map((way) => prepared(library, way));
   if (!sealing || !opening) return null;
@@ -98,7 +98,7 @@ class HostCipher implements Cipher {
       this.#update(this.#sealing, sealed.subarray(room), plain) &&
       this.#library.EVP_CipherFinal_ex(this.#sealing, this.#rest, this.#length) === 1 &&
       this.#control(this.#sealing, EVP_CTRL_GCM_GET_TAG, tag);
-    assert(done, "OpenSSL encrypts every message");
+    assert(done, "Encryption with OpenSSL never fails");
     sealed.set(tag, room + plain.length);
     return sealed;
   }
@@ -119,14 +119,14 @@ class HostCipher implements Cipher {
     // The library would read beyond the end of a shorter key.
     assert(
       key.length === KEY_BYTES && nonce.length === NONCE_BYTES,
-      "AES-256-GCM: 32 and 12 bytes",
+      "AES-256-GCM takes a 32-byte key and a 12-byte nonce",
     );
     const { EVP_CipherInit_ex: init } = this.#library;
     const [own, once] = [ownBytes(key), ownBytes(nonce)];
     return init(context, null, null, own, once, -1) === 1 && this.#update(context, null, clear);
   }
 
-  /** Adds a part of the message; without `out`, one that is authenticated but not encrypted. */
+  /** Adds a part of the message; without `out`, the part is authenticated but not encrypted. */
   #update(context: Deno.PointerValue, out: Uint8Array | null, part: Uint8Array): boolean {
     if (part.length === 0) return true;
     const to = out === null ? null : ownBytes(out);
@@ -139,12 +139,12 @@ class HostCipher implements Cipher {
   }
 }
 
-/** The same bytes: nothing that is encrypted is in memory that threads share. */
+/** Narrows the type without copying: data to be encrypted is never in shared memory. */
 function ownBytes(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return bytes as Uint8Array<ArrayBuffer>;
 }
 
-/** Compares a cipher with the runtime's, and checks that it refuses a message that was changed. */
+/** Compares a cipher with the runtime's, and checks that it rejects a tampered message. */
 function isRight(cipher: Cipher): boolean {
   const bytes = Uint8Array.from({ length: 100 }, (_, at) => at);
   const input = {

@@ -88,7 +88,7 @@ export class IpmiDevice {
     return null;
   }
 
-  /** Takes one message; null if it answers an earlier request, which had timed out. */
+  /** Receives one message; null if it is a late reply to a request that timed out. */
   #receive(msgid: bigint): Uint8Array | null {
     const [from, data] = [new Uint8Array(ADDRESS_BYTES_MAX), new Uint8Array(ANSWER_BYTES_MAX)];
     const message = IPMI_RECV.encode({

@@ -37,7 +37,7 @@ export const NVME_PASSTHRU_CMD = new CStruct(
 /** O_NONBLOCK: opening must not block. */
 const OPEN_FLAGS = HERE.O_RDWR | HERE.O_CLOEXEC | HERE.O_NONBLOCK;
 
-/** Flags for a file from which is only read. */
+/** Flags for opening a file read-only. */
 export const READ_ONLY_FLAGS = HERE.O_CLOEXEC | HERE.O_NONBLOCK;
 
 const SYMBOLS = {
@@ -75,8 +75,8 @@ export class NvmeFile {
   }
 
   /**
-   * Opens a namespace; returns an errno on failure. Use `READ_ONLY_FLAGS` for a disk in use: after it was
-   * open for writing, udev looks for a new file system.
+   * Opens a namespace; returns an errno on failure. Use `READ_ONLY_FLAGS` for a disk in use:
+   * closing a disk that was open for writing makes udev probe it for a new file system.
    */
   static open(path: string, flags = OPEN_FLAGS): NvmeFile | number {
     const libc = loaded ??= openLibc(SYMBOLS);

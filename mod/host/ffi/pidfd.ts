@@ -46,7 +46,7 @@ export function boottime(): Instant {
 
 /**
  * Sends a signal to the process `pid`. While the handle is open, `same()` must confirm that this is
- * the intended process. Returns false if the process is gone, is another one, or may not be
+ * the intended process. Returns false if the process is gone, is a different process, or may not be
  * signalled.
  */
 export async function signalProcess(

@@ -1,7 +1,7 @@
 /**
  * Sets options of TCP sockets that the runtime opens but does not let us configure. It does not
- * reveal their file descriptors either, so a listener is looked for among all open files of this
- * process.
+ * expose their file descriptors either, so we search all open files of this process for the
+ * listener.
  *
  * @module
  */
@@ -43,7 +43,10 @@ export function limitSegments(port: number, bytes: number): number {
   return found;
 }
 
-/** True if the file is a listening socket; false also if it is not a socket at all. */
+/**
+ * True if the file is a listening socket; false for anything else, including files that are not
+ * sockets.
+ */
 function isListening(libc: Library, file: number): boolean {
   const value = new Int32Array(1);
   const length = Uint32Array.of(value.byteLength);

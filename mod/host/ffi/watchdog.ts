@@ -102,9 +102,9 @@ export class WatchdogFile {
   }
 
   /**
-   * Writes the magic character and closes the device. Call {@link stop} first: IPMI's driver treats
-   * every write as a keepalive, and also a close without the magic character. With nowayout the
-   * driver ignores the character, and only a watchdog that was stopped stays disarmed.
+   * Writes the magic character and closes the device. Call {@link stop} first: the IPMI driver
+   * treats every write, and any close without the magic character, as a keepalive. With nowayout
+   * the driver ignores the character, and only a watchdog that was stopped stays disarmed.
    */
   close(): void {
     this.#libc.write(this.#fd, MAGIC, 1n);

@@ -1,6 +1,6 @@
 /**
- * Reads the event log of a server's management board: what it has seen of the power, the temperature and
- * the buttons of the host. Pure; never throws.
+ * Reads the event log of a server's management board, which records the host's power, temperature
+ * and button events. Pure; never throws.
  *
  * IPMI 2.0, "Get SEL Entry command" (31.5), "Get SEL Time command" (31.10), "SEL Event Records"
  * (32.1) and "Sensor Type Codes" (table 42-3). Numbers are little-endian.
@@ -21,18 +21,18 @@ const GET_SEL_ENTRY = 0x43;
 const GET_SEL_TIME = 0x48;
 const WHOLE_RECORD = 0xff;
 const RECORD_BYTES = 16;
-/** Record ids with a meaning of their own, in requests; the last one also ends the log. */
+/** Record ids with a special meaning in requests; `LAST_RECORD` also marks the end of the log. */
 const [FIRST_RECORD, LAST_RECORD] = [0x0000, 0xffff];
-/** The record type of events; others contain what only their vendor knows. */
+/** The record type of events; other types contain vendor-specific data. */
 const SYSTEM_EVENT = 0x02;
-/** The event type whose offsets depend on the type of the sensor, and that of thresholds. */
+/** Two event types: sensor-specific (offsets depend on the sensor type), and threshold. */
 const [SENSOR_SPECIFIC, THRESHOLD] = [0x6f, 0x01];
 /** Set if an event reports the end of a condition. */
 const DEASSERTED = 0x80;
-/** Lower times count from the start of a board whose clock was not set yet. */
+/** Smaller timestamps count from the board's startup, because its clock was not set yet. */
 const CLOCK_SET = 0x20000000;
 
-/** What an event of the log says about the end of a host. */
+/** The cause of a host outage, according to an event in the log. */
 export type BoardEvent =
   | "overheated"
   | "watchdog"
@@ -41,11 +41,11 @@ export type BoardEvent =
   | "reset-button"
   | "switched-off";
 
-/** The events that can explain why a host went away, by sensor type and offset. */
+/** The events that can explain why a host went down, by sensor type and offset. */
 const SPECIFIC: Readonly<Record<number, Readonly<Record<number, BoardEvent>>>> = {
   // Processor
   0x07: { 0x1: "overheated" },
-  // Power supply: a host with a second one may continue.
+  // Power supply: a host with a redundant supply may keep running.
   0x08: { 0x3: "no-power" },
   // Power unit
   0x09: { 0x0: "switched-off", 0x1: "switched-off", 0x4: "no-power" },
@@ -66,11 +66,11 @@ export interface LogRecord {
   readonly next: number;
   /** When it was recorded, in seconds by the board's clock. */
   readonly seconds: number;
-  /** Null if the record explains no end of a host. */
+  /** Null if the record does not explain an outage. */
   readonly event: BoardEvent | null;
 }
 
-/** Asks for one record, by its id. */
+/** Builds the request for the record with this id. */
 export function getRecord(id: number): IpmiRequest {
   // No reservation is needed to read a whole record.
   const data = new Uint8Array([0, 0, id & 0xff, id >> 8, 0, WHOLE_RECORD]);
@@ -100,13 +100,13 @@ function eventIn(record: Uint8Array): BoardEvent | null {
 /** Maximum number of records that are read: some boards log the same fault every second. */
 const RECORDS_MAX = 200;
 
-/** What is new in the log. */
+/** The new events in the log. */
 export interface LogNews {
   /** Id of the newest record; null if the log is empty. */
   readonly last: number | null;
   readonly events: readonly {
     readonly event: BoardEvent;
-    /** How long ago it was; null if the board's clock was not set. */
+    /** Age of the event; null if the board's clock was not set. */
     readonly ageSeconds: number | null;
   }[];
 }
@@ -130,7 +130,7 @@ export function readNews(
   const known = since === FIRST_RECORD ? null : get(since);
   const now = timeIn(ask({ netfn: STORAGE, command: GET_SEL_TIME, data: new Uint8Array(0) }));
   const events: { event: BoardEvent; ageSeconds: number | null }[] = [];
-  // If somebody has cleared the log, all of it is new.
+  // If the log has been cleared, every record is new.
   let id = known ? known.next : FIRST_RECORD;
   for (let count = 0; id !== LAST_RECORD && count < RECORDS_MAX; count++) {
     const record = get(id);

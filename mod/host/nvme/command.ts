@@ -6,8 +6,8 @@
  * 7.5) and "Identify" (5.17). Numbers are little-endian.
  *
  * The commands are sent directly instead of through the block layer (linux/pr.h), which has three
- * limits. It can read reservations only since Linux 6.19. It replaces the key of a registered host
- * only if it is given an old key. And it removes a registration by replacing its key with 0.
+ * limitations. It can read reservations only since Linux 6.19. It replaces the key of a registered
+ * host only if it is given an old key. And it removes a registration by replacing its key with 0.
  *
  * @module
  */
@@ -34,7 +34,7 @@ export interface NvmeCommand {
     | { readonly way: "in"; readonly lengthMax: number };
 }
 
-/** The actions of a command: the values of its field RREGA, RACQA or RRELA. */
+/** The actions of a command: the values of its RREGA, RACQA or RRELA field. */
 const ACTIONS = {
   register: 0,
   unregister: 1,
@@ -94,7 +94,7 @@ export function acquire(
   return command("Reservation Acquire", OPCODE.acquire, ACTIONS[action] + typeBits(type), bytes);
 }
 
-/** Reservation Release: ends the reservation, or (`clear`) removes all registrations too. */
+/** Reservation Release: releases the reservation, or (`clear`) removes all registrations too. */
 export function release(
   action: "release" | "clear",
   { key, type }: { readonly key: string; readonly type?: ReservationType },

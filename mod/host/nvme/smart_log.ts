@@ -1,5 +1,5 @@
 /**
- * Reads how often an NVMe drive has been without power. Pure.
+ * Reads the power cycle count of an NVMe drive. Pure.
  *
  * NVM Express Base Specification 2.0, "Get Log Page command" (5.16) and "SMART / Health Information"
  * (log page 02h). Numbers are little-endian.
@@ -11,7 +11,7 @@ import type { NvmeCommand } from "./command.ts";
 const GET_LOG_PAGE = 0x02;
 const SMART = 0x02;
 const PAGE_BYTES = 512;
-/** Offset of the field "Power Cycles", a number of 16 bytes. */
+/** Offset of the "Power Cycles" field, a 16-byte number. */
 const POWER_CYCLES_AT = 112;
 /** Stands for the whole controller. */
 const ALL_NAMESPACES = 0xffffffff;
@@ -33,6 +33,6 @@ export function powerCyclesIn(page: Uint8Array): number | null {
   const count = view.getBigUint64(POWER_CYCLES_AT, true);
   const isPlausible = view.getBigUint64(POWER_CYCLES_AT + 8, true) === 0n &&
     count <= BigInt(Number.MAX_SAFE_INTEGER);
-  // A drive that answers has had power at least once.
+  // A drive that responds has been powered on at least once.
   return isPlausible && count > 0n ? Number(count) : null;
 }

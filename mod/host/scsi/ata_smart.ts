@@ -1,5 +1,5 @@
 /**
- * Reads how often a SATA drive has been without power. Pure.
+ * Reads the power cycle count of a SATA drive. Pure.
  *
  * SAT-3 (INCITS 517), "ATA PASS-THROUGH (16) command"; ATA8-ACS, "SMART READ DATA". The meaning of the
  * attributes is not part of a standard, but all vendors use number 12 for power cycles. Numbers are
@@ -17,12 +17,12 @@ const ATTRIBUTE_BYTES = 12;
 const RAW_AT = 5;
 const POWER_CYCLES = 12;
 
-/** SMART READ DATA, for a drive behind the kernel's translation. */
+/** SMART READ DATA, for a drive behind the kernel's SCSI-to-ATA translation. */
 export function smartReadData(): ScsiCommand {
   const cdb = new Uint8Array(16);
-  // PIO Data-In; one block of 512 bytes from the drive, as its count says
+  // PIO Data-In; one block of 512 bytes from the drive, as given in the count field
   cdb.set([0x85, 4 << 1, 0x0e]);
-  // The command SMART with the feature READ DATA, and the signature that it requires
+  // The SMART command with the READ DATA feature, and the signature that it requires
   [cdb[4], cdb[6], cdb[10], cdb[12], cdb[14]] = [0xd0, 1, 0x4f, 0xc2, 0xb0];
   return { name: "SMART READ DATA", cdb, transfer: { way: "in", lengthMax: PAGE_BYTES } };
 }

@@ -3,7 +3,7 @@
  * makes each call on the first or the second path to the disk (two I_T nexuses) and passes the
  * answer back. The test writes nothing but registrations, and removes them at the end.
  *
- * What a single path cannot show is reported as unseen, never assumed.
+ * Anything that cannot be tested with a single path is reported as unseen, never assumed.
  *
  * @module
  */
@@ -122,7 +122,7 @@ function* runPair(steps: CheckStep[], first: string, second: string): Check<bool
   // The second path may write, and is registered although this test has not registered it: 3PAR and
   // Clariion keep one registration for two ports.
   if (stranger === null && isConflict(joined)) {
-    const why = "both paths share one registration; name a path through another adapter or host";
+    const why = "both paths share one registration; specify a path through another adapter or host";
     steps.push(...PAIR_STEPS.map((what) => unseen(what, why)));
     return true;
   }
@@ -153,7 +153,7 @@ function* runPair(steps: CheckStep[], first: string, second: string): Check<bool
 }
 
 /**
- * Checks that our key is registered, whether registrations persist, and whether the disk tells
+ * Checks that our key is registered, whether registrations persist, and whether the disk reports
  * which port registered a key.
  */
 function traits(report: DiskReport | null, key: string): CheckStep[] {

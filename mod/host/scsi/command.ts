@@ -126,7 +126,10 @@ export function readCapacity(): ScsiCommand {
 
 /** PERSISTENT RESERVE IN; `lengthMax` is 8 to {@link ALLOCATION_MAX}. */
 export function persistentReserveIn(action: PrInAction, lengthMax: number): ScsiCommand {
-  assert(lengthMax >= 8 && lengthMax <= ALLOCATION_MAX, `${lengthMax} fits an allocation length`);
+  assert(
+    lengthMax >= 8 && lengthMax <= ALLOCATION_MAX,
+    `${lengthMax} is a valid allocation length`,
+  );
   const cdb = new Writer(10).u8(OPCODE.prIn).u8(PR_IN[action]).u32(0).u8(0).u16(lengthMax).u8(0);
   return {
     name: PR_IN_NAMES[action],
@@ -179,7 +182,10 @@ export function compareAndWrite(
   at: { readonly block: number; readonly blocks: number },
   data: { readonly expected: Uint8Array; readonly fresh: Uint8Array },
 ): ScsiCommand {
-  assert(data.expected.length === data.fresh.length, "What is compared is what is replaced");
+  assert(
+    data.expected.length === data.fresh.length,
+    "The expected data and the new data have the same length",
+  );
   const bytes = own(
     new Writer(2 * data.fresh.length).bytes(data.expected).bytes(data.fresh).finish(),
   );
@@ -197,7 +203,7 @@ function keyBytes(key: string): Uint8Array {
   return new Writer(8).u32(parseInt(key.slice(0, 8), 16)).u32(parseInt(key.slice(8), 16)).finish();
 }
 
-/** Copies the bytes: the C library must get a buffer of its own, not a view of a larger one. */
+/** Copies the bytes: the C library must get its own buffer, not a view of a larger one. */
 function own(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return new Uint8Array(bytes);
 }

@@ -8,7 +8,7 @@
  * removed. A node that was preempted must not register again without noticing, so the caller checks
  * first.
  *
- * A command that was lost on the way may have been executed, so it is never retried here.
+ * A command that was lost in transit may have been executed, so it is never retried here.
  *
  * @module
  */
@@ -18,7 +18,7 @@ import { isSense, type Sense, SENSE_KEY, tellsOfEjection } from "./sense.ts";
 
 /** Maximum number of unit attentions for one command; a target queues only a few. */
 export const ATTENTIONS_MAX = 8;
-/** Pauses while the target is busy, 1.55 s in all. */
+/** Pauses while the target is busy, 1.55 s in total. */
 export const BUSY_PAUSES_MS: readonly number[] = [50, 100, 200, 400, 800];
 
 /** What {@link execute} needs from its caller. */

@@ -116,7 +116,7 @@ export function isAstray(outcome: Outcome): boolean {
 
 /**
  * LOGICAL UNIT COMMUNICATION FAILURE (02/08/00). LIO reports this after it has carried out a
- * registration but could not save its list of registrations, because the directory `pr` of its
+ * registration but could not save its list of registrations, because the `pr` directory of its
  * configuration is missing. No package creates that directory.
  */
 export function isUnwritten(outcome: Outcome): boolean {
@@ -161,7 +161,7 @@ function failureKind(sense: Sense, registers: boolean): DiskFailure["failure"] {
   if (isSense(sense, SENSE_KEY.illegalRequest, 0x20)) return "unsupported";
   if (isSense(sense, SENSE_KEY.illegalRequest, 0x24)) return "unsupported";
   if (isSense(sense, SENSE_KEY.illegalRequest, 0x25)) return "absent";
-  // 05/26/04: a RELEASE with another type than that of the reservation.
+  // 05/26/04: a RELEASE whose type differs from the reservation's.
   if (isSense(sense, SENSE_KEY.illegalRequest, 0x26, 0x04)) return "conflict";
   // 02/08/00: LIO's answer to a RESERVE from a nexus that is not registered, and to a registration
   // that it could not save (see `isUnwritten()`).

@@ -1,8 +1,8 @@
 /**
  * Decodes the answers to PERSISTENT RESERVE IN. Pure; returns null for damaged data, never throws.
  *
- * SPC-4, "PERSISTENT RESERVE IN command" (6.15) with its parameter data tables. The field
- * ADDITIONAL LENGTH gives the complete length even if the allocation length truncated the answer. A
+ * SPC-4, "PERSISTENT RESERVE IN command" (6.15) with its parameter data tables. The ADDITIONAL
+ * LENGTH field gives the complete length even if the allocation length truncated the answer. A
  * truncated answer must be requested again with {@link bytesNeeded}.
  *
  * @module

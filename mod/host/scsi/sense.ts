@@ -1,10 +1,10 @@
 /**
- * Decodes sense data, with which a target explains why it did not execute a command as requested.
+ * Decodes sense data, which a target uses to explain why it did not execute a command as requested.
  * Pure; never throws.
  *
  * SPC-4, "Sense data" (4.5): descriptor format (response codes 72h, 73h) and fixed format (70h,
  * 71h). Additional sense codes: SPC-4, annex "ASC and ASCQ assignments". A text exists only for
- * codes that a disk with reservations was seen to send, or that need a special reaction.
+ * codes that a disk with reservations was seen to send, or that need special handling.
  *
  * @module
  */
@@ -41,7 +41,7 @@ const KEY_NAMES: readonly string[] = [
   ...["copy aborted", "aborted command", "reserved", "volume overflow", "miscompare", "completed"],
 ];
 
-/** Texts by `ASC ASCQ` in hex, or by `ASC` alone for qualifiers without a text of their own. */
+/** Texts by `ASC ASCQ` in hex, or by `ASC` alone for qualifiers that have no specific text. */
 const WORDS: Readonly<Record<string, string>> = {
   "0401": "it is becoming ready",
   "0402": "it must be started first",
@@ -68,7 +68,7 @@ const WORDS: Readonly<Record<string, string>> = {
   "2902": "its bus was reset",
   "2903": "it was reset",
   "2904": "it reset itself",
-  "2907": "the session with it was lost",
+  "2907": "the session with the target was lost",
   "29": "it was powered on or reset",
   "2a01": "its mode parameters changed",
   "2a03": "reservations were preempted or cleared",

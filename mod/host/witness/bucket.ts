@@ -42,7 +42,7 @@ export interface BucketParts {
    * in use.
    */
   readonly memory?: SightMemory;
-  /** Timeout of one call, which then fails as `hung`. */
+  /** Timeout after which a call fails as `hung`. */
   readonly callMs?: number;
 }
 
@@ -142,7 +142,7 @@ class BucketLine implements DiskLine {
     } catch (error) {
       if (this.#end.signal.aborted) return failed("io", "The witness was closed");
       if (signal.aborted) {
-        return failed("hung", `${this.#caller.place} gave no answer within ${this.#callMs} ms`);
+        return failed("hung", `${this.#caller.place} did not respond within ${this.#callMs} ms`);
       }
       return failed("io", `Cannot store the last known state of the witness: ${String(error)}`);
     }

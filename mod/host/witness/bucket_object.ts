@@ -74,7 +74,7 @@ export class BucketObject {
       });
       const most = response.status === 200 ? COPY_BYTES_MAX : ERROR_BYTES_MAX;
       const answer = await readWhole(response, most);
-      return answer ?? failed("io", `The object store answered with more than ${most} bytes`);
+      return answer ?? failed("io", `The object store's response is longer than ${most} bytes`);
     } catch (error) {
       signal.throwIfAborted();
       return {
@@ -106,7 +106,7 @@ async function readWhole(response: Response, most: number): Promise<S3Answer | n
   return { status: response.status, headers: response.headers, body };
 }
 
-/** Interprets a response that contains no object. `at` is the time of this host. */
+/** Interprets a response that contains no object. `at` is the current time on this host. */
 export function judge(
   answer: S3Answer,
   method: "GET" | "PUT",
@@ -130,11 +130,11 @@ export function judge(
     return failed("unsupported", `The object store does not support conditional writes: ${said}`);
   }
   if (where !== "" && where !== region) {
-    return failed("unsupported", `The bucket is in the region "${where}", not in "${region}"`);
+    return failed("unsupported", `The bucket is in region "${where}", not "${region}"`);
   }
   if (status >= 300 && status < 400) {
     const to = headers.get("location") ?? element(text, "Endpoint");
-    return failed("unsupported", `The bucket has another endpoint: ${to.slice(0, WORDS_MAX)}`);
+    return failed("unsupported", `The bucket uses a different endpoint: ${to.slice(0, WORDS_MAX)}`);
   }
   if (code === "RequestTimeTooSkewed") {
     const seconds = Math.round((at - Date.parse(headers.get("date") ?? "")) / 1000);
@@ -146,9 +146,9 @@ export function judge(
   }
   if (status === 401 || status === 403) {
     const right = method === "PUT" ? "s3:PutObject" : "s3:GetObject and s3:ListBucket";
-    return failed("denied", `The object store refuses the access key: ${said}. It needs ${right}`);
+    return failed("denied", `The object store rejected the access key: ${said}. It needs ${right}`);
   }
-  return failed("io", `The object store answered ${said}`);
+  return failed("io", `The object store returned ${said}`);
 }
 
 /** Returns the text of the first XML element with this name. */

@@ -123,8 +123,8 @@ function pause(ms: number): HomeAnswer {
 }
 
 /**
- * Explains why a witness folder must not have this path, whatever the folder contains; null if it
- * may.
+ * Explains why a witness folder cannot be at this path, regardless of its contents; null if the
+ * path is allowed.
  */
 function placeFault(path: string): DiskFailure | null {
   const around = path.slice(0, path.lastIndexOf("/")) || "/";

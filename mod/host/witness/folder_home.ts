@@ -30,7 +30,7 @@ const REMOVED_MAX = 32;
 /** A folder with more entries is not a witness. */
 const ENTRIES_MAX = 4 * KEPT;
 
-/** Name of the file that exists from the first revision on. */
+/** Name of the marker file that is created with the first revision. */
 const BEGUN = "begun";
 const REVISION = /^revision-(\d{1,15})$/;
 /** Name of a file that was written but not put in place yet: its revision and a random suffix. */
@@ -125,7 +125,7 @@ export class FolderHome {
     let count = 0;
     for (const name of namesIn(this.#path)) {
       if (++count > ENTRIES_MAX) {
-        throw new Error(`The folder contains more than ${ENTRIES_MAX} files`);
+        throw new Error(`The directory contains more than ${ENTRIES_MAX} files`);
       }
       const revision = REVISION.exec(name)?.[1];
       const aside = ASIDE.exec(name)?.[1];
@@ -168,7 +168,7 @@ const NOTHING: HomeAnswer = { answer: "nothing" };
 const DONE: HomeAnswer = { answer: "done" };
 /**
  * It is unknown whether the change took effect: another node may have replaced it already, or it
- * may have come too late. The list of changes in the newest revision tells which.
+ * may have come too late. The list of changes in the newest revision shows which is the case.
  */
 const OVERTAKEN: HomeAnswer = {
   ...{ answer: "lost", busy: false },
@@ -285,20 +285,20 @@ export function folderFailure(error: unknown, path: string): DiskFailure {
   const known = FAILURES[code];
   if (known !== undefined) return { failure: known[0], detail: `"${path}" ${known[1]}` };
   const why = error instanceof Error ? error.message : String(error);
-  return { failure: "io", detail: `"${path}" failed: ${why}` };
+  return { failure: "io", detail: `Cannot access "${path}": ${why}` };
 }
 
 /** The errors of link(2) on a file system without hard links. */
 const NO_LINKS: readonly string[] = ["EPERM", "ENOSYS", "EOPNOTSUPP", "ENOTSUP", "EMLINK"];
 
-const NO_RIGHTS = "does not let this node write; give root write access (NFS: no_root_squash)";
+const NO_RIGHTS = "is not writable by this node; give root write access (NFS: no_root_squash)";
 const FAILURES: Readonly<Record<string, readonly [DiskFailure["failure"], string]>> = {
-  EROFS: ["denied", "is read-only; mount it for writing"],
+  EROFS: ["denied", "is read-only; mount it read-write"],
   EACCES: ["denied", NO_RIGHTS],
   EPERM: ["denied", NO_RIGHTS],
   ENOSPC: ["io", "is full; free some space there"],
-  EDQUOT: ["io", "is full: the quota is used up; free some space there"],
+  EDQUOT: ["io", "is full: the quota is exhausted; free some space there"],
   ENOENT: ["absent", "does not exist; check that the file system is mounted"],
-  ENOTDIR: ["absent", "is not a folder"],
-  ESTALE: ["absent", "was removed on the server; mount the folder again"],
+  ENOTDIR: ["absent", "is not a directory"],
+  ESTALE: ["absent", "was removed on the server; remount the directory"],
 };

@@ -1,6 +1,6 @@
 /**
- * Tells whether two programs are running on the same host. A witness on the host of a member would
- * fail together with that member.
+ * Detects whether two programs are running on the same host. A witness on the host of a member
+ * would fail together with that member.
  *
  * The kernel generates `boot_id` at each boot (random(4)), and all containers on that kernel see
  * the same value. An id in a file would not work: clones of a virtual machine share it, and a

@@ -19,8 +19,8 @@ export function shortMemory(): RevisionMemory {
 
 /**
  * Keeps the revision of the witness `name` in files in the directory `folder`; the first save
- * creates them. What is only noted has a file of its own, because a power loss may damage a file
- * that was not synced.
+ * creates them. Revisions stored by `note`, which does not sync, go to a separate file, because a
+ * power loss may damage a file that was not synced.
  */
 export function fileMemory(folder: string, name: string): Required<SightMemory> {
   const path = `${folder}/${toHex(sha256(encodeText(name)).subarray(0, 16))}`;

@@ -10,9 +10,9 @@
  * ```
  *
  * The id is sent unencrypted, because it selects the key; it is bound into the transcript. Each
- * connection agrees on new keys. A replayed first message is answered, but its sender cannot
- * encrypt the greeting that must follow. A refusal is not authenticated, so it is only shown to
- * people and never acted on.
+ * connection negotiates new keys. A replayed first message is answered, but its sender cannot
+ * encrypt the greeting that must follow. A refusal is not authenticated, so it is only shown to the
+ * user and never acted on.
  *
  * @module
  */
@@ -84,7 +84,7 @@ export async function sayHello(socket: Socket, options: HelloOptions): Promise<H
   assert(named?.length === ID_BYTES, "A volume's id is 32 hex digits");
   const handshake = new Handshake({ psk, prologue: concat(PROLOGUE, named), secret });
   const first = handshake.write(encode(VERSION, { version: WITNESS_VERSION }));
-  assert(first !== null, "The first message agrees on nothing yet");
+  assert(first !== null, "The first message needs no key agreement, so it cannot fail");
   await writeAll(socket, withLength(concat(named, first)));
   const answer = await readMessage(socket, { min: 1, max: ANSWER_BYTES_MAX });
   if (answer === null) return { kind: "closed" };
@@ -108,8 +108,8 @@ export interface HostOptions {
 }
 
 /**
- * A connection to a node that knows a key of the volume, or to somebody who replays old data. Only
- * the former can then send a valid sealed message.
+ * A connection to a node that knows a key of the volume, or to an attacker who is replaying old
+ * data. Only the former can then send a valid sealed message.
  */
 export interface Met {
   readonly stream: SealedStream;
@@ -163,7 +163,7 @@ export class SealedStream {
     const sealed = this.#sending.seal(plain, new Uint8Array(0), LENGTH_BYTES);
     new DataView(sealed.buffer).setUint32(0, sealed.length - LENGTH_BYTES);
     const written = this.#written.then(() => writeAll(this.#socket, sealed));
-    // The sender of this message receives the error; the next sender receives one of its own.
+    // The sender of this message receives the error; the next sender gets its own error.
     this.#written = written.catch(() => {});
     return written;
   }

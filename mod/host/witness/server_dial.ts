@@ -1,4 +1,8 @@
-/** Connects to a witness server, up to its welcome message, or explains why that failed. @module */
+/**
+ * Connects to a witness server and waits for its welcome message, or explains why that failed.
+ *
+ * @module
+ */
 import { parseAddress } from "../../base/address.ts";
 import { decode, encode } from "../../base/codec/schema.ts";
 import { randomBytes } from "../linux/system/random.ts";
@@ -86,9 +90,11 @@ async function greet(socket: Deno.TcpConn, ask: ServerDialOptions): Promise<Dial
 function refusalOf(hello: Exclude<Hello, { kind: "open" }>): string {
   switch (hello.kind) {
     case "unknown":
-      return "does not know this volume, or has another secret for it: somebody may have removed the volume";
+      return "does not know this volume, or has a different secret for it: the volume may " +
+        "have been removed";
     case "version":
-      return `uses version ${hello.version} of the protocol, and this node uses version ${WITNESS_VERSION}`;
+      return `uses version ${hello.version} of the protocol, but this node uses version ` +
+        `${WITNESS_VERSION}`;
     case "closed":
       return "closed the connection: the server may be busy, or may not be a witness server";
   }

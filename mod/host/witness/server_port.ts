@@ -1,7 +1,7 @@
 /**
  * Makes a volume of a witness server available as a disk. Each open disk has its own connection,
- * which is renewed when it breaks. The nexus stays the same, and so does the registration. Calls
- * made while there is no connection fail at once.
+ * which is reestablished when it breaks. The nexus stays the same, and so does the registration.
+ * Calls made while there is no connection fail immediately.
  *
  * @module
  */
@@ -47,14 +47,14 @@ let connections = 0;
 
 /**
  * Opens a {@link ServerHome} by the path that {@link homeName} returns. With `anew`, a volume that
- * was restored from an older copy is accepted as it is, from then on by all nodes.
+ * was restored from an older copy is accepted as it is, and all nodes accept it from then on.
  */
 export function witnessServerPort(options: WitnessServerPortOptions): DiskPort {
   const shared: Shared = { ...options, highest: null, line: null };
   return {
     open(path, done, how) {
       if (path !== homeName(options.home)) {
-        const detail = `This port opens "${homeName(options.home)}" only`;
+        const detail = `Only the configured witness, "${homeName(options.home)}", can be opened`;
         return queueMicrotask(() => done({ failure: "absent", detail }));
       }
       // The server serves one connection per nexus, so two open disks would keep closing each
@@ -100,7 +100,7 @@ class ServerLine implements DiskLine {
     this.#shared = shared;
   }
 
-  /** Connects again, after ending an existing connection or attempt. */
+  /** Reconnects, after closing any existing connection or attempt. */
   async connect(acceptCopy: "yes" | "no" = "no"): Promise<Opened | DiskFailure> {
     this.#disconnect("This node is reconnecting to the witness");
     if (this.#ended.signal.aborted) return CLOSED;
@@ -151,7 +151,7 @@ class ServerLine implements DiskLine {
   }
 
   /**
-   * Makes sure that no earlier call takes effect later, by connecting again: once the server has
+   * Makes sure that no earlier call takes effect later, by reconnecting: once the server has
    * accepted a newer connection, it no longer carries out calls that arrived on an older one.
    */
   async #drain(done: DiskDone): Promise<void> {
@@ -160,7 +160,7 @@ class ServerLine implements DiskLine {
   }
 
   #judge(welcome: Welcome): Opened | DiskFailure {
-    if (welcome.kind === "claimed") return io("The witness sent an unexpected answer");
+    if (welcome.kind === "claimed") return io("The witness sent an unexpected response");
     if (welcome.kind === "refused") return io(refusalText(welcome));
     const { revision, sizeBytes } = welcome;
     const { highest } = this.#shared;
@@ -196,11 +196,11 @@ class ServerLine implements DiskLine {
       done?.(result);
     }
     this.#disconnect("The connection to the witness broke; the last request may have taken effect");
-    // Reconnect at once, unless connections break right after they are made.
+    // Reconnect immediately, unless connections break right after they are made.
     this.#connectLater(performance.now() - begun > PAUSE_MS_MAX ? 0 : PAUSE_MS);
   }
 
-  /** Ends the connection and fails all pending calls. */
+  /** Closes the connection and fails all pending calls. */
   #disconnect(why: string): void {
     clearTimeout(this.#timer);
     this.#attempt.abort();

@@ -39,7 +39,7 @@ export function printWitnessTicket(ticket: WitnessTicket): string {
 }
 
 /**
- * Parses a ticket that a person pasted; null if it is invalid, incomplete, or of another version.
+ * Parses a ticket that the user pasted; null if it is invalid, incomplete, or of another version.
  */
 export function parseWitnessTicket(input: string): WitnessTicket | null {
   const bytes = parseWord(PREFIX, input);

@@ -61,7 +61,7 @@ export type HomeStep =
   }
   | { readonly step: "pause"; readonly ms: number };
 
-/** The answer of the home to a {@link HomeStep}. */
+/** The home's response to a {@link HomeStep}. */
 export type HomeAnswer =
   | { readonly answer: "found"; readonly bytes: Uint8Array; readonly version: string }
   | { readonly answer: "nothing" }
@@ -153,8 +153,8 @@ export function* callVolume(
       const { revision } = copy.volume;
       if (copy.changes.includes(caller.change)) return { kind: "done" };
       if (tried !== null && revision > tried + CHANGES_MAX) {
-        why =
-          "The answer to a write was lost, and later changes hide whether the write took effect";
+        why = "The response to a write was lost, and later changes make it impossible to tell " +
+          "whether it took effect";
         break;
       }
       // The newer revision does not list our change, so the change replaced nothing, and no longer
@@ -209,7 +209,7 @@ function recognize(found: HomeAnswer, { sight, place }: Caller): Copy | DiskFail
       ? "is empty"
       : `was restored from an older copy (change ${revision})`;
     const detail = `The witness at ${place} ${what}: this node saw change ${seen} there. ` +
-      "Mount the right folder, or set the witness again";
+      "Mount the correct directory, or set the witness again";
     return { failure: "io", detail };
   }
   sight.see(copy.volume);

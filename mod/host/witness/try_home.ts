@@ -63,7 +63,7 @@ export function localType(mounts: readonly Mount[], path: string): string | null
   return LOCAL.has(type) ? type : null;
 }
 
-/** Tests a bucket with a second object beside that of the witness, and deletes it afterwards. */
+/** Tests a bucket with a second object beside the witness's object, and deletes it afterwards. */
 async function tryBucket(home: BucketHome): Promise<HomeTrial | DiskFailure> {
   const signal = AbortSignal.timeout(TRIAL_MS);
   try {
@@ -73,7 +73,7 @@ async function tryBucket(home: BucketHome): Promise<HomeTrial | DiskFailure> {
     return result;
   } catch (error) {
     if (!signal.aborted) return { failure: "absent", detail: `"${home.endpoint}" is not a URL` };
-    const detail = `${homeName(home)} gave no answer within ${TRIAL_MS / 1000} s`;
+    const detail = `${homeName(home)} did not respond within ${TRIAL_MS / 1000} s`;
     return { failure: "hung", detail: `${detail}: ${String(error)}` };
   }
 }
@@ -111,6 +111,8 @@ function ignored(answer: HomeAnswer, condition: string): DiskFailure {
 
 function failureOf(answer: HomeAnswer): DiskFailure {
   if (answer.answer === "failed") return answer.failure;
-  const detail = answer.answer === "lost" ? answer.detail : `An unexpected "${answer.answer}"`;
+  const detail = answer.answer === "lost"
+    ? answer.detail
+    : `Unexpected response: "${answer.answer}"`;
   return { failure: "io", detail };
 }

@@ -6,12 +6,15 @@ import type { World } from "../world.ts";
 import { DISK, type SimReplicatedDisk } from "./replicated_disk.ts";
 
 const LOOK_MS: Millis = 20;
-/** How often DRBD tries to become the writer in one command. */
+/** How many times DRBD tries to become the writer in one command. */
 const TRIES = 4;
 const PAUSE_MS: Millis = 500;
-/** How often a driver's script tries to change the role again, and how long it waits before. */
+/** How many times a driver's script retries a role change, and the delay before each retry. */
 const [SCRIPT_TRIES, SCRIPT_PAUSE_MS] = [10, 200];
-/** Exit statuses of drbdadm: it knows no such resource; it is refused; the state does not allow it. */
+/**
+ * Exit statuses of drbdadm: unknown resource, request refused, and not allowed in the current
+ * state.
+ */
 const [UNKNOWN, REFUSED, WRONG_STATE] = [10, 11, 17];
 
 /** Returns the programs of the host with this index, by name. */
@@ -28,7 +31,7 @@ export function copyPrograms(
     if (verb === "role") {
       return later(world, () => done(0, drbd.isPrimary ? "Primary" : "Secondary"));
     }
-    // The kernel goes on with a command whose program was killed.
+    // The kernel completes a command even if its program was killed.
     if (verb === "primary") promote(world, { disk, at, tries: TRIES }, done);
     else demote(world, { disk, at }, done);
     return nothing;
@@ -39,7 +42,7 @@ export function copyPrograms(
       return place.helpers.start({ event: PROMOTION, about: DISK }, done);
     }],
     ["drbdadm", drbdadm],
-    // The script with which drivers repeat a change of the role: `sh -c SCRIPT sh VERB DISK`.
+    // The script that drivers use to retry a role change: `sh -c SCRIPT sh VERB DISK`.
     ["sh", ([, , , verb = ""], done) => {
       repeat(world, { drbdadm, verb, tries: SCRIPT_TRIES }, done);
       return nothing;
@@ -47,7 +50,7 @@ export function copyPrograms(
   ]);
 }
 
-/** Runs drbdadm again while the role cannot change now, as `ha/agents/disk/drbd.ts` does. */
+/** Retries drbdadm for as long as the role cannot be changed, as `ha/agents/disk/drbd.ts` does. */
 function repeat(
   world: World,
   script: { readonly drbdadm: Program; readonly verb: string; readonly tries: number },
@@ -106,5 +109,5 @@ function later(world: World, run: () => void): () => void {
 }
 
 function nothing(): void {
-  // These commands end soon, or cannot be killed.
+  // These commands finish quickly, or cannot be killed.
 }

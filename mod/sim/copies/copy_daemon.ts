@@ -1,6 +1,6 @@
 /**
- * What one daemon does about the copies on its host: the counterpart of `mod/daemon/copies/`, with the
- * same decisions.
+ * How one simulated daemon manages the copies on its host: the counterpart of `mod/daemon/copies/`,
+ * with the same decisions.
  *
  * @module
  */
@@ -30,7 +30,7 @@ import { DISK, type SimReplicatedDisk } from "./replicated_disk.ts";
 
 /** Time until the daemon learns of a new state of DRBD. */
 const STATE_MS: Range = [0.5, 40];
-/** How often the daemon looks again at unanswered questions, as in `mod/daemon/copies/service.ts`. */
+/** How often the daemon rechecks unanswered queries, as in `mod/daemon/copies/service.ts`. */
 const AGAIN_MS: Millis = 1000;
 
 export type ReportCode = Extract<CopyStep<CopyQuestion>, { readonly step: "report" }>["code"];
@@ -43,7 +43,7 @@ export interface CopyDaemonParts {
   readonly disk: SimReplicatedDisk;
   readonly prng: Prng;
   readonly say: (text: string) => void;
-  /** Called when the daemon reports something that a person must decide or do. */
+  /** Called when the daemon reports something that an administrator must decide or do. */
   readonly onReport: (code: ReportCode) => void;
 }
 
@@ -54,11 +54,11 @@ export class CopyDaemon implements CopyNode {
   readonly #parts: CopyDaemonParts;
   readonly #at: number;
   readonly #decisions = new CopyDecisions<CopyQuestion>(this);
-  /** What waits for the answer to a request. */
+  /** The decisions that are waiting for a response, by request tag. */
   readonly #waiting = new Map<Tag, Resume>();
   #tags = 0;
   #isBusy = false;
-  /** True if something happened while this was busy. */
+  /** True if something happened while the daemon was busy. */
   #isBehind = false;
 
   constructor(parts: CopyDaemonParts) {
@@ -106,7 +106,7 @@ export class CopyDaemon implements CopyNode {
     });
   }
 
-  /** Looks at everything that may need an answer or another record, one thing after the other. */
+  /** Checks for queries to answer and records to update, one at a time. */
   look(): void {
     const place = this.#parts.disk.places[this.#at];
     this.#isBehind = this.#isBusy;
@@ -156,7 +156,7 @@ export class CopyDaemon implements CopyNode {
       }
       case "first-sync":
       case "use-old":
-        // The simulated disk is never new, and nobody gives up a newer copy.
+        // The simulated disk is never new, and a newer copy is never abandoned.
         return resume(null);
       case "command":
         say(`drbdadm ${step.verb}`);
@@ -186,7 +186,7 @@ export class CopyDaemon implements CopyNode {
     }
   }
 
-  /** The daemon gives up a request that has no answer after this time: `NodeRequests`. */
+  /** Waits for the response to a request, and times out as `NodeRequests` does. */
   #wait(tag: Tag, resume: Resume): void {
     const { world, runtime } = this.#parts;
     this.#waiting.set(tag, resume);

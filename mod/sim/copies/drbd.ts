@@ -1,8 +1,8 @@
 /**
- * A model of the states of DRBD 8.4 on two hosts that have a copy of a disk each. It does what DRBD was
- * seen to do: it freezes a writer that loses an up-to-date peer, takes the answer of its handler for
- * true, and asks nobody while the peer is being resynchronized. When each thing happens is decided by
- * who uses the model.
+ * A state model of DRBD 8.4 on two hosts, each with a copy of a disk. It reproduces DRBD's observed
+ * behaviour: it freezes a primary that loses an up-to-date peer, trusts the result of its handler,
+ * and calls no handler while the peer is being resynchronized. The user of the model decides when
+ * each event happens.
  *
  * @module
  */
@@ -10,11 +10,15 @@
 type DiskState = "UpToDate" | "Outdated" | "Inconsistent" | "Diskless" | "DUnknown";
 
 /**
- * Exit statuses of the handler `fence-peer` (drbd.conf(5)) after which DRBD goes on: the peer's copy is
- * incomplete, or old; the peer does not answer; the peer was switched off.
+ * Exit statuses of the handler `fence-peer` (drbd.conf(5)) after which DRBD resumes I/O: the peer's
+ * copy is inconsistent, the peer's copy is outdated, the peer is unreachable, or the peer was
+ * powered off.
  */
 const GO_ON: readonly number[] = [3, 4, 5, 7];
-/** The handler says that the peer is the writer. All other statuses mean that the handler is broken. */
+/**
+ * Exit status of the handler if the peer is the primary. All other statuses mean that the handler
+ * is broken.
+ */
 const PEER_WRITES = 6;
 
 /** DRBD on one host. */
@@ -23,27 +27,33 @@ export class DrbdHost {
   isUp = true;
   isPrimary = false;
   isConnected = true;
-  /** True while nothing can be written. A host that gives the disk back then stays frozen until it connects. */
+  /**
+   * True while writes are suspended. A host that is demoted in this state stays frozen until it
+   * connects.
+   */
   isFrozen = false;
-  /** True if DRBD has given up the connection, and begins again only on command. */
+  /** True if DRBD has dropped the connection, and reconnects only on command. */
   isStandAlone = false;
   /** True if DRBD has found that each copy has writes that the other one lacks. */
   isSplit = false;
-  /** True while DRBD waits for an answer, as a frozen writer or to become one. */
+  /**
+   * True while DRBD waits for its handler, either as a frozen primary or in order to become the
+   * primary.
+   */
   isAsking = false;
-  /** True if the last question was whether it may become the writer. */
+  /** True if the last query was whether this host may become the primary. */
   isTaking = false;
-  /** Number of its questions so far. */
+  /** Number of queries that DRBD has sent on this host. */
   questions = 0;
-  /** While the copies are to be synchronized: whether this host may begin. */
+  /** While a resync is pending: whether this host may start it. */
   mayCopy: boolean | null = null;
   wasPrimary = false;
   own: DiskState = "UpToDate";
   peer: DiskState = "UpToDate";
-  /** The writes on this host's disk, and those that nobody has acknowledged yet. */
+  /** The writes on this host's disk, and those that have not been acknowledged yet. */
   data = new Set<number>();
   pending: number[] = [];
-  /** DRBD's identifiers of the data: a new one begins when a writer goes on alone. */
+  /** DRBD's data generation identifiers: a new generation starts when a primary continues alone. */
   past = [0];
 
   constructor(name: string) {
@@ -54,7 +64,7 @@ export class DrbdHost {
     return this.past.at(-1) ?? 0;
   }
 
-  /** True if this host completes writes without the other one. */
+  /** True if this host completes writes without its peer. */
   get isAlone(): boolean {
     return this.isUp && this.isPrimary && !this.isFrozen && !this.isConnected;
   }
@@ -63,9 +73,9 @@ export class DrbdHost {
 /** What a {@link DrbdPair} needs from its surroundings. */
 export interface DrbdParts {
   readonly names: readonly [string, string];
-  /** True if what one host sends to the other one now arrives. */
+  /** True if traffic from one host currently reaches the other. */
   readonly canSend: (from: DrbdHost, to: DrbdHost) => boolean;
-  /** Returns the host that is the first to notice something. */
+  /** Returns the host that detects a change first. */
   readonly pickFirst: (hosts: readonly [DrbdHost, DrbdHost]) => DrbdHost;
   /** Called if the data is damaged: the copies differ, or an acknowledged write is lost. */
   readonly onDamage: (what: string) => void;
@@ -76,15 +86,15 @@ export class DrbdPair {
   readonly hosts: readonly [DrbdHost, DrbdHost];
   readonly #parts: DrbdParts;
   readonly #acknowledged = new Set<number>();
-  /** True once somebody has put an empty disk in the place of one that failed. */
+  /** True once a failed disk has been replaced with an empty one. */
   isWiped = false;
   /** The host whose copy is overwritten next. */
   target: DrbdHost | null = null;
   /** How many times the hosts have been connected. */
   connections = 0;
-  /** Number of the newest write, or identifier of data. */
+  /** Number of the newest write or data generation. */
   #newest = 0;
-  /** How often something happened that a test must have seen. */
+  /** Counts of the events that a test is expected to cover. */
   readonly seen = { alone: 0, promotions: 0, refusals: 0, gaps: 0, resyncs: 0, writes: 0 };
 
   constructor(parts: DrbdParts) {
@@ -107,13 +117,13 @@ export class DrbdPair {
     return host.isUp && peer.isUp && canSend(host, peer) && canSend(peer, host);
   }
 
-  /** True if both hosts are connected, and what they send arrives. */
+  /** True if both hosts are connected, and their traffic gets through. */
   reaches(host: DrbdHost): boolean {
     const peer = this.peerOf(host);
     return this.#isLinked(host, peer) && host.isConnected && peer.isConnected;
   }
 
-  /** A program on a host writes to the disk; nothing happens if that host is not the writer. */
+  /** A program on a host writes to the disk; nothing happens if that host is not the primary. */
   write(host: DrbdHost): void {
     if (!host.isUp || !host.isPrimary || host.isFrozen) return;
     this.#sendAgain(host);
@@ -132,7 +142,7 @@ export class DrbdPair {
     else if (peer.own === "UpToDate") this.#acknowledge(peer, [write]);
   }
 
-  /** A writer may acknowledge only on top of everything that was acknowledged before. */
+  /** A primary may acknowledge a write only if it has all previously acknowledged writes. */
   #acknowledge(host: DrbdHost, writes: readonly number[]): void {
     if (writes.length === 0) return;
     for (const write of writes) this.#acknowledged.add(write);
@@ -146,13 +156,13 @@ export class DrbdPair {
     this.#parts.onDamage(`${host.name} ${what} without ${lost.size} acknowledged writes (${some})`);
   }
 
-  /** A host finds out that it has lost the other one. */
+  /** A host detects that it has lost its peer. */
   notice(host: DrbdHost): void {
     if (this.reaches(host)) this.#sendAgain(host);
     else if (host.isUp && host.isConnected) this.#lose(host);
   }
 
-  /** TCP sends again what was lost in an interruption that nobody has noticed. */
+  /** TCP retransmits the data that was lost in an interruption that neither host detected. */
   #sendAgain(host: DrbdHost): void {
     if (host.pending.length === 0 || !this.reaches(host)) return;
     const peer = this.peerOf(host);
@@ -189,13 +199,13 @@ export class DrbdPair {
     host.isFrozen = host.isAsking = false;
     host.past = [...host.past, ++this.#newest];
     this.seen.alone++;
-    if (this.peerOf(host).isAlone) this.#parts.onDamage("both copies take writes");
-    this.#checkWhole(host, "goes on alone");
+    if (this.peerOf(host).isAlone) this.#parts.onDamage("both copies accept writes");
+    this.#checkWhole(host, "continues alone");
     this.#acknowledge(host, host.pending);
     host.pending = [];
   }
 
-  /** The handler `fence-peer` of a host ends. */
+  /** Called when a host's `fence-peer` handler exits. */
   answer(host: DrbdHost, status: number): void {
     // Once the peer is back, a late answer changes nothing.
     if (!host.isAsking || host.isConnected) return;
@@ -213,12 +223,12 @@ export class DrbdPair {
     }
   }
 
-  /** The handler of a host lets the copying begin. */
+  /** Called when a host's handler allows the resync to start. */
   allowCopy(host: DrbdHost): void {
     if (host.mayCopy === false) host.mayCopy = true;
   }
 
-  /** The handler of a host fails before the copying, and DRBD gives up the connection. */
+  /** Called when a host's handler fails before the resync; DRBD then drops the connection. */
   abandon(host: DrbdHost): void {
     if (host.mayCopy !== false) return;
     host.isStandAlone = true;
@@ -226,8 +236,8 @@ export class DrbdPair {
   }
 
   /**
-   * `drbdadm disconnect`: a writer goes on, because the other copy is marked as old. One that stands
-   * still asks anew.
+   * `drbdadm disconnect`: a primary continues, because the other copy is marked as outdated. A
+   * frozen primary calls its handler again.
    */
   disconnect(host: DrbdHost): void {
     const peer = this.peerOf(host);
@@ -243,7 +253,7 @@ export class DrbdPair {
     host.isStandAlone = true;
   }
 
-  /** `drbdadm primary --force`, repeated until it is done. */
+  /** `drbdadm primary --force`, retried until it succeeds. */
   force(host: DrbdHost): void {
     if (!host.isUp || host.isConnected || host.own === "Diskless") return;
     host.own = "UpToDate";
@@ -266,7 +276,7 @@ export class DrbdPair {
     for (const write of this.#acknowledged.difference(peer.data)) this.#acknowledged.delete(write);
   }
 
-  /** `drbdadm primary`: the host becomes the writer, or asks whether it may. */
+  /** `drbdadm primary`: the host becomes the primary, or asks whether it may. */
   promote(host: DrbdHost): void {
     if (!host.isUp || host.isPrimary || host.own !== "UpToDate") return;
     if (host.mayCopy !== null && host === this.target) return;
@@ -278,7 +288,7 @@ export class DrbdPair {
     this.seen.promotions++;
   }
 
-  /** `drbdadm secondary`: also a frozen host can give the disk back, if no write waits. */
+  /** `drbdadm secondary`: even a frozen host can be demoted, if no write is pending. */
   demote(host: DrbdHost): void {
     if (!host.isUp || host.pending.length > 0) return;
     host.isPrimary = false;
@@ -293,12 +303,12 @@ export class DrbdPair {
     if (!isFree || !this.#isLinked(host, peer)) return;
     const source = this.#sourceOf(host, peer);
     if (source === "differ") {
-      this.#parts.onDamage("split brain: both hosts went on alone");
+      this.#parts.onDamage("split brain: both hosts continued alone");
       for (const each of this.hosts) each.isSplit = each.isStandAlone = true;
       return;
     }
     const target = source === null ? null : this.peerOf(source);
-    // There is never a second writer, and a writer never becomes a target.
+    // There is never a second primary, and a primary never becomes a resync target.
     const isDouble = this.hosts.every(({ isPrimary }) => isPrimary);
     if (isDouble) return this.#giveUp(this.#parts.pickFirst(this.hosts));
     if (target?.isPrimary) return this.#giveUp(target);
@@ -335,7 +345,8 @@ export class DrbdPair {
     if (usable.length < 2) return usable[0] ?? null;
     if (host.era === peer.era) {
       if (host.own !== peer.own) return host.own === "UpToDate" ? host : peer;
-      // A writer that has crashed may have more than the other one: what nobody acknowledged.
+      // A primary that has crashed may have more data than its peer: writes that were never
+      // acknowledged.
       return this.hosts.find(({ wasPrimary }) => wasPrimary) ?? null;
     }
     if (host.past.includes(peer.era)) return host;
@@ -343,8 +354,8 @@ export class DrbdPair {
   }
 
   /**
-   * The next phase of a resynchronization: it begins; the target is complete, and says so itself; only
-   * later its source says so, too.
+   * Advances a resync to its next phase. First it starts, then the target reports that it is
+   * complete, and only later does the source report the same.
    */
   synchronize(host: DrbdHost): void {
     const peer = this.peerOf(host);
@@ -391,7 +402,7 @@ export class DrbdPair {
     host.past = [0];
   }
 
-  /** Disconnects a secondary in an orderly way: it marks its copy as old, and tells the writer. */
+  /** Disconnects a secondary cleanly: it marks its copy as outdated, and notifies the primary. */
   #part(host: DrbdHost): boolean {
     const peer = this.peerOf(host);
     if (peer.own !== "UpToDate" || host.own === "Diskless") return false;

@@ -1,6 +1,6 @@
 /**
- * The processes on one simulated host that wait for an answer about a copy, as the program of
- * `mod/daemon/copies/helper.ts` does: DRBD's handlers, and pentad's own question before a promotion.
+ * The processes on one simulated host that wait for an answer about a copy, like the script in
+ * `mod/daemon/copies/helper.ts` does: DRBD's handlers, and pentad's own query before a promotion.
  *
  * @module
  */
@@ -15,7 +15,7 @@ const ANSWER_MS: Range = [0.1, 15];
 
 interface Helper {
   readonly question: CopyQuestion;
-  /** Receives the exit status; null if a signal ended the process. */
+  /** Receives the exit status; null if the process was killed by a signal. */
   readonly onEnd: (status: number | null) => void;
 }
 
@@ -24,11 +24,14 @@ export class HelperProcesses {
   readonly #prng: Prng;
   #waiting: readonly Helper[] = [];
   #started = 0;
-  /** The exit status of the next process, which dies at once; undefined: it lives. */
+  /**
+   * The exit status of the next process, which then dies immediately; undefined if it runs
+   * normally.
+   */
   #death: number | null | undefined;
   /** How many processes have died without an answer. */
   deaths = 0;
-  /** Called for each new question; the daemon sets it. */
+  /** Called for each new query; the daemon sets it. */
   onQuestion: () => void = nothing;
 
   constructor(world: World, host: string) {
@@ -69,7 +72,10 @@ export class HelperProcesses {
     });
   }
 
-  /** Ends a waiting process, or the next one, with this status; null: by a signal. */
+  /**
+   * Makes a waiting process, or else the next one, exit with this status; null kills it with a
+   * signal.
+   */
   die(status: number | null): void {
     const [helper] = this.#waiting;
     if (helper === undefined) return void (this.#death = status);

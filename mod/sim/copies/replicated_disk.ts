@@ -1,7 +1,7 @@
 /**
- * A replicated disk in a simulated cluster: DRBD on the first two hosts, in virtual time. A program that
- * follows the disk writes to it without a pause. The states are those of `drbd.ts`; here is when they
- * change, and what the hosts notice of it.
+ * A replicated disk in a simulated cluster: DRBD on the first two hosts, in virtual time. A program
+ * that runs wherever the disk is writable writes to it continuously. `drbd.ts` defines the states;
+ * this module decides when they change, and when the hosts detect that.
  *
  * @module
  */
@@ -25,12 +25,12 @@ const WRITE_MS: Range = [20, 60];
 /** Time until DRBD notices that it has lost its peer. */
 const NOTICE_MS: Range = [200, 2500];
 const CONNECT_MS: Range = [50, 2000];
-/** How often DRBD looks whether a resynchronization may begin. */
+/** How often DRBD checks whether a resynchronization may begin. */
 const BEGIN_MS: Range = [5, 100];
 const COPY_MS: Range = [100, 6000];
-/** Time from when the target of a resynchronization says that it is complete until its source does. */
+/** Delay between the target and the source reporting that a resync is complete. */
 const GAP_MS: Range = [20, 3000];
-/** The kernel's status of a handler that a signal has ended is 0 in the bits of the exit status. */
+/** For a handler that was killed by a signal, the kernel sees an exit status of 0. */
 const SIGNALLED = 0;
 
 /** One host with a copy. */
@@ -39,13 +39,13 @@ export interface Place {
   /** Index of the host. */
   readonly at: number;
   readonly helpers: HelperProcesses;
-  /** True if somebody writes to the device by hand. */
+  /** True if an administrator is writing to the device manually. */
   isByHand: boolean;
-  /** Number of DRBD's newest question, and what it is about; null if it waits for no answer. */
+  /** Number of DRBD's latest query, and its subject; null if DRBD is not waiting for a reply. */
   asked: string | null;
-  /** The state in the words of `drbdsetup events2`. */
+  /** The state in the format of `drbdsetup events2`. */
   lines: string;
-  /** Called when that has changed; the daemon sets it. */
+  /** Called when the state has changed; the daemon sets it. */
   onState: (lines: string) => void;
 }
 
@@ -55,11 +55,11 @@ export class SimReplicatedDisk {
   readonly #cluster: SimCluster;
   readonly #prng: Prng;
   readonly #say: (host: string, text: string) => void;
-  /** True while nothing gets from one copy to the other, although the nodes hear each other. */
+  /** True while the replication link is down, although the nodes can still reach each other. */
   isCut = false;
   /** True once everything is repaired, so that no fault may begin. */
   isCalm = false;
-  /** Called once, in the time between the two ends of a resynchronization. */
+  /** Called once, after the target has finished a resync but before the source has. */
   onGap: (() => void) | null = null;
   /** Called once, when the next write has been acknowledged. */
   onAcknowledged: (() => void) | null = null;
@@ -128,7 +128,7 @@ export class SimReplicatedDisk {
     this.settle();
   }
 
-  /** Somebody runs `drbdadm secondary`, unless pentad has given the disk to this host. */
+  /** An administrator runs `drbdadm secondary`, unless pentad has given the disk to this host. */
   release(at: number): void {
     const place = this.places[at];
     const isGiven = this.#cluster.site.plant.running().get(DISK_ID)?.has(at) === true;
@@ -190,7 +190,7 @@ export class SimReplicatedDisk {
     onGap?.();
   }
 
-  /** Starts a handler for each new question of DRBD. */
+  /** Starts a handler for each new query from DRBD. */
   #ask(place: Place): void {
     const { drbd, helpers } = place;
     const event = questionOf(drbd, this.pair);
@@ -201,7 +201,7 @@ export class SimReplicatedDisk {
     const { connections } = this.pair;
     const about = event === "fence-peer" ? DISK : `minor-${MINOR}`;
     helpers.start({ event, about }, (status) => {
-      // DRBD ignores an answer if it has been connected since it asked.
+      // DRBD ignores an answer if it has reconnected since it asked.
       if (!drbd.isUp || connections !== this.pair.connections) return;
       if (event === "fence-peer") this.pair.answer(drbd, status ?? SIGNALLED);
       else if ((status ?? SIGNALLED) === 0) this.pair.allowCopy(drbd);
@@ -211,8 +211,9 @@ export class SimReplicatedDisk {
   }
 
   /**
-   * No signal ends a process that waits for a write: the device is frozen, or has not noticed yet that
-   * its peer does not answer. Until then the device stays open, and this host the writer.
+   * A process that is blocked in a write cannot be killed. This happens while the device is frozen,
+   * or has not yet detected that its peer is unresponsive. During that time the device stays open,
+   * and this host remains the primary.
    */
   #hold({ drbd, at }: Place): void {
     const { processes } = this.#cluster.node(at).host;
@@ -278,5 +279,5 @@ function eventsOf(drbd: DrbdHost, { target }: DrbdPair): string {
 }
 
 function nothing(): void {
-  // Does nothing while nobody listens.
+  // Does nothing while no listener is set.
 }

@@ -83,8 +83,8 @@ export class SimDisk {
    */
   idleMs: Millis | null = null;
   /**
-   * Rises with each change of the content, so that hosts can detect that a witness was replaced by
-   * an older copy.
+   * Increases with each change of the content, so that hosts can detect that a witness was replaced
+   * by an older copy.
    */
   revision = 0;
   /** True if the witness accepts no changes because its disk is full or read-only. */
@@ -101,8 +101,8 @@ export class SimDisk {
   /** The fault that will hit the next write into its area; null if none is set. */
   #flaw: WriteFlaw | null = null;
   /**
-   * An outdated copy of an area, which some hosts read instead of the present content; null if all
-   * hosts read the present content.
+   * An outdated copy of an area, which some hosts read instead of the current content; null if all
+   * hosts read the current content.
    */
   #stale: Stale | null = null;
   /** How often each fault took effect. */
@@ -111,7 +111,10 @@ export class SimDisk {
   readonly #blocks = new Map<number, Uint8Array>();
 
   constructor(path: string, sizeBytes: number, habits: Habits) {
-    assert(sizeBytes > 0 && sizeBytes % BLOCK_BYTES === 0, `${sizeBytes} bytes are whole blocks`);
+    assert(
+      sizeBytes > 0 && sizeBytes % BLOCK_BYTES === 0,
+      `${sizeBytes} bytes is a whole number of blocks`,
+    );
     this.reservations = new Reservations(habits);
     this.path = path;
     this.sizeBytes = sizeBytes;
@@ -119,7 +122,7 @@ export class SimDisk {
 
   /**
    * True if the witness is not older than the newest revision that this host has seen. With `anew`,
-   * the host accepts any revision. If the result is true, the present revision counts as the newest
+   * the host accepts any revision. If the result is true, the current revision counts as the newest
    * one that the host has seen.
    */
   isCurrent(host: number, anew = false): boolean {
@@ -179,7 +182,7 @@ export class SimDisk {
   }
 
   /**
-   * Freezes what these hosts read from `area`: they keep reading its present content, whatever is
+   * Freezes what these hosts read from `area`: they keep reading its current content, whatever is
    * written there later. If `area` is null, all hosts read the real content again.
    */
   stale(area: Area | null, hosts: ReadonlySet<number> = new Set()): void {
@@ -264,7 +267,7 @@ export class SimDisks {
     this.prng = world.prng("disks");
   }
 
-  /** Makes a zeroed disk that every host reaches as `path`. */
+  /** Creates a zeroed disk that every host reaches as `path`. */
   make(path: string, sizeBytes: number): SimDisk {
     const { diskCounts: counts, diskSpares: spares } = this.world.options;
     const disk = new SimDisk(path, sizeBytes, { counts, spares });
@@ -292,7 +295,10 @@ export class SimDisks {
     }
   }
 
-  /** Cuts the host's power: its calls in flight end at random, and it starts no new ones. */
+  /**
+   * Cuts the host's power: each of its calls in flight takes effect or not, at random, and it
+   * starts no new ones.
+   */
   powerOff(host: number): void {
     for (const opening of [...this.#openings]) if (opening.host === host) opening.powerOff();
   }
@@ -327,7 +333,7 @@ export class SimDisks {
     return disk.reservations.allowsAny(isTheirs) || disk.lingersAny(isTheirs, this.world.now);
   }
 
-  /** Tells this open handle about changes of its path from now on. */
+  /** Notifies this open handle of changes to its path from now on. */
   watch(opening: Opening): void {
     this.#openings.add(opening);
   }

@@ -187,7 +187,7 @@ export class DiskOpening implements Opening {
     this.#over(head, () => this.#tell(answer));
   }
 
-  /** Ends one call and starts the next. */
+  /** Completes one call and starts the next. */
   #over(head: DiskCall, tell: () => void): void {
     if (this.#queue[0] !== head) return;
     this.#queue.shift();

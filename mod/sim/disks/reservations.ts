@@ -96,7 +96,7 @@ export class Reservations {
     return null;
   }
 
-  /** Carries out REGISTER, which fails unless `old` is the nexus's present key. */
+  /** Carries out REGISTER, which fails unless `old` is the nexus's current key. */
   replace(
     nexus: Nexus,
     { old, key }: { readonly old: string; readonly key: string },
@@ -256,7 +256,7 @@ export class Reservations {
     this.#type = null;
   }
 
-  /** Increases PRGENERATION, a counter of 32 bits that wraps around. */
+  /** Increases PRGENERATION, a 32-bit counter that wraps around. */
   #bump(by = 1): void {
     this.#generation = (this.#generation + by) >>> 0;
   }
@@ -268,7 +268,7 @@ const NOT_REGISTERED: DiskFailure = {
 };
 const HELD: DiskFailure = { failure: "conflict", detail: "Another reservation is held" };
 const NO_VICTIM: DiskFailure = { failure: "conflict", detail: "The victim is not registered" };
-const NO_PORTS: DiskFailure = { failure: "unsupported", detail: "There are no ports here" };
+const NO_PORTS: DiskFailure = { failure: "unsupported", detail: "Ports are not simulated" };
 const UNSUPPORTED: DiskFailure = {
   failure: "unsupported",
   detail: "Exclusive access for all registrants is not simulated",

@@ -71,7 +71,9 @@ export class HostFuse {
   }
 }
 
-/** Calls a callback of the daemon: at once in a unit test, in a later event in the simulator. */
+/**
+ * Calls a callback of the daemon: immediately in a unit test, in a later event in the simulator.
+ */
 export type Deliver = (run: () => void) => void;
 
 /** Lets one daemon process mount file systems on its host. */

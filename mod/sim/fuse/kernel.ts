@@ -110,12 +110,12 @@ export class SimKernel {
    */
   write(bytes: Uint8Array): void {
     const unique = uniqueOf(bytes);
-    assert(unique !== null, "What is written to the device is a whole reply or notice");
+    assert(unique !== null, "Each write to the device is a complete reply or notice");
     if (unique === 0) return this.#note(bytes);
     const pending = this.#pending.get(unique);
     if (pending === undefined) return;
     const answer = decodeReply(pending.call, bytes);
-    assert(answer !== null, `The reply to "${pending.call.call}" is one that Linux accepts`);
+    assert(answer !== null, `Linux would accept the reply to "${pending.call.call}"`);
     this.#pending.delete(unique);
     pending.done(answer);
   }
@@ -148,7 +148,7 @@ export class SimKernel {
 
   #note(bytes: Uint8Array): void {
     const notice = decodeNotice(bytes);
-    assert(notice !== null, "A notice is one that Linux accepts");
+    assert(notice !== null, "Linux would accept the notice");
     this.notices.push(notice);
     this.onNotice(notice);
   }

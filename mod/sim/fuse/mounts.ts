@@ -3,7 +3,7 @@
  * *scribe* has a file of its own. From any host, it replaces the file, renames another file onto it
  * or removes it, and it reads the files of other scribes. A reader must always see a whole file. At
  * the end a file must hold what the last successful close(2) left, or what an operation with an
- * unknown outcome may have left. *Lockers* (`lockers.ts`) increase a number in a file while they
+ * unknown outcome may have left. *Lockers* (`lockers.ts`) increment a number in a file while they
  * hold a lock.
  *
  * @module
@@ -68,12 +68,12 @@ export class Mounts {
     this.#lockers = new Lockers(cluster, checks, lockers);
   }
 
-  /** How many times a program has increased the number in a file under a lock. */
+  /** How many times a program has incremented the number in a file under a lock. */
   get sections(): number {
     return this.#lockers.sections;
   }
 
-  /** Makes idle programs whose pause is over start an operation. */
+  /** Starts an operation in each idle program whose pause is over. */
   nudge(): void {
     this.#lockers.nudge();
     for (const each of this.#scribes) {
@@ -100,9 +100,9 @@ export class Mounts {
         const bytes = node.runtime?.node.config.read(path) ?? null;
         const text = bytes === null ? ABSENT : decodeText(bytes) ?? "no text";
         if (possible.has(text) || doubtful.has(text)) continue;
-        const what = `${node.name}: "${path}" contains ${shown(text)}, but what was closed is ${
-          [...possible].map(shown)
-        }`;
+        const what = `${node.name}: "${path}" contains ${
+          shown(text)
+        }, but its content at close was ${[...possible].map(shown)}`;
         this.#checks.fail("data that close() acknowledged is kept", what);
       }
     }
@@ -132,7 +132,7 @@ export class Mounts {
   }
 
   /**
-   * Records the result of an operation. `same` is the error which means that the file already was
+   * Records the result of an operation. `same` is the error which means that the file was already
    * in the desired state: ENOENT for a removal.
    */
   #end(each: Scribe, text: string, end: Outcome<null>, same: string | null = null): void {

@@ -124,7 +124,7 @@ export class SimProgram {
     const { node, handle } = file;
     return this.#walk.call(node, { call: "flush", handle, owner: this.#owner() }, (result) => {
       this.#walk.call(node, { call: "release", handle, flockOwner: this.#owner() }, nothing);
-      // ENOSYS is no error here, because a file system need not implement FLUSH.
+      // ENOSYS is not an error here, because a file system need not implement FLUSH.
       if (result.reply === "error" && result.errno === "ENOSYS") done(good(null));
       else ok(done)(result);
     });
@@ -141,8 +141,8 @@ export class SimProgram {
   }
 
   /**
-   * Kills the program (SIGKILL): the kernel closes its open files and interrupts each FLUSH at
-   * once, and no program waits for the answers.
+   * Kills the program (SIGKILL): the kernel closes its open files and interrupts each FLUSH
+   * immediately, and no program waits for the answers.
    */
   die(): void {
     for (const file of [...this.#open]) {

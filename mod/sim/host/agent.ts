@@ -19,14 +19,14 @@ const METADATA = `<resource-agent name="Dummy"><parameters/><actions>
 const UNIT = "LoadState=loaded\nUnitFileState=disabled\n";
 const ACTIVE = "ActiveState=active\nSubState=running\n";
 const INACTIVE = "ActiveState=inactive\nSubState=dead\n";
-/** End of the name of simulated agents that reject their parameters. */
+/** Name suffix of simulated agents that reject their parameters. */
 const WRONG = "/Wrong";
-/** End of the name of simulated agents that cannot stop a running resource. */
+/** Name suffix of simulated agents that cannot stop a running resource. */
 const STUCK = "/Stuck";
-/** End of the name of simulated agents that do not know whether a resource is running. */
+/** Name suffix of simulated agents that do not know whether a resource is running. */
 const UNSURE = "/Unsure";
 const CONFIGURED = 6;
-/** What an engine says about the containers of a resource that runs. */
+/** The container engine's output for the containers of a running resource. */
 const CONTAINERS = JSON.stringify([{ Name: "simulated", State: { Running: true } }]);
 
 /**

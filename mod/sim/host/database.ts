@@ -184,7 +184,7 @@ export class DatabaseStore {
     this.#bad.clear();
   }
 
-  /** Sets the present database aside and starts an empty one. */
+  /** Sets the current database aside and starts an empty one. */
   renew({ term, vote, sealed, recovery }: DatabaseBeginning): DatabaseContent | DatabaseDamage {
     if (this.#failure !== null) {
       const rescued = { term, vote, known: recovery.known, sealed };
@@ -320,7 +320,7 @@ export class DatabaseStore {
     }
     for (const each of history) {
       const entry = this.#entries.findLast((stored) => stored.index === each.index);
-      assert(entry !== undefined, "What is applied is in the log");
+      assert(entry !== undefined, "Every applied entry is in the log");
       const { request, problem, why } = each;
       this.#requests.set(each.index, { index: each.index, request, problem, why });
       this.#history.set(each.index, { ...each, body: entry.body });

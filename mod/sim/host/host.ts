@@ -31,7 +31,7 @@ import { Happening, type World } from "../world.ts";
 /** Time from a program's file operation until the daemon receives the FUSE request. */
 const FUSE_MS: Range = [0.02, 0.2];
 
-/** Why a daemon or its host ended. */
+/** Why a daemon or its host went down. */
 export type HostEnd = "crash" | "stop" | "power" | "watchdog" | "shutdown";
 
 /** The parts of the simulated world that all hosts share; `SimSite` implements them. */
@@ -56,7 +56,7 @@ export class SimHost {
   /** The FUSE mounts of this host. */
   readonly fuse = new HostFuse();
   /**
-   * Called after the daemon has ended; with `power`, `watchdog` and `shutdown`, the host is down
+   * Called after the daemon has exited; with `power`, `watchdog` and `shutdown`, the host is down
    * too.
    */
   onEnd: (how: HostEnd) => void = nothing;
@@ -111,7 +111,7 @@ export class SimHost {
     return this.#incarnation?.paused ?? false;
   }
 
-  /** The last pause of a daemon that is over. */
+  /** The most recent completed pause of a daemon. */
   get lastPause(): { readonly from: Millis; readonly to: Millis } {
     return this.#paused;
   }
@@ -255,7 +255,7 @@ export class SimHost {
     const { world, disks, tcp } = this.#site;
     this.#powered = false;
     world.note("off", this.index);
-    // Cut the network first: if the daemon ended first, the host's operating system would still
+    // Cut the network first: if the daemon exited first, the host's operating system would still
     // close the connections, which a host without power cannot do.
     tcp.powerOff(this.index);
     disks.powerOff(this.index);

@@ -1,8 +1,8 @@
 /**
- * One incarnation of a simulated daemon. Everything that the simulation tells the daemon goes
- * through here: a dead daemon is told nothing, and while it is paused (SIGSTOP) everything waits,
- * in order. Everything that the daemon does is checked here first, because a dead daemon must do
- * nothing.
+ * One incarnation of a simulated daemon. Every callback from the simulation to the daemon goes
+ * through here: a dead daemon receives none, and while the daemon is paused (SIGSTOP) they are
+ * queued in order. Everything that the daemon does is checked here first, because a dead daemon
+ * must do nothing.
  *
  * @module
  */
@@ -30,7 +30,7 @@ export class Incarnation {
     return this.#paused;
   }
 
-  /** Runs a callback of the daemon at once or, if the daemon is paused, when it resumes. */
+  /** Runs a callback of the daemon immediately or, if the daemon is paused, when it resumes. */
   deliver(tell: () => void): void {
     if (!this.#alive) return;
     if (this.#paused || this.#draining) this.#waiting.push(tell);

@@ -5,7 +5,7 @@ import type { HostSizes, LoadPort } from "../../host/ports.ts";
 import type { Incarnation } from "./incarnation.ts";
 import type { World } from "../world.ts";
 
-/** What a host has, and how many of its processors each resource uses while it runs there. */
+/** A host's capacity, and how many of its processors each resource uses while it runs there. */
 export interface HostSize {
   /** In bytes. */
   readonly memory: number;
@@ -15,7 +15,7 @@ export interface HostSize {
 
 /** The load of one host; it outlives daemons. */
 export class HostLoad {
-  /** Null: the host reports no sizes, as an older version does not. */
+  /** Null if the host does not report its capacity, like an older version of pentad. */
   size: HostSize | null = null;
   readonly #step: number;
   readonly #prng: Prng;
@@ -45,7 +45,10 @@ export class HostLoad {
     return { load: this.#load, memory: this.#memory, ioDelay: this.#ioDelay };
   }
 
-  /** Returns what the host reports while these resources run; null if it reports no sizes. */
+  /**
+   * Returns the capacity and usage that the host reports while these resources run; null if it
+   * reports none.
+   */
   sizes(running: readonly ResourceId[]): HostSizes | null {
     if (this.size === null) return null;
     const { memory, cores, uses } = this.size;

@@ -1,8 +1,8 @@
 /**
- * Switches the power of simulated hosts, as the fence agent `fence_sim` asks. Each host has a
- * management board with the host's name, and outlets `HOST.1` and `HOST.2` for its two power
- * supplies. The host loses power when its board switches it off, or when both outlets are off. The
- * board cannot switch the host on while both outlets are off.
+ * Switches the power of simulated hosts, as requested through the `fence_sim` fence agent. Each
+ * host has a management board with the host's name, and outlets `HOST.1` and `HOST.2` for its two
+ * power supplies. The host loses power when its board switches it off, or when both outlets are
+ * off. The board cannot switch the host on while both outlets are off.
  *
  * @module
  */
@@ -98,7 +98,7 @@ export class SimPower {
     const [plug = "", action = ""] = [parameters.get("plug"), parameters.get("action")];
     const mode = this.#modes.get(plug) ?? "works";
     if (mode === "hangs") {
-      const why = `it did not end in ${call.timeoutMs} ms`;
+      const why = `it did not finish in ${call.timeoutMs} ms`;
       const late = { status: null, failure: { absent: false, why }, output: "" };
       return void this.#world.after(call.timeoutMs, () => done(late));
     }

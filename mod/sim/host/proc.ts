@@ -1,7 +1,7 @@
 /** A simulated process, and what its command line means in the simulated world. @module */
 import type { ResourceId } from "../../base/id.ts";
 
-/** The processes of one resource, which always start and end together. */
+/** The processes of one resource, which always start and exit together. */
 export interface Proc {
   readonly id: ResourceId;
   /** Number of the daemon incarnation that started the processes. */
@@ -13,8 +13,8 @@ export interface Proc {
   /** True if the process ignores SIGTERM. */
   deaf: boolean;
   /**
-   * True if the process is stuck in the kernel, for example on a disk that hangs: no signal ends
-   * it.
+   * True if the process is stuck in the kernel, for example on a disk that hangs: no signal can
+   * kill it.
    */
   jammed: boolean;
   /** True once SIGKILL was sent. */
@@ -28,7 +28,7 @@ export interface Proc {
   sum: string | null;
   /** Why the monitor command fails; null if it succeeds. */
   sick: string | null;
-  /** Functions to call when the processes have ended. */
+  /** Functions to call when the processes have exited. */
   readonly onGone: (() => void)[];
   /**
    * True for a virtual machine that is not executing because of a migration: it still waits for its
@@ -41,7 +41,9 @@ export interface Proc {
 /** A virtual machine's migration, as its monitor reports it. */
 export interface ProcMigration {
   status: "none" | "active" | "completed" | "failed" | "cancelled";
-  /** The port at which the virtual machine waits for its memory; 0 if it does not wait. */
+  /**
+   * The port on which the virtual machine waits for an incoming migration; 0 if it is not waiting.
+   */
   port: number;
   /**
    * How many times the virtual machine had been started or resumed, on any host, when this copy
@@ -52,7 +54,7 @@ export interface ProcMigration {
    * True if the virtual machine was created to receive a migration and has not been resumed yet.
    */
   waits: boolean;
-  /** The key with which this end encrypts the memory; both ends need the same. */
+  /** The key with which this end encrypts the memory; both ends need the same key. */
   key: string;
 }
 

@@ -119,7 +119,9 @@ export class SimProcesses implements ProcessPort {
         if (first !== null) incarnation.deliver(() => first(result));
       };
       const kill = program(command.slice(1), (status, output = "") => {
-        tell(status === null ? failed("a signal ended it") : { status, failure: null, output });
+        tell(
+          status === null ? failed("it was killed by a signal") : { status, failure: null, output },
+        );
       });
       this.#world.after(clock.worldSpan(timeoutMs), () => {
         if (end !== null) kill();
@@ -208,8 +210,8 @@ export class SimProcesses implements ProcessPort {
     this.#later(this.#world.options.processListMs, () => {
       if (processes.refuses(spec.id)) return end("It does not start");
       if (processes.get(spec.id) !== null) return end(null);
-      if (spec.command.length === 0) return end("An empty command");
-      if (!keeper.held) return end("The keeper process gave no permission: the lease is not held");
+      if (spec.command.length === 0) return end("The command is empty");
+      if (!keeper.held) return end("The keeper process denied permission: the lease is not held");
       const fails = prng.chance(this.#world.options.processStartFails);
       if (fails) return end("It does not start");
       this.#later(this.#world.options.processStartMs, () => end(this.#launch(spec, kills)));
@@ -221,7 +223,7 @@ export class SimProcesses implements ProcessPort {
     const kills = this.#kills;
     this.#later(this.#world.options.processListMs, () => {
       if (processes.get(id) !== null) return end(`"${id}" still has a running process`);
-      if (!keeper.held) return end("The keeper process gave no permission: the lease is not held");
+      if (!keeper.held) return end("The keeper process denied permission: the lease is not held");
       this.#holdings.set(id, kills);
       const why = this.refusal(id);
       if (why !== null) return end(why);

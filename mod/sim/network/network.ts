@@ -35,7 +35,7 @@ export interface Place {
   readonly host: number;
   readonly link: number;
   readonly port: number;
-  /** The address in its normal form, by which the sockets that are bound to it are found. */
+  /** The address in canonical form, which is used to look up the sockets that are bound to it. */
   readonly key: string;
 }
 
@@ -147,7 +147,7 @@ export class SimNetwork {
     this.#changed();
   }
 
-  /** Makes paths worse (or better) than the options of the simulation say, until {@link heal}. */
+  /** Makes paths worse (or better) than the simulation options specify, until {@link heal}. */
   degrade(way: Way, condition: Partial<Omit<PathCondition, "cut">>): void {
     for (const path of this.#onWay(way)) Object.assign(path, condition);
   }

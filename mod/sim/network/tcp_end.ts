@@ -98,7 +98,7 @@ export class TcpEnd implements TcpConnection {
     this.#end(out !== undefined);
   }
 
-  /** Gives up the connection, because it was refused or timed out. The other side is not told. */
+  /** Aborts the connection, because it was refused or timed out. The other side is not told. */
   fail(): void {
     if (this.#closed) return;
     this.#attached?.out.drop();

@@ -1,10 +1,10 @@
 /**
  * The rows of a database that are wrong because the disk lied: it acknowledged a write, but did not
- * carry it out or wrote to the place of another row. This goes unnoticed while the daemon is
+ * carry it out or wrote it over another row. This goes unnoticed while the daemon is
  * running, because the daemon has everything in memory; a verification or the next daemon that
  * reads the database finds it. Each row's checksum covers the row's key, and a log has no gaps, so misplaced rows and
- * missing log entries are found. An old row in its own place is found by the content hash, which is
- * kept beside the applied index.
+ * missing log entries are found. A stale row in the correct location is detected by the content
+ * hash, which is kept beside the applied index.
  *
  * A lost write at the very end of the log does not count, because no software could tell it from an
  * entry that was never written. It counts only once another entry has been written after it.

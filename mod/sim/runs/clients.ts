@@ -1,6 +1,6 @@
 /**
  * Clients that change the configuration tree. Each creates a path of its own and perhaps removes it
- * again, and repeats a request with the same ID until a node gives a final answer. At the end every
+ * again, and retries a request with the same ID until a node gives a final answer. At the end every
  * acknowledged change must be present, and none may have been applied twice: that would bring a
  * removed path back.
  *
@@ -34,7 +34,7 @@ interface Job {
   base: number;
   /** The node from which the client expects an answer; null if there is none. */
   node: SimNode | null;
-  /** Tag of the last request, which its answer repeats. */
+  /** Tag of the last request, which the answer echoes. */
   tag: string;
   /** Virtual time at which the last request was sent. */
   since: number;
@@ -91,7 +91,7 @@ export class Clients {
     if (job.tag === fact.tag && job.node === node) this.#onAnswer(job, fact.outcome);
   }
 
-  /** Calls `run` once, at the moment at which the next change is acknowledged. */
+  /** Calls `run` once, as soon as the next change is acknowledged. */
   onAcknowledged(run: () => void): void {
     this.#onNext.push(run);
   }

@@ -24,7 +24,7 @@ const FILES = ["n0", "n1"] as const;
 
 interface Contender {
   readonly path: string;
-  /** The current write, which a retry repeats unchanged; null between two writes. */
+  /** The current write, which a retry resends unchanged; null between two writes. */
   transaction: Transaction | null;
   node: SimNode | null;
   tag: string;
@@ -130,7 +130,7 @@ export class Contenders {
 
   #onAnswer(each: Contender, outcome: Outcome): void {
     each.node = null;
-    // Without a final answer the client repeats the same request.
+    // Without a final answer the client retries the same request.
     const final = outcome.ok || outcome.problem.code === "config.version-mismatch" ||
       outcome.problem.code === "config.exists";
     if (!final) return;

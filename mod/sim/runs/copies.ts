@@ -1,5 +1,5 @@
 /**
- * One simulated run about a replicated disk: a program writes to it without a pause while nodes,
+ * One simulated run that tests a replicated disk: a program writes to it continuously while nodes,
  * network and copies fail. No acknowledged write may be missing where the disk is used. Then everything
  * is repaired, and both copies must become equal, with the program running.
  *
@@ -34,9 +34,12 @@ import { strike } from "./faults.ts";
 
 /** How long a healed cluster may take to settle. */
 const LIVENESS_MS = 90_000;
-/** How often somebody has everything tried again that failed on every node, once all is repaired. */
+/**
+ * Once everything is repaired, the interval at which an administrator retries resources that failed
+ * on every node.
+ */
 const RETRY_MS = 15_000;
-/** How long a writer may stand still while its node has a majority, and its copy is current. */
+/** How long a writer may stay frozen while its node has a majority and its copy is current. */
 const FROZEN_MAX_MS = 16_000;
 const LOOK_MS = 500;
 const BEGIN_MS = 50;
@@ -47,7 +50,7 @@ export interface CopiesResult {
   readonly trace: number;
   readonly simulatedMs: number;
   readonly takeovers: number;
-  /** How often something happened to the copies. */
+  /** How often each kind of event happened to the copies. */
   readonly seen: Readonly<Record<string, number>>;
 }
 
@@ -68,13 +71,18 @@ class CopiesRun {
   readonly #disk: SimReplicatedDisk;
   readonly #daemons = new Map<SimNode, { readonly life: number; readonly daemon: CopyDaemon }>();
   readonly #say: (who: string, text: string) => void;
-  /** Since when a writer that could go on stands still, in the same circumstances. */
+  /**
+   * For each writer that should be able to continue: when it froze. The time is reset if `key`
+   * changes.
+   */
   readonly #frozen = new Map<DrbdHost, { readonly key: string; readonly since: number }>();
   #takeovers = 0;
-  /** Whether the copies went apart, and whether a daemon has reported that. */
+  /** Whether the copies have diverged, and whether a daemon has reported that. */
   #isSplit = false;
   #isReported = false;
-  /** The hosts that a person must start again, and the number of their start. */
+  /**
+   * The hosts that an administrator must restart, each with the number of its daemon incarnation.
+   */
   readonly #replaced = new Map<SimNode, number>();
 
   constructor(plan: CopyPlan, hear: (line: string) => void) {
@@ -143,9 +151,9 @@ class CopiesRun {
     };
   }
 
-  /** Only somebody who overrules pentad may damage the data. */
+  /** Data may be damaged only if an administrator overrides pentad. */
   #onDamage(what: string): void {
-    if (!this.#isSplit) this.#say("", `the copies go apart: ${what}`);
+    if (!this.#isSplit) this.#say("", `the copies diverge: ${what}`);
     this.#isSplit = true;
     if (!this.#plan.isForced) this.#checks.fail("no acknowledged write is lost", what);
   }
@@ -215,7 +223,10 @@ class CopiesRun {
     }
   }
 
-  /** A writer goes on without its peer, whatever happens to the questions about it. */
+  /**
+   * Checks that a writer continues without its peer, no matter what happens to DRBD's queries about
+   * that peer.
+   */
   #checkProgress({ drbd, at, helpers }: Place): void {
     const { world } = this.#cluster;
     const { runtime, host } = this.#cluster.node(at);
@@ -227,7 +238,7 @@ class CopiesRun {
     if (!drbd.isPrimary || !drbd.isFrozen || !isAble) this.#frozen.delete(drbd);
     else if (before?.key !== key) this.#frozen.set(drbd, { key, since: world.now });
     else if (world.now - before.since > FROZEN_MAX_MS) {
-      this.#checks.fail("a writer with a majority goes on", `${drbd.name} stands still`);
+      this.#checks.fail("a writer with a majority goes on", `${drbd.name} is frozen`);
     }
   }
 
@@ -245,7 +256,10 @@ class CopiesRun {
     }
   }
 
-  /** Whoever has used DRBD's own commands cleans up; copies that are apart once a daemon has said so. */
+  /**
+   * The administrator undoes the effects of manual DRBD commands. Diverged copies are resolved only
+   * after a daemon has reported them.
+   */
   #cleanUp(): void {
     const disk = this.#disk;
     const { isForced, copyFaults } = this.#plan;
@@ -262,7 +276,7 @@ class CopiesRun {
     const unused = disk.places.filter(({ at }) => !disk.isOpen(at));
     const wrong = unused.find(({ drbd }) => !current.includes(drbd.name)) ?? unused[0];
     if (wrong === undefined) return;
-    this.#say(wrong.drbd.name, "somebody drops this copy");
+    this.#say(wrong.drbd.name, "an administrator discards this copy");
     disk.pair.discard(wrong.drbd);
     disk.settle();
   }
@@ -295,7 +309,9 @@ class CopiesRun {
       const known = shown.find((each) => each.id === id);
       if (runs !== 1) return `${id} runs on ${runs} nodes: ${known?.state} ${known?.reason}`;
     }
-    if (this.#isSplit && !this.#isReported) return "no daemon reports that the copies went apart";
+    if (this.#isSplit && !this.#isReported) {
+      return "no daemon reports that the copies have diverged";
+    }
     const [first, second] = pair.hosts;
     if (!first.isConnected || !second.isConnected) return "the copies are not connected";
     const isEqual = first.data.size === second.data.size &&

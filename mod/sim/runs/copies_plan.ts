@@ -1,6 +1,6 @@
 /**
- * Draws the plan of a run about a replicated disk from a seed: faults of nodes and network
- * (`faults.ts`), faults of the copies, and people who run DRBD's own commands.
+ * Draws the plan of a run that tests a replicated disk from a seed: faults of nodes and network
+ * (`faults.ts`), faults of the copies, and DRBD commands that an administrator runs manually.
  *
  * @module
  */
@@ -11,16 +11,18 @@ import type { WorldOptions } from "../options.ts";
 import { drawFaults, type Fault } from "./faults.ts";
 
 /**
- * - `line`: for `ms`, nothing gets from one copy to the other, although the nodes hear each other.
- * - `helper-killed`, `helper-fails`: the program that asks the daemon ends without an answer, and the
- *   other copy stays away for longer than the daemon may take to notice.
- * - `gap`: when the target of the next resynchronization is complete, and its source does not say so
- *   yet, the two are cut off from each other for `ms`. `gap-power`: the source also loses power, once it
- *   has gone on alone.
- * - `disconnect`: somebody runs `drbdadm disconnect` on the node.
- * - `take`: somebody runs `drbdadm primary` on the node, and `drbdadm secondary` after `ms`.
- * - `force`: the copies are cut off from each other for `ms`, and somebody runs `drbdadm primary --force`
- *   where nobody writes. `resume`: somebody runs `drbdadm resume-io` on a writer that is cut off.
+ * - `line`: for `ms`, the replication link is down, although the nodes can still reach each other.
+ * - `helper-killed`, `helper-fails`: the helper that queries the daemon exits without a reply, and
+ *   the other copy stays unreachable for longer than the daemon may take to notice.
+ * - `gap`: when the target of the next resynchronization is complete, but its source has not
+ *   reported that yet, the two are cut off from each other for `ms`. `gap-power`: the source also
+ *   loses power, once it has continued alone.
+ * - `disconnect`: an administrator runs `drbdadm disconnect` on the node.
+ * - `take`: an administrator runs `drbdadm primary` on the node, and `drbdadm secondary` after
+ *   `ms`.
+ * - `force`: the copies are cut off from each other for `ms`, and an administrator runs `drbdadm
+ *   primary --force` on the secondary. `resume`: an administrator runs `drbdadm resume-io` on a
+ *   writer that is cut off.
  */
 export interface CopyFault {
   readonly at: Millis;
@@ -35,7 +37,7 @@ export interface CopyPlan {
   readonly world: Partial<WorldOptions>;
   readonly faults: readonly Fault[];
   readonly copyFaults: readonly CopyFault[];
-  /** True if somebody overrules pentad, so that the copies may go apart. */
+  /** True if an administrator overrides pentad, so that the copies may diverge. */
   readonly isForced: boolean;
   readonly safetyMs: Millis;
 }
@@ -43,14 +45,14 @@ export interface CopyPlan {
 /** Faults begin after this time, when the cluster has formed. */
 const CALM_MS = 5000;
 const LONGEST_MS = 15_000;
-/** How long the copies are cut off from each other at least while somebody overrules pentad. */
+/** Minimum time for which the copies are disconnected while an administrator overrides pentad. */
 const FORCED_MS = [6000, 15_000] as const;
 const KINDS = [
   ...["line", "helper-killed", "helper-fails", "gap", "gap-power", "disconnect", "take"] as const,
 ] as const;
 const FORCED = ["force", "resume"] as const;
 
-/** One seed in this many has somebody who overrules pentad. */
+/** In one out of this many seeds, an administrator overrides pentad. */
 const FORCED_EACH = 5;
 
 export function drawCopies(seed: number, shape: ClusterShape): CopyPlan {

@@ -1,4 +1,8 @@
-/** What happens to the copies of a replicated disk in a run, and what people do to them. @module */
+/**
+ * Injects faults and manual DRBD commands into the copies of a replicated disk during a run.
+ *
+ * @module
+ */
 import type { Millis } from "../../base/time.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { DrbdHost } from "../copies/drbd.ts";
@@ -9,12 +13,15 @@ import { strike } from "./faults.ts";
 /** Exit status of a shell that does not find a program. */
 const NOT_FOUND = 127;
 const LOOK_MS: Millis = 200;
-/** DRBD notices a loss of its peer that lasts as long as this, and copies afterwards. */
+/**
+ * An outage of this length is long enough for DRBD to detect the loss of its peer and to resync
+ * afterwards.
+ */
 const NOTICED_MS: Millis = 2600;
-/** How long the other copy stays away when the program that asks the daemon dies. */
+/** How long the other copy stays unreachable when the helper that queries the daemon dies. */
 const AWAY_MS: Millis = 22_000;
 
-/** Makes a fault of the copies happen now. */
+/** Injects a fault into the copies now. */
 export function strikeCopies(
   cluster: SimCluster,
   disk: SimReplicatedDisk,
@@ -75,7 +82,10 @@ function cut({ world }: SimCluster, disk: SimReplicatedDisk, ms: Millis): void {
   world.after(ms, () => disk.isCut = false);
 }
 
-/** Somebody waits until DRBD on one host is in this state, runs a command there, and then writes. */
+/**
+ * Simulates an administrator who waits until DRBD on one host is in this state, runs a command
+ * there, and then writes.
+ */
 function overrule(
   cluster: SimCluster,
   disk: SimReplicatedDisk,

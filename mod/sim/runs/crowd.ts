@@ -41,7 +41,7 @@ export interface DcFault {
 
 /** Time between two checks of whether the rules are in the tree. */
 const LOOK_MS = 200;
-/** Time between two attempts to end the maintenance of all nodes. */
+/** Time between two attempts to take all nodes out of maintenance. */
 const AGAIN_MS = 4000;
 
 /** What an HA manager logs when it reaches a phase. */
@@ -167,15 +167,15 @@ export class Crowd {
     );
   }
 
-  /** Cancels the remaining faults of HA managers, and ends the maintenance of all nodes. */
+  /** Cancels the remaining faults of HA managers, and takes all nodes out of maintenance. */
   calm(): void {
     this.#armed.length = 0;
     if (this.#parts.rules.length > 0) this.#endMaintenance();
   }
 
   /**
-   * True if this resource need not run at the end, because a resource to which a rule ties it has
-   * failed or should not run.
+   * True if this resource need not run at the end, because a resource that it is tied to by a rule
+   * has failed or should not run.
    */
   excuses(id: ResourceId, shown: HaView["resources"]): boolean {
     const { ids } = this.#parts;
@@ -194,7 +194,7 @@ export class Crowd {
     });
   }
 
-  /** What does not yet match the rules; null if everything does. */
+  /** Describes a rule that is not satisfied yet; null if all are. */
   unrest({ nodes, resources }: HaView): string | null {
     const { rules, ids } = this.#parts;
     const busy = rules.length > 0 && nodes.find((each) => each.maintenance);

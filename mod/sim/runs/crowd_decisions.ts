@@ -1,7 +1,8 @@
 /**
- * Checks the manager's decisions against the strict rules of a crowd (`crowd.ts`). If a decision
- * wrongly allows two resources that must be apart on the same node, it is a matter of milliseconds
- * whether they really run there together. So it is not enough to check where resources run.
+ * Checks the manager's decisions against the strict rules in a run with many resources
+ * (`crowd.ts`). If a decision wrongly allows two resources that must be apart on the same node, it
+ * is a matter of milliseconds whether they really run there together. So it is not enough to check
+ * where resources run.
  *
  * @module
  */
@@ -60,7 +61,7 @@ export function forbidden(
 /**
  * The nodes where a resource may run according to the manager's decision. Empty if it is stopped,
  * failed or being recovered: the decision then lets it run nowhere, and only its node's reports
- * tell whether it still runs.
+ * show whether it still runs.
  */
 function placesOf({ state, node, target }: ServiceEntry): readonly NodeId[] {
   if (state === "stopped" || state === "error" || state === "recovery") return [];

@@ -38,7 +38,7 @@ export function drawCrowd(seed: number, shape: ClusterShape): RunPlan {
   const machines = own.chance(0.7) ? own.between(1, MACHINES_MAX) : 0;
   const world = {
     ...drawWorld(prng, new Prng(seed * 4 + 3)),
-    // Low rates, because a resource that failed on every node is given up, and then tests nothing.
+    // Low rates, because a resource that failed on every node is abandoned, and then tests nothing.
     ...{ migrationFails: 0.1, migrationHalf: 0.1 },
     processStartFails: prng.chance(0.2) ? 0.03 : 0.001,
   };
@@ -87,7 +87,7 @@ export function drawDcFault(
     at: prng.between(from, (from + to) / 2),
     phase: prng.pick(DC_PHASES) ?? "lock",
     // Strike while the decision is being committed (a few milliseconds) or while it is being
-    // carried out (some hundred milliseconds).
+    // carried out (a few hundred milliseconds).
     delay: prng.chance(0.5) ? prng.between(0, 12) : prng.between(0, 800),
     fault: prng.pick(DC_FAULTS) ?? "crash",
     ms: Math.round(longest * prng.fraction() * prng.fraction()),
@@ -117,8 +117,8 @@ function drawProperties(
 }
 
 /**
- * Chooses random groups of resources that do not overlap, each with a rule that can be kept while
- * all nodes are up.
+ * Chooses random groups of resources that do not overlap, each with a rule that can be satisfied
+ * while all nodes are up.
  */
 function drawRules(prng: Prng, resources: number, nodes: number): CrowdRule[] {
   const left = Array.from({ length: resources }, (_, at) => at);

@@ -1,6 +1,6 @@
 /**
  * The faults of a simulated cluster. The schedule is drawn from the seed before the run begins, so
- * that it can be printed, repeated, and reduced to the faults that matter.
+ * that it can be printed, reproduced, and reduced to the faults that matter.
  *
  * @module
  */
@@ -25,7 +25,7 @@ export type Fault =
       readonly calls: number;
     }
     /**
-     * All hosts lose power at the moment at which the next write is acknowledged, and come back at
+     * All hosts lose power as soon as the next write is acknowledged, and come back at
      * different times. Only this shows whether a majority had the acknowledged write on disk or
      * merely in memory, because after single failures a majority still remembers it.
      */
@@ -224,7 +224,7 @@ export interface Struck {
   readonly onAcknowledged: (run: () => void) => void;
 }
 
-/** Makes a fault happen now. */
+/** Injects a fault now. */
 export function strike(cluster: SimCluster, fault: Fault, struck: Struck): void {
   const { resources, onAcknowledged } = struck;
   const { network, disks, plant } = cluster.site;

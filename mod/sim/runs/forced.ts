@@ -1,7 +1,7 @@
 /**
  * The worst case: all hosts but one are lost for good, and an administrator makes the last one
  * continue alone (`config force-single`), knowing that data which only the others held may be lost.
- * The administrator repeats the request until it succeeds, and confirms that the lost nodes are
+ * The administrator retries the request until it succeeds, and confirms that the lost nodes are
  * dead.
  *
  * @module
@@ -13,7 +13,7 @@ import type { Admin } from "../admin.ts";
 import type { Checks } from "../checks.ts";
 import type { SimCluster, SimNode } from "../cluster.ts";
 
-/** Time before a request without an answer is repeated. */
+/** Time before a request without an answer is retried. */
 const PATIENCE_MS = 3000;
 
 export class Forced {
@@ -49,7 +49,7 @@ export class Forced {
     this.#end();
   }
 
-  /** Repeats the administrator's request until it succeeds. Called periodically. */
+  /** Retries the administrator's request until it succeeds. Called periodically. */
   nudge(): void {
     const { survivor } = this;
     const { now } = this.#cluster.world;

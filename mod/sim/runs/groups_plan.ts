@@ -90,7 +90,8 @@ function drawDependencies(prng: Prng, groups: readonly (readonly number[])[]): C
     if (prng.chance(0.7)) {
       rules.push({ rule: "after", resources: [...before, ...group], strict: prng.chance(0.8) });
     }
-    // As for groups that a rule names: what is apart from one member is apart from all.
+    // As with a rule that names a group, a resource that is kept apart from one member is kept
+    // apart from all members.
     if (isApart) {
       rules.push({ rule: "apart", resources: [...before.slice(0, 1), ...group.slice(0, 1)] });
     }

@@ -1,7 +1,7 @@
 /**
- * Programs on any host that increase a number in a file while they hold its lock (flock(2)). Two of
- * them must never hold the lock at once. The next holder must see everything that was written under
- * the lock before, so no number may be written and closed successfully twice.
+ * Programs on any host that increment a number in a file while they hold its lock (flock(2)). Two
+ * of them must never hold the lock at once. The next holder must see everything that was written
+ * under the lock before, so no number may be written and closed successfully twice.
  *
  * A holder whose node has been silent for so long that it counts as dead has lost its lock, whether
  * it knows that or not: its later writes must not be committed over those of the next holder.
@@ -39,7 +39,7 @@ interface Holder {
 }
 
 export class Lockers {
-  /** How many times a program has increased the number in a file under a lock. */
+  /** How many times a program has incremented the number in a file under a lock. */
   sections = 0;
   readonly #cluster: SimCluster;
   readonly #checks: Checks;
@@ -108,7 +108,7 @@ export class Lockers {
   }
 
   /**
-   * Called when a program has been granted the lock: increases the number in the file, then closes
+   * Called when a program has been granted the lock: increments the number in the file, then closes
    * the file.
    */
   #section(
@@ -146,8 +146,8 @@ export class Lockers {
   }
 
   /**
-   * True if the holder may still act on its lock, because its daemon is alive and others heard it
-   * recently.
+   * True if the holder may still act on its lock, because its daemon is alive and other nodes have
+   * heard from it recently.
    */
   #believes({ node, incarnation }: Holder): boolean {
     if (!node.host.alive || node.host.lives !== incarnation) return false;

@@ -1,8 +1,8 @@
 /**
  * An administrator who adds a spare host to the cluster, removes it again, and moves the
- * leadership. Each goal is pursued until it is reached, as a person would do it: a node is drained
- * before it is removed, and if its resources cannot be moved, it is confirmed dead once its host is
- * off.
+ * leadership. Each goal is pursued until it is reached, as a real administrator would do: a node is
+ * drained before it is removed, and if its resources cannot be moved, it is confirmed dead once its
+ * host is off.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import type { Admin } from "../admin.ts";
 import { memberAt, type SimCluster, type SimNode } from "../cluster.ts";
 import { restartDaemon } from "./restart.ts";
 
-/** Time before a request without an answer is repeated. */
+/** Time before a request without an answer is retried. */
 const PATIENCE_MS = 3000;
 /**
  * How long the resources of a leaving node may take to move away and stop. Then the node is removed
@@ -62,7 +62,7 @@ export class Membership {
     this.#admin = admin;
   }
 
-  /** Carries out a command, or starts to. */
+  /** Carries out a command, or starts carrying it out. */
   obey({ order, to, how = "stop" }: MemberOrder): void {
     if (order === "transfer") return this.#transfer(to);
     if (order === "stop") return this.#stop(this.#cluster.node(to ?? 0), how);

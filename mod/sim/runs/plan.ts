@@ -31,7 +31,7 @@ export interface RunPlan {
    * mounted.
    */
   readonly scribes: number;
-  /** Number of programs on the mounts that increase a number in a file under a lock. */
+  /** Number of programs on the mounts that increment a number in a file under a lock. */
   readonly lockers: number;
   readonly safetyMs: number;
   readonly faults: readonly Fault[];
@@ -51,11 +51,11 @@ export interface RunPlan {
   readonly force: number | null;
   /** True if nothing fails, so that no node has a reason to stand for election. */
   readonly calm: boolean;
-  /** Rules for the resources; empty unless the run is a *crowd* (`crowd.ts`). */
+  /** Rules for the resources; used only in runs with many resources under rules (`crowd.ts`). */
   readonly rules: readonly CrowdRule[];
   /**
-   * Faults that hit the HA manager in the middle of its work; empty unless the run is a *crowd*
-   * (`crowd.ts`).
+   * Faults that hit the HA manager in the middle of its work; used only in runs with many resources
+   * under rules (`crowd.ts`).
    */
   readonly dc: readonly DcFault[];
   /** Properties of the resources, by index. */
@@ -163,8 +163,8 @@ function drawOrders(
 }
 
 /**
- * Chooses random times at which HA is disarmed: in a third of all clusters for a while, once or
- * several times, while faults continue.
+ * Chooses random times at which HA is disarmed. In a third of all clusters, HA is disarmed for a
+ * while, once or several times, as faults continue.
  */
 function drawModes(prng: Prng, safetyMs: number): RunPlan["orders"] {
   if (!prng.chance(0.33)) return [];
@@ -230,8 +230,8 @@ function drawMembers(prng: Prng, shape: ClusterShape, safetyMs: number): MemberO
 }
 
 /**
- * Chooses at random how much of its log a node keeps. In half of all clusters it is so little that
- * a node that was away needs a snapshot.
+ * Chooses at random how much of its log a node keeps. In half of all clusters it keeps so little
+ * that a node that was away needs a snapshot.
  */
 function drawLog(prng: Prng): Partial<WorldOptions> {
   if (!prng.chance(0.5)) return {};

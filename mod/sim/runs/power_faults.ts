@@ -10,7 +10,7 @@ import type { SimCluster } from "../cluster.ts";
 import { draw, type Range } from "../options.ts";
 import { SWITCH_MODES, type SwitchMode, switchSection } from "../host/power.ts";
 
-/** Time between two changes of the way in which a power switch behaves. */
+/** Time between two changes in the behaviour of a power switch. */
 const CHANGE_MS: Range = [1000, 9000];
 /**
  * The modes that a power switch may get during a run. `vacant` is not one of them: a switch that
@@ -19,7 +19,7 @@ const CHANGE_MS: Range = [1000, 9000];
  */
 const PASSING = SWITCH_MODES.filter((mode) => mode !== "vacant");
 
-/** Writes the file of fence devices, and makes power switches fail and recover until `until`. */
+/** Writes the fence device file, and makes power switches fail and recover until `until`. */
 export function fenceAll(cluster: SimCluster, admin: Admin, until: number): void {
   const { world, site, nodes } = cluster;
   const prng = world.prng("switches");

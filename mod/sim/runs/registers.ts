@@ -1,7 +1,7 @@
 /**
  * Clients whose operations are recorded with the times of call and return, so that a checker
  * (`tests/linear`) can look for an order that explains all answers. The clients read files after a
- * barrier (`read=quorum`), write them with or without a condition, remove them on condition, and
+ * barrier (`read=quorum`), write them with or without a condition, remove them conditionally, and
  * create, remove and list names.
  *
  * @module
@@ -17,7 +17,7 @@ const PATIENCE_MS = 6000;
 /** The longest pause between an answer and the next operation. */
 const PAUSE_MS_MAX = 1200;
 /**
- * Time from the start of the clients until they start no more operations. It is short, so that the
+ * Time from the start of the clients until they stop issuing operations. It is short, so that the
  * checker can search the whole history.
  */
 const WINDOW_MS = 12_000;
@@ -208,7 +208,7 @@ export class Registers {
     if (code === "config.expired-request") return this.#done(each, null);
     const refused = code === "config.version-mismatch" || code === "config.exists" ||
       code === "config.not-found";
-    // Without a final answer the client repeats the same request.
+    // Without a final answer the client retries the same request.
     if (!refused) return;
     // An unconditional write is refused only if the file was created or removed after the client
     // had checked whether the file exists.

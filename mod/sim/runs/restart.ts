@@ -1,5 +1,5 @@
 /**
- * A daemon that is stopped so that another one follows at once, as with systemd's `restart` or an
+ * Stops a daemon so that a new one starts immediately, as with systemd's `restart` or an
  * upgrade. Its resources are left running for the next one, as in `mod/daemon/lifecycle/leave.ts`.
  *
  * @module

@@ -238,8 +238,12 @@ class Run {
     }
     const open = this.#clients.open() + this.#contenders.open() + this.#registers.open();
     // A client that asked a host that is lost for good never gets an answer.
-    if (open > 0 && this.#forced.survivor === null) return `${open} clients have no answer`;
-    if (this.#mounts.open() > 0) return `${this.#mounts.open()} programs have no answer`;
+    if (open > 0 && this.#forced.survivor === null) {
+      return `${open} clients are still waiting for an answer`;
+    }
+    if (this.#mounts.open() > 0) {
+      return `${this.#mounts.open()} programs are still waiting for an answer`;
+    }
     const views = runtimes.map((runtime) => runtime?.node.config.view());
     if (views.some((view) => view?.recovering !== null)) return "a replica is still recovering";
     if (new Set(views.map((view) => `${view?.applied} ${view?.stateCrc}`)).size !== 1) {
@@ -258,7 +262,7 @@ class Run {
       // An administrator handles this resource, so it does not matter whether it runs.
       if (shown?.wanted === "ignored") continue;
       const wanted = shown?.wanted === "started";
-      // A resource that failed on every node was given up, which is a valid end.
+      // A resource that failed on every node has been abandoned, which is a valid final state.
       const given = shown?.state === "error" || this.#crowd.excuses(id, ha?.resources ?? []);
       if (wanted && !given && runs !== 1 && able > 0) {
         return `${id} runs on ${runs} nodes, but is shown as ${shown?.state}: ${shown?.reason}`;
@@ -303,7 +307,7 @@ class Run {
     const { stranded } = this.#membership;
     if (!this.#plan.calm || risen <= handed + stranded) return;
     const what =
-      `${risen} terms began, ${handed} times a leader handed over, ${stranded} times it could not`;
+      `${risen} terms began, with ${handed} leadership handovers and ${stranded} failed ones`;
     this.#checks.fail("a healthy leader is not disturbed", what);
   }
 

@@ -1,7 +1,7 @@
 /**
- * One simulated run about shared disks. Nodes, network and disks fail at random while resources
- * write to the disks, and invariants are checked. Then everything is repaired, and the cluster must
- * settle with every node registered on every disk.
+ * One simulated run that tests shared disks. Nodes, network and disks fail at random while
+ * resources write to the disks, and invariants are checked. Then everything is repaired, and the
+ * cluster must settle with every node registered on every disk.
  *
  * @module
  */
@@ -286,7 +286,7 @@ class TieBreakRun {
     for (const id of this.#ids) {
       const runs = this.#cluster.site.plant.running().get(id)?.size ?? 0;
       const known = shown.find((each) => each.id === id);
-      // A resource that failed on every node was given up, which is a valid end.
+      // A resource that failed on every node has been abandoned, which is a valid final state.
       if (runs !== 1 && known?.state !== "error") return `${id} runs on ${runs} nodes`;
     }
     return null;

@@ -1,5 +1,5 @@
 /**
- * Draws the plan of a run about shared disks from a seed: faults of nodes and network
+ * Draws the plan of a run that tests shared disks from a seed: faults of nodes and network
  * (`faults.ts`), and faults of the disks.
  *
  * @module
@@ -59,7 +59,7 @@ export interface DiskResource {
   readonly disks: readonly number[];
 }
 
-/** The plan of a run about shared disks: everything that is drawn from its seed. */
+/** The plan of a run that tests shared disks: everything that is drawn from its seed. */
 export interface TieBreakPlan {
   readonly seed: number;
   readonly shape: TieBreakShape;
@@ -91,8 +91,8 @@ export function drawTieBreak(seed: number, shape: TieBreakShape): TieBreakPlan {
   const lasting = prng.chance(0.5);
   const resources = Array.from({ length: prng.between(1, 3) }, (): DiskResource => {
     const own = Array.from({ length: disks }, (_, at) => at).filter(() => prng.chance(0.6));
-    // Recovery by storage proof needs a target that keeps its registrations: a preemption proves a
-    // death only as long as the target remembers it.
+    // Recovery by storage proof needs a target that keeps its registrations: a preemption counts as
+    // proof of death only as long as the target remembers it.
     return { storage: lasting && prng.chance(0.7), disks: own };
   });
   const window = { from: CALM_MS, to: safetyMs };
@@ -128,8 +128,8 @@ export function drawTieBreak(seed: number, shape: TieBreakShape): TieBreakPlan {
   };
   const more = drawMore(new Prng(seed * 64 + nodes * 8 + disks + 32), { shape, ...window });
   const { lost } = more;
-  // A lost node is preempted at once only if its resources recover by storage proof, and that proof
-  // needs targets that keep their registrations.
+  // A lost node is preempted immediately only if its resources recover by storage proof, and that
+  // proof needs targets that keep their registrations.
   const kept = lost === null
     ? diskFaults
     : diskFaults.filter(({ fault }) => !WIPES.includes(fault));
@@ -230,10 +230,10 @@ interface More {
   readonly aborts: boolean;
   readonly flaws: readonly DiskFault[];
   /**
-   * A node that the others lose; null if there is none. Either the node is cut off from the others,
-   * and for a shorter time from the disks, so that it reaches the disks first and finds the command
-   * to stop that the others left there. Or it hangs while its resources keep running, so that only
-   * a preemption on the disks stops their writes.
+   * A node that the others lose contact with; null if there is none. Either the node is cut off
+   * from the others, and for a shorter time from the disks, so that it reaches the disks first and
+   * finds the stop command that the others left there. Or it hangs while its resources keep
+   * running, so that only a preemption on the disks stops their writes.
    */
   readonly lost: { readonly fault: Fault; readonly ways: readonly DiskFault[] } | null;
 }

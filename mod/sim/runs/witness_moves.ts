@@ -1,7 +1,7 @@
 /**
- * An administrator who gives the witness vote of a pair to another disk, or to none, whatever else
- * happens meanwhile. The change is first requested in one step, which must be refused, then step by
- * step as the daemon does it, and repeated until it is done.
+ * An administrator who gives the witness vote of a pair to another disk, or removes the witness,
+ * whatever else happens in the meantime. The change is first requested in one step, which must be
+ * refused, then step by step as the daemon does it, and retried until it succeeds.
  *
  * @module
  */

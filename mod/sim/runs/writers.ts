@@ -1,9 +1,8 @@
 /**
- * Simulates the writes of resources to shared disks. Each running resource writes "I run, with
- * token t" to each of its disks again and again, over its host's path to the disk. A later start
- * gets a higher token. Once a write with a higher token has reached a disk, no write with a lower
- * token may reach it: this is what storage proof guarantees to resources that may still run on two
- * nodes.
+ * Simulates the writes of resources to shared disks. Each running resource repeatedly writes its
+ * token to each of its disks, over its host's path to the disk. A later start gets a higher token.
+ * Once a write with a higher token has reached a disk, no write with a lower token may reach it:
+ * this is what storage proof guarantees to resources that may still run on two nodes.
  *
  * @module
  */

@@ -373,7 +373,7 @@ class Stage {
     return this.#cluster.all.indexOf(this.#find(name));
   }
 
-  /** Finds a node by name; `dc` is the present manager. */
+  /** Finds a node by name; `dc` is the current manager. */
   #find(name: string): SimNode {
     const found = name === "dc"
       ? managerOf(this.#cluster)

@@ -1,4 +1,4 @@
-/** Scenario commands that act on a host, and those that an administrator gives. @module */
+/** Scenario commands that act on a host, and those that an administrator issues. @module */
 import { encodeText } from "../../base/codec/bytes.ts";
 import { requestId, type ResourceId } from "../../base/id.ts";
 import type { ShutdownHow } from "../../base/cluster/shutdown.ts";
@@ -26,7 +26,7 @@ export class Hands {
   readonly #parts: HandParts;
   /** For each saved database, by node name, a function that restores it. */
   readonly #kept = new Map<string, () => void>();
-  /** The sections that have been written to the file of fence devices. */
+  /** The sections that have been written to the fence device file. */
   readonly #switches: string[] = [];
 
   /** The text of `ha/power`. */
@@ -129,7 +129,8 @@ export class Hands {
       case "rot":
         return store.damage(`tree row ${argument} fails its CRC-32`), null;
       case "trouble": {
-        // The node's newest trouble, which a daemon takes from its events: `trouble NODE TEXT…`.
+        // Sets the node's last words, which a real daemon builds from its recent events: `trouble
+        // NODE TEXT…`.
         const words = encodeText(args.join(" "));
         return node.runtime?.request({ request: "storage.distress", words }), null;
       }
@@ -207,7 +208,10 @@ function isHow(word: string): word is ShutdownHow {
   return word === "reboot" || word === "poweroff";
 }
 
-/** Reads `GIBIBYTES CORES ID=CORES …`: what a host has, and what resources use there. */
+/**
+ * Reads `GIBIBYTES CORES ID=CORES …`: the capacity of a host, and the cores that each resource uses
+ * there.
+ */
 function sizeOf([memory, cores, ...uses]: readonly string[]): HostSize {
   return {
     ...{ memory: Number(memory) * 1024 ** 3, cores: Number(cores) },

@@ -38,7 +38,7 @@ export function expected(
   }
   if (verb === "recovers" && runtime === null) return `${what} is not running`;
   const is = answerOf(node, verb);
-  if (is === null) return `"${verb}" cannot be expected`;
+  if (is === null) return `"${verb}" is not a valid expectation`;
   return (is ? "yes" : "no") === wanted ? null : `${what}: ${verb} is ${is ? "yes" : "no"}`;
 }
 
@@ -79,7 +79,7 @@ function shownOf(cluster: SimCluster, id: string): HaView["resources"][number] |
 }
 
 /**
- * Tells whether a verb such as `leads` or `recovers` is true of a node; null if the verb is
+ * Returns whether a verb such as `leads` or `recovers` is true of a node; null if the verb is
  * unknown.
  */
 function answerOf({ id, runtime }: SimNode, verb: string): boolean | null {

@@ -2,10 +2,11 @@
  * Decides which instance of a replicated database may become the writer, and what the writer has to do
  * about its followers. Pure.
  *
- * The rules are those of replicated disks (`judge.ts`). The writer goes on without a follower only
- * after a majority has recorded that this follower is old, and an instance becomes the writer only if
- * the record says that it is current. What agents and databases say of themselves after a crash (scores,
- * positions in a log) does not count, because an old instance cannot know that it is old.
+ * The rules are those of replicated disks (`judge.ts`). The writer continues without a follower
+ * only after a majority has recorded that this follower is old, and an instance becomes the writer
+ * only if the record says that it is current. What agents and databases report about themselves
+ * after a crash (scores, positions in a log) does not count, because an old instance cannot know
+ * that it is old.
  *
  * @module
  */
@@ -13,30 +14,33 @@ import { DURABLE, type ReplicatedDatabase } from "../../base/cluster/replicated_
 
 /** An instance as its own server describes it. */
 export interface InstanceIdentity {
-  /** Differs between any two runs of its server. */
+  /** Unique to each run of the instance's server. */
   readonly run: string;
-  /** True if everything that it confirms is on its disk before. */
+  /** True if the instance writes every transaction to disk before confirming it. */
   readonly isDurable: boolean;
 }
 
-/** True if the instance still has what it had when it was recorded. */
+/** True if the instance still has the data that it had when it was recorded. */
 function isSame(held: string | undefined, identity: InstanceIdentity | undefined): boolean {
   return held !== undefined && identity !== undefined &&
     (held === DURABLE || held === identity.run);
 }
 
-/** Returns what is recorded of an instance. */
+/** Returns the value that is stored for an instance in the record. */
 function heldBy({ run, isDurable }: InstanceIdentity): string {
   return isDurable ? DURABLE : run;
 }
 
-/** Whether an instance may become the writer: once a majority has stored `next`, or not at all. */
+/**
+ * The result of a claim: the instance may become the writer once a majority has stored `next`, or
+ * it is refused.
+ */
 export type Claim =
   | { readonly next: ReplicatedDatabase; readonly refusal: null }
   | { readonly next: null; readonly refusal: string };
 
 /**
- * Judges whether the instance of the node `self` may become the writer. The record is stored
+ * Decides whether the instance of the node `self` may become the writer. The record is stored
  * again even if `self` was the writer before, which invalidates every change that is still in flight.
  */
 export function judgeClaim(
@@ -49,7 +53,7 @@ export function judgeClaim(
   const held = database.current[self];
   if (held === undefined) {
     const names = Object.keys(database.current).toSorted().join(" and ");
-    return refuse(`the instance of ${self} is old; ${names} has newer transactions`);
+    return refuse(`the instance on ${self} is old; ${names} has newer transactions`);
   }
   if (!isSame(held, scene)) {
     return refuse(`${self} had the newest transactions only in memory, and was restarted`);
@@ -67,7 +71,10 @@ export function judgeClaim(
 
 /** A follower that is connected to the writer. */
 export interface Follower extends InstanceIdentity {
-  /** True if it has everything that the writer has confirmed, ever since the writer waits for it. */
+  /**
+   * True if the writer now waits for this follower, and the follower has everything that the writer
+   * has confirmed.
+   */
   readonly isComplete: boolean;
 }
 
@@ -75,7 +82,7 @@ export interface Follower extends InstanceIdentity {
 export interface WriterScene extends InstanceIdentity {
   readonly self: string;
   readonly now: number;
-  /** True if a change of this node may still be stored, although it got no answer. */
+  /** True if a change that this node proposed got no reply, and may still be stored. */
   readonly isUncertain: boolean;
   /** The followers that must have a transaction before it is confirmed; null if that is not known. */
   readonly waitsFor: readonly string[] | null;
@@ -85,13 +92,13 @@ export interface WriterScene extends InstanceIdentity {
 
 /** What the writer does next. */
 export type WriterStep =
-  /** Store this record if nobody has changed it. */
+  /** Store this record unless it has changed in the meantime. */
   | { readonly step: "store"; readonly next: ReplicatedDatabase; readonly why: string }
-  /** Store the same record again, which makes void every change that is still under way. */
+  /** Store the same record again, which invalidates every change that is still in flight. */
   | { readonly step: "renew" }
   /** From now on, confirm nothing that these followers do not have. */
   | { readonly step: "wait-for"; readonly nodes: readonly string[] }
-  /** End the instance at once, because it must not write. */
+  /** Kill the instance immediately, because it must not write. */
   | { readonly step: "end"; readonly why: string };
 
 /** Returns what the writer does next; null if there is nothing to do now. */
@@ -101,25 +108,29 @@ export function nextOfWriter(
 ): WriterStep | null {
   const { self, now, isUncertain, waitsFor, followers } = scene;
   if (database.writer !== self || !isSame(database.current[self], scene)) {
-    return { step: "end", why: `${self} writes, but a majority has not made it the writer` };
+    return {
+      step: "end",
+      why: `${self} is accepting writes, but a majority has not made it the writer`,
+    };
   }
-  // It could name a follower for which the writer no longer waits when the change arrives.
+  // The pending change could name a follower that the writer is no longer waiting for when it is
+  // stored.
   if (isUncertain) return { step: "renew" };
   const current = Object.keys(database.current).filter((node) => node !== self).toSorted();
   const lost = current.filter((node) => !isSame(database.current[node], followers.get(node)));
   if (lost.length > 0) {
     const left = Object.entries(database.current).filter(([node]) => !lost.includes(node));
     const next = { ...database, current: Object.fromEntries(left), at: now };
-    return { step: "store", next, why: `${lost.join(" and ")} does not follow ${self}` };
+    return { step: "store", next, why: `${lost.join(" and ")} stopped following ${self}` };
   }
-  // Somebody may have changed how durable an instance is.
+  // An administrator may have changed an instance's durability settings.
   const held = Object.fromEntries(
     [[self, scene] as const, ...followers].filter(([node]) => node in database.current)
       .map(([node, identity]) => [node, heldBy(identity)]),
   );
   if (Object.entries(held).some(([node, run]) => database.current[node] !== run)) {
     const next = { ...database, current: held };
-    return { step: "store", next, why: "what is in memory only has changed" };
+    return { step: "store", next, why: "the durability of an instance has changed" };
   }
   const joining = [...followers.keys()].filter((node) =>
     !current.includes(node) && Object.hasOwn(database.checks, node) &&
@@ -137,13 +148,13 @@ export function nextOfWriter(
     current: { ...database.current, ...Object.fromEntries(joined) },
   };
   const names = joined.map(([node]) => node).join(" and ");
-  return { step: "store", next, why: `${names} has every transaction of ${self}` };
+  return { step: "store", next, why: `${names} has every transaction from ${self}` };
 }
 
 /**
- * Returns the record with which the writer may hand over, after it has ended all writes: only the
- * followers in `sent` have received the last ones. It is to be stored even if it is the same: this makes
- * void every change that is still under way.
+ * Returns the record to store before the writer hands over, once it has stopped all writes: only
+ * the followers in `sent` have received the final transactions. The record must be stored even if
+ * it is unchanged, because that invalidates every change that is still in flight.
  */
 export function withSent(
   database: ReplicatedDatabase,
@@ -160,11 +171,17 @@ export function withSent(
   return isRight ? database : { ...database, current: Object.fromEntries(left), at: now };
 }
 
-/** What an instance does that is not to write. */
+/** The next step for an instance that must not be the writer. */
 export type FollowerStep =
-  /** Run as a follower of the recorded writer. `isSecond`: it writes now, which it must not. */
+  /**
+   * Run as a follower of the recorded writer. `isSecond`: the instance is currently a second
+   * writer, which is not allowed.
+   */
   | { readonly step: "follow"; readonly isSecond: boolean }
-  /** Do not run: it has transactions that a person has given up, and that must be kept. */
+  /**
+   * Do not run: the instance has transactions that an administrator has abandoned, but that must be
+   * preserved.
+   */
   | { readonly step: "keep-apart" };
 
 /** Returns what this node's instance does while another node is the writer; null if it stays as it is. */
@@ -173,7 +190,7 @@ export function nextOfFollower(
   { self, role, isFollowing }: {
     readonly self: string;
     readonly role: "writer" | "follower" | "down";
-    /** True if it receives the transactions of the recorded writer. */
+    /** True if the instance receives transactions from the recorded writer. */
     readonly isFollowing: boolean;
   },
 ): FollowerStep | null {

@@ -1,7 +1,7 @@
 /**
- * Applies the rules of `judge.ts` on one node: decides which record of a disk's copies is stored, and
- * what DRBD is told only after that. Pure: each decision pauses where it needs the host or a majority,
- * and continues with the result.
+ * Applies the rules of `judge.ts` on one node: decides which record of a disk's copies to store,
+ * and what to tell DRBD once it is stored. Pure: each decision pauses where it needs the host or a
+ * majority, and continues with the result.
  *
  * @module
  */
@@ -13,22 +13,26 @@ import {
 import { type DrbdState, DrbdStates } from "./drbd_states.ts";
 import { copiesSeen, isOverruled, judgeAlone, judgePromotion, judgeResync } from "./judge.ts";
 
-/** How long DRBD is left alone before pentad repeats a connection or a question, or ends a writer. */
+/**
+ * How long DRBD is left alone before pentad retries a connection or a request, or demotes a writer.
+ */
 const PATIENCE_MS = 10_000;
 
-/** What is asked before it happens: the first three by DRBD, the last one by pentad. */
+/**
+ * Events that need permission first: DRBD asks about the first three, and pentad about the last.
+ */
 export type CopyEvent =
   | "fence-peer"
   | "before-resync-source"
   | "before-resync-target"
   | typeof PROMOTION;
 
-/** A question of a process that waits for the answer. */
+/** A request from a process that is waiting for the reply. */
 export interface CopyQuestion {
   readonly event: CopyEvent;
-  /** Differs between any two questions. */
+  /** Unique to each request. */
   readonly id: string;
-  /** The disk in the words of who asks: its name, or `minor-N`. */
+  /** How the requester identifies the disk: by its name, or `minor-N`. */
   readonly about: string;
 }
 
@@ -38,7 +42,7 @@ export interface KnownDisk {
   readonly version: number;
 }
 
-/** What the decisions read of their node. */
+/** The node state that decisions read. */
 export interface CopyNode {
   /** The name of the node. */
   readonly self: string;
@@ -47,7 +51,7 @@ export interface CopyNode {
   now(): number;
 }
 
-/** A change of a disk's file, made only if the file still has this version. */
+/** A change to a disk's file, made only if the file still has this version. */
 export interface DiskChange {
   readonly version: number;
   readonly disk: ReplicatedDisk;
@@ -57,12 +61,12 @@ export interface DiskChange {
 /**
  * What a decision waits for:
  *
- * - `change`: continues with whether a majority has stored it.
- * - `barrier`: continues once this node knows everything that was committed before; ends if no
+ * - `change`: resumes with true if a majority has stored the change.
+ * - `barrier`: resumes once this node knows everything that was committed earlier; aborts if no
  *   majority confirms that.
- * - `confirm`: continues with whether DRBD, asked now, says that the peer has every write.
- * - `answer`, `first-sync`, `use-old`, `command`, `report`: continues once the process has its answer,
- *   DRBD its command, or the log its line.
+ * - `confirm`: resumes with true if a fresh query of DRBD shows that the peer has every write.
+ * - `answer`, `first-sync`, `use-old`, `command`, `report`: resumes once the reply was sent, the
+ *   DRBD command was issued, or the line was logged.
  */
 export type CopyStep<Question extends CopyQuestion> =
   | { readonly step: "change"; readonly name: string; readonly change: DiskChange }
@@ -87,14 +91,14 @@ export type CopyStep<Question extends CopyQuestion> =
 /** A command of drbdadm(8). */
 export type DrbdVerb = "connect" | "disconnect" | "secondary";
 
-/** A decision under way. */
+/** A decision in progress. */
 export type CopyDecision<Question extends CopyQuestion, Result = void> = Generator<
   CopyStep<Question>,
   Result,
   boolean
 >;
 
-/** Since when a disk needs a command, or when it had the last one, and how many it had. */
+/** When a disk began to need a DRBD command or last received one, and how many it has received. */
 interface Idle {
   readonly since: number;
   readonly commands: number;
@@ -102,24 +106,27 @@ interface Idle {
 
 export class CopyDecisions<Question extends CopyQuestion> {
   readonly #node: CopyNode;
-  /** What DRBD on this host says. */
+  /** The state that DRBD reports on this host. */
   readonly states = new DrbdStates();
-  /** The answers to the questions of processes that still wait, by the question's id. */
+  /** The replies to requests whose processes are still waiting, by request id. */
   #answered = new Map<string, number>();
-  /** When each question of a process that still waits was first seen, by the question's id. */
+  /** When each pending request was first seen, by request id. */
   #since = new Map<string, number>();
-  /** The disks about which a writer's question waits. */
+  /** The disks that have a pending request from a writer. */
   #asked: ReadonlySet<string> = new Set();
-  /** The disks that need a command, because DRBD does nothing more by itself. */
+  /** The disks that need a command, because DRBD will not make progress on its own. */
   readonly #idle = new Map<string, Idle>();
-  /** The disks whose copies are known to have gone apart. */
+  /** The disks whose copies are known to have diverged. */
   readonly #split = new Set<string>();
 
   constructor(node: CopyNode) {
     this.#node = node;
   }
 
-  /** Answers all questions that can be answered now; `questions` are those of all living processes. */
+  /**
+   * Replies to every request that can be decided now; `questions` are the requests of all live
+   * processes.
+   */
   *answerAll(questions: readonly Question[]): CopyDecision<Question> {
     const ids = new Set(questions.map(({ id }) => id));
     this.#answered = new Map([...this.#answered].filter(([id]) => ids.has(id)));
@@ -132,8 +139,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
   }
 
   /**
-   * An answer is repeated as long as the process lives, because another one may have read it: all
-   * processes that ask about a disk share its pipe.
+   * A reply is resent for as long as the process is alive, because another process may have read
+   * it: all processes that ask about a disk share its pipe.
    */
   *#answer(question: Question): CopyDecision<Question> {
     const { about, id } = question;
@@ -146,7 +153,10 @@ export class CopyDecisions<Question extends CopyQuestion> {
     yield { step: "answer", name, question, status };
   }
 
-  /** Returns the exit status that answers a question, once a majority has stored what it rests on. */
+  /**
+   * Returns the exit status to reply with, once a majority has stored the record that it depends
+   * on.
+   */
   *#judge(name: string, { event, id }: Question): CopyDecision<Question, number | null> {
     const { self } = this.#node;
     const { disk, version } = this.#node.read(name);
@@ -165,12 +175,12 @@ export class CopyDecisions<Question extends CopyQuestion> {
     const status = answer === true ? 0 : answer;
     if (first !== null) {
       const reason = event === "fence-peer"
-        ? `${peer} does not answer`
-        : `${target} is overwritten`;
+        ? `${peer} is not responding`
+        : `the copy on ${target} is being overwritten`;
       const isStored = yield { step: "change", name, change: { version, disk: first, reason } };
       return isStored ? status : null;
     }
-    // A refusal must rest on the newest record, which a majority confirms.
+    // A refusal must be based on the newest record, as confirmed by a majority.
     yield { step: "barrier" };
     return this.#node.read(name).version === version ? status : null;
   }
@@ -196,21 +206,22 @@ export class CopyDecisions<Question extends CopyQuestion> {
     // The disk can be used as soon as one copy is complete.
     const isNew = disk.isNew && state.own !== "UpToDate";
     if (seen === null && isNew === disk.isNew) return;
-    // DRBD's events may come later than its question. They then still show a connection, although this
-    // node has just been allowed to go on alone.
+    // DRBD's events may arrive after its request. They then still show a connection, although this
+    // node has just been allowed to continue alone.
     const gains = seen?.current.some((node) => !disk.current.includes(node)) === true;
     if (gains && !(yield { step: "confirm", name })) return;
-    const reason = isNew === disk.isNew ? "as DRBD shows" : "the first copy is complete";
+    const reason = isNew === disk.isNew ? "as reported by DRBD" : "the first copy is complete";
     const next = { ...(seen ?? disk), isNew };
     yield { step: "change", name, change: { version, disk: next, reason } };
   }
 
   /**
-   * Repeats what DRBD does not repeat by itself: a connection that it has given up, and a question whose
-   * process has died. Without an answer, the writer would stand still until its peer is back.
+   * Retries what DRBD does not retry on its own: a connection that it has abandoned, and a request
+   * whose process has died. Without a reply, the writer would stay blocked until its peer is back.
    *
-   * A frozen writer that the record no longer names was replaced by the other one. DRBD connects the two
-   * only once this one has given the disk back, which it cannot while a program uses the device.
+   * A frozen writer that the record no longer names has been replaced by its peer. DRBD reconnects
+   * the two only once the frozen writer has released the disk, which it cannot do while a program
+   * is using the device.
    */
   *#mend(
     name: string,
@@ -219,7 +230,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
     const { self } = this.#node;
     const isReplaced = isFrozen && !disk.current.includes(self);
     const isForgotten = isFrozen && !this.#asked.has(name);
-    // Copies that have gone apart meet again once the old one is replaced, if this one waits for it.
+    // Diverged copies reconnect once the old one is replaced, if this node is waiting for a
+    // connection.
     const mayConnect = !isSplit || disk.current.join() === self;
     const isIdle = isStandAlone ? mayConnect && (!isFrozen || isForgotten) : isForgotten;
     if (!isIdle && !isReplaced) return void this.#idle.delete(name);
@@ -233,20 +245,23 @@ export class CopyDecisions<Question extends CopyQuestion> {
       yield { step: "command", name, verb: "secondary" };
       if (isStandAlone && !isSplit) yield { step: "command", name, verb: "connect" };
       if (commands !== 1) return;
-      const text = `writes on ${self} stand still, because ${disk.current.join()} has gone on ` +
-        `without it; start ${self} again, or end what uses the disk there`;
+      const text = `writes on ${self} are blocked because ${disk.current.join()} has continued ` +
+        `without it; restart ${self}, or stop whatever is using the disk there`;
       return void (yield { step: "report", name, code: "storage.writer-replaced", text });
     }
     yield { step: "command", name, verb: isStandAlone ? "connect" : "disconnect" };
   }
 
-  /** Says once that the copies go apart: only somebody who overrules pentad can do that. */
+  /**
+   * Reports once that the copies are diverging, which happens only if an administrator overrides
+   * pentad.
+   */
   *#report(name: string, { state, disk }: Shown): CopyDecision<Question> {
     const { self } = this.#node;
     const why = isOverruled(disk, self, state)
-      ? `${self} writes to an old copy, because somebody has overruled pentad`
+      ? `${self} is writing to an old copy because an administrator has overridden pentad`
       : state.isSplit
-      ? "each copy has writes that the other one lacks, so they stay apart"
+      ? "each copy has writes that the other one lacks, so they stay disconnected"
       : null;
     if (why === null) return void this.#split.delete(name);
     if (this.#split.has(name)) return;
@@ -255,15 +270,15 @@ export class CopyDecisions<Question extends CopyQuestion> {
   }
 }
 
-/** What DRBD shows of a disk, and the record. */
+/** A disk's DRBD state and its record. */
 interface Shown {
   readonly state: DrbdState;
   readonly disk: ReplicatedDisk;
 }
 
 /**
- * True if a person has put the old copy of this node to use, and DRBD still refuses it. The newer copy
- * is kept from use until it has been overwritten, so the two cannot both be written to.
+ * True if an administrator has chosen to use this node's old copy, but DRBD still refuses it. The
+ * newer copy cannot be used until it has been overwritten, so the two cannot both be written to.
  */
 function needsForce(
   { current, rejected }: ReplicatedDisk,

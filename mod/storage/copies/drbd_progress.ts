@@ -1,12 +1,12 @@
 /**
- * How far DRBD is with copying or comparing blocks, from `drbdsetup status --statistics`
- * (drbdsetup(8)), which is the same for the versions 8.4 and 9. Pure.
+ * DRBD's progress in copying or comparing blocks, from `drbdsetup status --statistics`
+ * (drbdsetup(8)), which is the same in versions 8.4 and 9. Pure.
  *
  * @module
  */
 const KIB = 1024;
 
-/** Something that DRBD does with all blocks, or with those that differ. */
+/** The progress of a DRBD operation on all blocks, or on those that differ. */
 export interface DrbdProgress {
   readonly doing: "copying" | "comparing";
   /** Between 0 and 100. */
@@ -32,7 +32,10 @@ export function differing(text: string): number {
   return KIB * Number(/ out-of-sync:(\d+)/.exec(text)?.[1] ?? 0);
 }
 
-/** Estimates the milliseconds until 100 %, from two moments; null if nothing has moved between them. */
+/**
+ * Estimates the milliseconds until 100 %, from two samples; null if there was no progress between
+ * them.
+ */
 export function timeLeft(
   first: { readonly at: number; readonly percent: number },
   now: { readonly at: number; readonly percent: number },

@@ -1,6 +1,6 @@
 /**
- * Follows the state of all DRBD resources of this host by the output of `drbdsetup events2`
- * (drbdsetup(8)), which is the same for the versions 8.4 and 9. Pure.
+ * Tracks the state of all DRBD resources on this host from the output of `drbdsetup events2`
+ * (drbdsetup(8)), which is the same in versions 8.4 and 9. Pure.
  *
  * @module
  */
@@ -11,13 +11,13 @@ import type { CopyView } from "./judge.ts";
 export interface DrbdState extends CopyView {
   /** True if this node may write to the disk. */
   readonly isPrimary: boolean;
-  /** Number of its device; null while it has none. */
+  /** The minor number of the resource's device; null while it has no device. */
   readonly minor: number | null;
-  /** True if the two nodes are connected, whatever they do with the copies. */
+  /** True if the two nodes are connected, whatever the state of the copies. */
   readonly isReached: boolean;
   /** True while this node is the writer, and DRBD holds back all its writes. */
   readonly isFrozen: boolean;
-  /** True if DRBD has given up the connection, and begins again only on command. */
+  /** True if DRBD has dropped the connection, and reconnects only when told to. */
   readonly isStandAlone: boolean;
   /** True if each copy has writes that the other one lacks, so DRBD refuses to connect them. */
   readonly isSplit: boolean;
@@ -28,14 +28,14 @@ type Fields = Readonly<Record<string, string>>;
 /** The fields of the objects that a resource consists of: itself, device, connection, peer device. */
 type Objects = ReadonlyMap<string, Fields>;
 
-/** Stands among the objects of a resource whose copies have gone apart. */
+/** A marker among the objects of a resource whose copies have diverged. */
 const SPLIT = "split-brain";
 
 export class DrbdStates {
   readonly #resources = new Map<string, Objects>();
   readonly #comparisons = new Map<string, ComparisonCounts>();
 
-  /** Takes one line; returns the name of the resource that it is about, or null. */
+  /** Processes one line; returns the name of the resource that it is about, or null. */
   take(line: string): string | null {
     const [event, object, ...words] = line.trim().split(" ");
     const fields = Object.fromEntries(words.map((word) => {
@@ -45,7 +45,7 @@ export class DrbdStates {
     const { name } = fields;
     if (name === undefined || object === undefined) return null;
     const before = this.#resources.get(name) ?? new Map<string, Fields>();
-    // These lines report that a handler was called, and what it answered.
+    // These lines report that a handler was called, and what it returned.
     if (object === "helper") {
       if (event !== "call" || fields.helper !== "split-brain") return null;
       this.#resources.set(name, new Map([...before, [SPLIT, fields]]));
@@ -69,7 +69,7 @@ export class DrbdStates {
     return name;
   }
 
-  /** Null if this host has no such resource, or not yet. */
+  /** Returns the state of a resource; null if it does not exist on this host yet. */
   of(name: string): DrbdState | null {
     const objects = this.#resources.get(name);
     if (objects === undefined) return null;
@@ -89,7 +89,7 @@ export class DrbdStates {
     };
   }
 
-  /** How this host's comparisons of a resource have ended so far. */
+  /** Counts of a resource's completed and interrupted comparisons on this host. */
   comparisonsOf(name: string): ComparisonCounts {
     return this.#comparisons.get(name) ?? { completed: 0, interrupted: 0 };
   }
@@ -99,7 +99,7 @@ export class DrbdStates {
     return [...this.#resources.keys()].find((name) => this.of(name)?.minor === minor) ?? null;
   }
 
-  /** Counts what a change of the replication state means for a comparison. */
+  /** Updates the comparison counts after a change in the replication state. */
   #count(name: string, from: string | undefined, to: string | undefined): void {
     const { completed, interrupted } = this.comparisonsOf(name);
     if (from === "VerifyS" && to === "Established") {

@@ -1,23 +1,23 @@
 /**
  * Decides which of the two copies of a replicated disk may be used without the other one. Pure.
  *
- * The rule: a copy goes on alone only after a majority has recorded that the other one is old, and it
- * is put to use only if the record says that it is current. DRBD asks before it does either, and holds
- * back all writes until it has an answer.
+ * The rule: a copy continues alone only after a majority has recorded that the other one is old,
+ * and it is promoted only if the record says that it is current. DRBD asks before it does either,
+ * and holds back all writes until it has an answer.
  *
  * @module
  */
 import type { DiskCopies } from "../../base/cluster/replicated_disk.ts";
 
 /**
- * What DRBD is told, as the exit status of its handler `fence-peer` (drbd.conf(5)). It would also go
- * on after 5, "the peer does not answer and is probably dead", which is how copies come to differ.
+ * Replies to DRBD, as exit statuses of its `fence-peer` handler (drbd.conf(5)). DRBD would also
+ * continue after 5, "the peer does not answer and is probably dead", which is how copies diverge.
  */
 export const ANSWERS = { goOn: 4, beOld: 6 } as const;
 export type CopyAnswer = typeof ANSWERS[keyof typeof ANSWERS];
 
 /**
- * An answer to DRBD, which it may get only once a majority has stored `first`; null if it must wait
+ * A reply to DRBD, to be sent only once a majority has stored `first`; null if DRBD must wait
  * for another record.
  */
 export interface Judgement<Copies, Answer> {
@@ -26,11 +26,12 @@ export interface Judgement<Copies, Answer> {
 }
 
 /**
- * Answers the DRBD of the node `self`, which has lost its peer and wants to write, or to become the
+ * Replies to DRBD on the node `self`, which has lost its peer and wants to write, or to become the
  * writer. A writer whose copy is old keeps waiting: if its peer comes back, nothing is lost.
  *
- * The record is stored anew even if it says already what it should. An earlier change, which named the
- * peer's copy current, may still be under way: it expects the version that this one replaces.
+ * The record is stored again even if it is already correct. This invalidates any earlier change
+ * that marks the peer's copy as current and is still in flight, because that change expects the
+ * previous version.
  */
 export function judgeAlone<Copies extends DiskCopies>(
   copies: Copies | null,
@@ -47,12 +48,12 @@ export function judgeAlone<Copies extends DiskCopies>(
 }
 
 /**
- * Answers pentad itself, before it makes the node `self` the writer. DRBD asks nobody while both nodes
- * are connected, and would allow it for a copy that is only just complete. If such a writer were left
- * alone by an orderly disconnect, and then died, neither copy could be used.
+ * Answers pentad itself, before it makes the node `self` the writer. DRBD calls no handler while
+ * both nodes are connected, and would promote a copy that has only just become complete. If such a
+ * writer were left alone by an orderly disconnect, and then died, neither copy could be used.
  *
- * Returns null if it must wait: the copies are equal, and the other node is about to record that. A
- * refusal would count as a failed start, and leave the disk without any node.
+ * Returns null if the promotion must wait: the copies are equal, and the other node is about to
+ * record that. A refusal would count as a failed start, and leave the disk with no node to run on.
  */
 export function judgePromotion(
   copies: DiskCopies | null,
@@ -65,19 +66,22 @@ export function judgePromotion(
 }
 
 /**
- * Answers the DRBD of the node `self`, which is about to overwrite the copy of `target` with the other
- * one. From the first block until the end that copy is of no use, and the writer goes on without a
- * question if it loses the target meanwhile. So the record names only the source before.
+ * Replies to DRBD on the node `self`, which is about to overwrite the copy of `target` with the
+ * other one. From the first block to the last, that copy is unusable, and the writer continues
+ * without asking if it loses the target in the meantime. So the record is first changed to name
+ * only the source.
  *
  * DRBD may overwrite a copy that is current: if both are equal except for writes that nobody
- * acknowledged, after the crash of a writer. The node that has it then gives its place away.
+ * acknowledged, after the crash of a writer. The node with that copy then yields its place in the
+ * record to the source.
  *
- * A copy that a person has given up is never the source. Its node connects it after a restart, before
- * it learns of that; any answer but `true` makes DRBD end the connection.
+ * A copy that an administrator has abandoned is never the source. After a restart, its node
+ * connects it before learning of that decision; any reply but `true` makes DRBD drop the
+ * connection.
  *
- * A source that is not current waits until the target has given its place away. The target never does
- * if its handler was killed, which DRBD takes for a yes. So a question that `isOverdue` is refused, and
- * both nodes ask again with the next connection.
+ * A source that is not current waits until the target has yielded its place. The target never does
+ * so if its handler was killed, which DRBD treats as a yes. So a request that `isOverdue` is
+ * refused, and both nodes ask again with the next connection.
  */
 export function judgeResync<Copies extends DiskCopies & { readonly rejected?: readonly string[] }>(
   copies: Copies | null,
@@ -101,9 +105,9 @@ function only<Copies extends DiskCopies>(copies: Copies, name: string, now: numb
   return { ...copies, current: [name], at: isNews ? now : copies.at };
 }
 
-/** The state of a disk as the DRBD of one node sees it, in DRBD's own words. */
+/** The state of a disk as DRBD on one node sees it, in DRBD's own terms. */
 export interface CopyView {
-  /** True if each write goes to both copies, and none of them is being overwritten. */
+  /** True if each write goes to both copies, and neither is being overwritten. */
   readonly isConnected: boolean;
   /** State of this node's copy, and of the peer's: `UpToDate`, `Inconsistent`, … */
   readonly own: string;
@@ -113,14 +117,14 @@ export interface CopyView {
 const CURRENT = "UpToDate";
 
 /**
- * Returns the record that follows from what DRBD on the node `self` sees; null if it stays.
+ * Returns the record that follows from what DRBD on the node `self` sees; null if it is unchanged.
  *
- * Only a node whose copy is current may name the other one current. After a resynchronization the
- * target says seconds too early that both copies are equal: if it loses its peer then, the peer writes
- * on without a question, because to it the target is still inconsistent.
+ * Only a node whose copy is current may mark the other copy as current. After a resynchronization,
+ * the target reports that both copies are equal a few seconds too early: if the connection is lost
+ * then, the peer keeps writing without asking, because it still considers the target inconsistent.
  *
- * One case remains in which neither copy may be used until a person decides: the writer dies in the
- * moment after its peer has left in an orderly way, before this is recorded.
+ * One case remains in which neither copy may be used until an administrator decides: the writer
+ * dies just after its peer has disconnected cleanly, before this is recorded.
  */
 export function copiesSeen<Copies extends DiskCopies>(
   copies: Copies,
@@ -130,8 +134,8 @@ export function copiesSeen<Copies extends DiskCopies>(
 ): Copies | null {
   const peer = copies.nodes.find((name) => name !== self);
   if (peer === undefined || !copies.current.includes(self)) return null;
-  // If the peer has left in an orderly way, it has marked its copy as old, and this node goes on
-  // without a question. DRBD says the same if somebody has used force here, whatever the peer does.
+  // If the peer disconnected cleanly, it marked its copy as old, and this node continues without
+  // asking. DRBD reports the same state after a forced promotion here, whatever the peer is doing.
   const isLeft = !isConnected && theirs === "Outdated";
   if (!isLeft && !isConnected) return null;
   const current = [
@@ -143,8 +147,8 @@ export function copiesSeen<Copies extends DiskCopies>(
 }
 
 /**
- * True if somebody has overruled pentad (`drbdadm primary --force`, `drbdadm resume-io`): this node
- * writes to a copy that is old.
+ * True if an administrator has overridden pentad (`drbdadm primary --force`, `drbdadm resume-io`):
+ * this node writes to a copy that is old.
  */
 export function isOverruled(
   copies: DiskCopies,

@@ -1,14 +1,14 @@
 /**
- * Decides what a node does next for a scheduled copy: the source makes snapshots, the others receive
- * them, and one of them takes over. Pure.
+ * Decides what a node does next for a scheduled copy: the source takes snapshots, the others
+ * receive them, and one of them takes over. Pure.
  *
- * Each decision rests on the newest record and on what is on this host at that moment, so a node that
- * was interrupted at any point simply decides again. Three rules keep data from being lost:
+ * Each decision is based on the newest record and on what is on this host at that moment, so a node
+ * that was interrupted at any point simply decides again. Three rules keep data from being lost:
  *
- * 1. A node may use its data only after a majority has stored the record anew at its request. That
- *    makes void every earlier change that is still under way, such as the takeover by another node.
+ * 1. A node may use its data only after a majority has stored the record again at its request. That
+ * invalidates every earlier change that is still in flight, such as a takeover by another node.
  * 2. The record names a snapshot only after the node has all of it, durably.
- * 3. What a node wrote and nobody took over is set aside, never used and never removed.
+ * 3. Data that no other node took over is set aside, and is never used or removed.
  *
  * @module
  */
@@ -36,15 +36,18 @@ export interface CopyScene {
   /** The complete snapshots on this host. */
   readonly snapshots: readonly SnapshotId[];
   /**
-   * `asked`: the resource's driver waits for the permission to start. `claimed`: and since it began to
-   * wait, a majority has stored the record at the request of this node.
+   * `asked`: the resource's driver is waiting for permission to start. `claimed`: in addition, a
+   * majority has stored the record at this node's request since the wait began.
    */
   readonly start: "none" | "asked" | "claimed";
 }
 
 /** What a node does next. */
 export type ScheduledStep =
-  /** Store this record if nobody has changed it. `claims`: so that the resource may start here. */
+  /**
+   * Store this record unless it has changed in the meantime. `claims`: the purpose is to let the
+   * resource start here.
+   */
   | {
     readonly step: "store";
     readonly next: ScheduledCopy;
@@ -55,31 +58,32 @@ export type ScheduledStep =
   | { readonly step: "answer"; readonly refusal: string | null }
   /** Make the data writable, or read-only. */
   | { readonly step: "open" | "close" }
-  /** Make the data from a snapshot. */
+  /** Restore the data from a snapshot. */
   | { readonly step: "restore"; readonly id: SnapshotId }
   /**
-   * Take the data away from the path; keep it unless it is known to be elsewhere. `covers`: snapshots
-   * of that data, which are not needed besides it.
+   * Move the data out of the path; keep it unless it is known to be elsewhere. `covers`: snapshots
+   * of that data, which it makes redundant.
    */
   | {
     readonly step: "set-aside";
     readonly keeps: boolean;
     readonly covers: readonly SnapshotId[];
   }
-  /** Keep a snapshot for people, because nobody has taken over what it contains. */
+  /** Keep a snapshot for the administrator, because no node has taken over its content. */
   | { readonly step: "keep"; readonly id: SnapshotId; readonly covers: readonly SnapshotId[] }
-  /** Make a snapshot, and then store {@link withTaken}. */
+  /** Take a snapshot, and then store {@link withTaken}. */
   | { readonly step: "take"; readonly id: SnapshotId; readonly isFinal: boolean }
   /**
-   * Receive this snapshot of the source, and then store {@link withReceived}. `bases`: those of this
-   * host, the newest first; the source sends only what has changed since one that it has, too.
+   * Receive this snapshot from the source, and then store {@link withReceived}. `bases`: this
+   * host's snapshots, newest first; the source sends only the changes since a snapshot that both
+   * have.
    */
   | {
     readonly step: "receive";
     readonly newest: HeldSnapshot;
     readonly bases: readonly SnapshotId[];
   }
-  /** Nothing is possible until somebody removes the cause. */
+  /** No progress is possible until an administrator fixes the cause. */
   | { readonly step: "fail"; readonly why: string };
 
 /** Returns what the node does next; null if there is nothing to do now. */
@@ -97,13 +101,13 @@ function nextOfSource(copy: ScheduledCopy, scene: CopyScene): ScheduledStep | nu
   const { self, now, runsOn, data, start } = scene;
   const own = copy.snapshots[self] ?? null;
   if (data === "none") {
-    // This node was interrupted while it took over.
+    // This node was interrupted while taking over.
     if (own !== null && own.id === copy.origin) return { step: "restore", id: own.id };
     const why = `"${copy.path}" is gone, although this node has the current data`;
     return { step: "fail", why };
   }
   if (copy.hasRun && runsOn !== null && runsOn !== self) {
-    // The resource has ended here before the cluster placed it there.
+    // The resource stopped here before the cluster placed it on the other node.
     if (copy.isFinal) return null;
     if (data === "writable") return { step: "close" };
     return { step: "take", id: freshId(copy, scene), isFinal: true };
@@ -112,7 +116,7 @@ function nextOfSource(copy: ScheduledCopy, scene: CopyScene): ScheduledStep | nu
   if (start === "asked") {
     return store({ ...opened, hasRun: true }, `${self} starts the resource`, true);
   }
-  if (copy.isFinal) return store(opened, `${self} goes on`);
+  if (copy.isFinal) return store(opened, `${self} continues as the source`);
   if (data === "read-only") return { step: "open" };
   if (start === "claimed") return { step: "answer", refusal: null };
   const isDue = own === null || own.id === copy.origin || now >= own.at + copy.everyMs ||
@@ -155,7 +159,7 @@ function judgeTakeover(copy: ScheduledCopy, { self, now, isSourceAlive }: CopySc
     if (isWhole || isAccepted || isPermitted) {
       const loss = isWhole
         ? "with all data"
-        : `without what ${source} wrote after a snapshot that is ${ageText(age)} old`;
+        : `from a snapshot that is ${ageText(age)} old, without later writes on ${source}`;
       return store(takenOver(copy, self, own.id, isWhole), `${self} takes over ${loss}`, true);
     }
   }
@@ -163,7 +167,7 @@ function judgeTakeover(copy: ScheduledCopy, { self, now, isSourceAlive }: CopySc
   return { step: "answer", refusal: refusalOf(copy, self, now, isSourceAlive) } as const;
 }
 
-/** Says why the node may not take over. */
+/** Explains why the node may not take over. */
 function refusalOf(
   copy: ScheduledCopy,
   self: string,
@@ -173,22 +177,24 @@ function refusalOf(
   const own = copy.snapshots[self] ?? null;
   if (isSourceAlive) return `${copy.source} has the data, so the resource must start there first`;
   if (own === null) return `${self} has no complete copy; only ${copy.source} has the data`;
-  return `the copy of ${self} is ${ageText(now - own.at)} old, and a loss of ` +
-    `${formatMillis(copy.maxLossMs)} is permitted; ${copy.source} has newer data`;
+  return `the copy on ${self} is ${ageText(now - own.at)} old, but the maximum data loss is ` +
+    `${formatMillis(copy.maxLossMs)}; ${copy.source} has newer data`;
 }
 
 function ageText(age: number): string {
   return age < 0 ? "an unknown time (the clock was set back)" : formatMillis(age);
 }
 
-/** The record after a node has taken over with its snapshot, and with all data if that `isWhole`. */
+/**
+ * The record after a node has taken over from its snapshot; `isWhole` means that no data was lost.
+ */
 function takenOver(
   copy: ScheduledCopy,
   source: string,
   origin: SnapshotId,
   isWhole: boolean,
 ): ScheduledCopy {
-  // A newer snapshot contains what nobody took over, so it must never be used.
+  // A newer snapshot contains data that no node took over, so it must never be used.
   const snapshots = Object.fromEntries(
     Object.entries(copy.snapshots).map(([node, held]) => {
       const isNewer = held !== null && compareSnapshots(held.id, origin) > 0;
@@ -201,8 +207,8 @@ function takenOver(
 }
 
 /**
- * True if the data of this former source is exactly what its successor has taken over: it was closed,
- * and the snapshot that was made then is the one with which the successor began.
+ * True if the data of this former source is exactly what its successor has taken over: the data was
+ * made read-only, and the successor started from the snapshot taken at that point.
  */
 function isTakenOver({ origin, isWhole }: ScheduledCopy, { data, snapshots }: CopyScene): boolean {
   const last = snapshots.toSorted(compareSnapshots).at(-1);
@@ -210,8 +216,8 @@ function isTakenOver({ origin, isWhole }: ScheduledCopy, { data, snapshots }: Co
 }
 
 /**
- * The snapshots on this host, the oldest first, that were newer than the one with which another node
- * took over. Their source may be gone for good, and then nobody else has what they contain.
+ * The snapshots on this host, oldest first, that were newer than the snapshot that another node
+ * took over from. Their source may be gone for good, in which case no other node has their content.
  */
 function abandonedHere(copy: ScheduledCopy, { self, snapshots }: CopyScene): readonly SnapshotId[] {
   const own = copy.snapshots[self] ?? null;
@@ -222,8 +228,8 @@ function abandonedHere(copy: ScheduledCopy, { self, snapshots }: CopyScene): rea
 }
 
 /**
- * Returns the record with a snapshot that this node has made as the source; null if it is no longer
- * the source, or has a newer one.
+ * Returns the record with a snapshot that this node has taken as the source; null if it is no
+ * longer the source, or has a newer one.
  */
 export function withTaken(
   copy: ScheduledCopy,
@@ -235,8 +241,9 @@ export function withTaken(
 }
 
 /**
- * Returns the time of a received snapshot by this node's clock, so that clocks that differ do not
- * matter. `askedAt`: when this node asked for it. The source's clock only says how old it was then.
+ * Returns the time of a received snapshot by this node's clock, so that clock skew does not matter.
+ * `askedAt`: when this node asked for it. The source's clock is used only for the snapshot's age at
+ * that time.
  */
 export function timeHere(
   { askedAt, sourceNow, takenAt }: {
@@ -259,7 +266,7 @@ export function withReceived(
     : withSnapshot(copy, self, held);
 }
 
-/** True if a snapshot is of the present source, and newer than the one that the node had. */
+/** True if a snapshot comes from the current source, and newer than the one that the node had. */
 function isNewer(copy: ScheduledCopy, self: string, id: SnapshotId): boolean {
   const own = copy.snapshots[self] ?? null;
   return partsOf(id).term === copy.term && (own === null || compareSnapshots(id, own.id) > 0);
@@ -270,9 +277,10 @@ function withSnapshot(copy: ScheduledCopy, node: string, held: HeldSnapshot | nu
 }
 
 /**
- * Returns the snapshots on this host that nobody needs. One that the record names is the last state of
- * a node, or the base for what that node receives next. One that is newer than the recorded snapshot of
- * this node may still be recorded: perhaps only the answer was lost.
+ * Returns the snapshots on this host that can be deleted. A snapshot named in the copy's record is
+ * kept, because it is a node's latest state or the base of that node's next transfer. So is a
+ * snapshot newer than this node's recorded one: it may still be recorded, if only the reply was
+ * lost.
  */
 export function dispensable(
   { origin, snapshots }: ScheduledCopy,

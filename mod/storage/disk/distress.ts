@@ -1,7 +1,8 @@
 /**
- * Distress messages: when the lease of a node runs short, it leaves its newest trouble on the shared
- * disks, because it may never get to tell the others. They read it once the node has been silent for
- * so long that nothing more can follow. After its return, the node itself reads and removes it.
+ * Distress messages: when the lease of a node runs short, it writes its latest problem to the
+ * shared disks, because it may never get to tell the others. They read the message once the node
+ * has been silent for so long that nothing more can follow. After its return, the node itself reads
+ * and removes it.
  *
  * These calls never delay a pulse, a claim of the witness vote or the renewal of a lease: each is a
  * single call, made only while the disk has nothing else to do, and only if the last pulse cycle was so
@@ -27,12 +28,12 @@ import type { Lun } from "./lun.ts";
 /** What this node has done on one disk. */
 interface DiskState {
   isBusy: boolean;
-  /** True once the message of an earlier incarnation of this node was looked for. */
+  /** True once the disk has been checked for a message from an earlier incarnation of this node. */
   hasRead: boolean;
-  /** The newest words that were written there, and when. */
+  /** The latest message that was written to the disk, and when. */
   written: Uint8Array | null;
   writtenAt: Instant;
-  /** The silent nodes whose message was looked for. */
+  /** The silent nodes whose messages this node has already checked for. */
   readonly heard: Set<NodeId>;
 }
 
@@ -42,10 +43,10 @@ export class DistressMessages {
   readonly #procedures: Procedures;
   /** Null until the daemon has asked for distress messages. */
   #words: Uint8Array | null = null;
-  /** A node that has just started has no lease, and is in no distress. */
+  /** A node that has just started has no lease, but is not in distress. */
   #hadLease = false;
   readonly #disks = new Map<string, DiskState>();
-  /** Since when each node is silent; a node that is heard is missing. */
+  /** When each silent node went silent; other nodes have no entry. */
   readonly #silent = new Map<NodeId, Instant>();
 
   constructor(context: StorageContext, procedures: Procedures) {
@@ -53,7 +54,7 @@ export class DistressMessages {
     this.#procedures = procedures;
   }
 
-  /** Keeps the newest trouble of this node, in case that its lease runs short. */
+  /** Remembers this node's latest problem, in case its lease runs short. */
   keep(words: Uint8Array): void {
     if (words.length <= DISTRESS_BYTES_MAX) this.#words = words;
   }
@@ -66,7 +67,7 @@ export class DistressMessages {
     }
   }
 
-  /** Starts what is due on each disk that has time for it. */
+  /** Starts any call that is due on each disk that has time for it. */
   tick(luns: readonly Lun[], witness: { readonly isRacing: boolean }): void {
     if (this.#words === null) return;
     this.#hadLease ||= this.#context.content.guardMarginMs > 0;
@@ -101,7 +102,7 @@ export class DistressMessages {
     for (const [node, since] of this.#silent) {
       // Until its lease ends, the node may still write.
       const isOver = after(since, leaseMs - deadMs + beatMs) <= this.#context.now();
-      // A message of an incarnation before that of its newest pulse is no news.
+      // A message is stale if it comes from an earlier incarnation than the node's newest pulse.
       const boot = lun.pulse.seen().get(node)?.slot.boot;
       if (!isOver || boot === undefined || disk.heard.has(node)) continue;
       disk.heard.add(node);
@@ -110,7 +111,7 @@ export class DistressMessages {
     return null;
   }
 
-  /** True if this node has news, and its lease runs short. */
+  /** True if this node has a new message, and its lease is running short. */
   #mustWrite({ written, writtenAt }: DiskState): boolean {
     const { timing: { beatMs }, livesByVote } = this.#context;
     const hasNews = this.#words !== written && this.#words?.length !== 0;
@@ -120,8 +121,8 @@ export class DistressMessages {
 
   /**
    * True if less than a third of the lease is left. Between two voters, the tie-break begins before
-   * that, and removes the loser from the disk. So there, the words are left two heartbeat intervals
-   * earlier, but neither in the tie-break nor just before it.
+   * that, and removes the loser from the disk. In that case, the message is written two heartbeat
+   * intervals earlier, but never during or just before the tie-break.
    */
   #isShort(): boolean {
     const { content: { guardMarginMs: leftMs }, timing: { leaseMs, deadMs, beatMs }, inTieBreak } =
@@ -155,7 +156,10 @@ export class DistressMessages {
     if (found.found === "ok" && found.value.boot === boot) this.#tell(lun, node, found.value.words);
   }
 
-  /** Reads what an earlier incarnation of this node has left, and removes it, so that it is told once. */
+  /**
+   * Reads the message that an earlier incarnation of this node left, and removes it so that it is
+   * reported only once.
+   */
   *#readOwn(lun: Lun, uuid: string, disk: DiskState): Procedure<void> {
     const { self, boot } = this.#context;
     const offset = distressOffset(self);
@@ -170,7 +174,10 @@ export class DistressMessages {
 
   #tell({ path, isWitness }: Lun, node: NodeId, words: Uint8Array): void {
     const place = isWitness ? "witness" : "disk";
-    this.#context.say(`last words: those of ${this.#context.name(node)} read from ${path}`, null);
+    this.#context.say(
+      `last words: read the message from ${this.#context.name(node)} on ${path}`,
+      null,
+    );
     this.#context.tell({ fact: "storage.distress", node, place, words });
   }
 }

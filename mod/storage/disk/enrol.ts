@@ -122,7 +122,7 @@ export interface EnrolOptions {
   readonly old: string | null;
   /**
    * True if nothing ran here at some moment since `old` was last seen: the removal of that key then
-   * does not concern what runs now.
+   * does not affect the resources that are running now.
    */
   readonly outlived: boolean;
   /** Why the key `old` is missing; null if that is not known yet. */
@@ -324,7 +324,7 @@ function* absenceOf(
   if (gone !== null) return gone;
   if (old !== null) {
     if (isLossOfAll(before, first, { recent: false, own: old })) return "forgotten";
-    // Look again a beat later: a key that is being replaced is missing for a moment.
+    // Check again a beat later: a key that is being replaced is missing for a moment.
     yield { call: "pause", ms: context.timing.beatMs };
     const again = yield* readReservations();
     if (!isState(again)) return null;
@@ -371,7 +371,7 @@ export function* holdReservation(key: string): Procedure<Enrolment> {
     if (!isState(state)) return failed(failureText(state));
   }
   if (!state.keys.includes(key)) {
-    return failed("this node's registration key disappeared while it reserved the disk");
+    return failed("this node's registration key disappeared while it was reserving the disk");
   }
   if (state.holder === null) return failed("this node could not reserve the disk");
   if (!isReserved(state)) {
@@ -389,7 +389,7 @@ function failed(why: string): { readonly end: "failed"; readonly why: string } {
 /** Number of heartbeat intervals after which a failed disk is opened again. */
 export const REOPEN_BEATS = 5;
 
-/** Returns when to open a disk again that failed at `since`. */
+/** Returns when to reopen a disk that failed at `since`. */
 export function reopenAt(context: StorageContext, since = context.now()): Instant {
   return after(since, REOPEN_BEATS * context.timing.beatMs);
 }

@@ -1,7 +1,7 @@
 /**
  * Clears the pulse slots of former members on a witness that is not a disk. Such a witness stores a
- * limited number of blocks, and node ids are never reused, so the slots of all nodes that ever were
- * members would fill it in time.
+ * limited number of blocks, and node ids are never reused, so the slots of all nodes that were ever
+ * members would eventually fill it.
  *
  * @module
  */
@@ -26,7 +26,7 @@ function formerMembers({ members }: ClusterSpec): NodeId[] {
 
 /**
  * Clears the slots, which no member reads any more. If a call fails, the next pulse cycle notices and
- * reports it, so this just ends.
+ * reports it, so this procedure just returns.
  */
 export function* clearFormerSlots(spec: ClusterSpec): Procedure<void> {
   for (const { offset, length, nodes } of slotRanges(formerMembers(spec))) {

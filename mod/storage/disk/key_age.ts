@@ -2,7 +2,7 @@
 import { type Instant, NEVER } from "../../base/time.ts";
 import type { StorageContext } from "../context.ts";
 
-/** Stores the time from which our key has been registered on a disk without a break. */
+/** Records the start of our key's uninterrupted registration on a disk. */
 export class Kept {
   #at: Instant = NEVER;
   /** True if the key is older than everything that runs here. */
@@ -19,8 +19,8 @@ export class Kept {
   /**
    * Called when this daemon registered a key on a disk where it had none; `seenAt` is when its
    * previous key was last seen there. If the target had lost its registrations, the new key counts
-   * as older than what runs here if the previous one did and the other nodes heard us throughout,
-   * because then none of them declared us dead.
+   * as older than this node's resources if the previous key did and the other nodes heard from us
+   * throughout, because then none of them declared us dead.
    */
   begin(
     end: { readonly antedates: boolean; readonly forgot: boolean },

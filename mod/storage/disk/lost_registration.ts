@@ -7,7 +7,7 @@
 /** Number of consecutive reads that must put our registration in doubt before it counts as gone. */
 export const DOUBTS_MAX = 2;
 
-/** What a read showed that put our registration in doubt. */
+/** The result of a read that put our registration in doubt. */
 export interface Miss {
   /** True if the target lost all registrations. */
   readonly forgotten: boolean;
@@ -21,7 +21,7 @@ export class Doubt {
   #forgotten = false;
   #refused = false;
 
-  /** True if the last read found our registration in order. */
+  /** True if the last read found our registration intact. */
   get none(): boolean {
     return this.#looks === 0;
   }
@@ -52,7 +52,7 @@ export class Doubt {
     return ++this.#looks >= DOUBTS_MAX;
   }
 
-  /** Called when our registration is in order, or when the disk is opened again. */
+  /** Called when our registration is intact, or when the disk is opened again. */
   clear(): void {
     this.#looks = 0;
     this.#forgotten = this.#refused = false;

@@ -58,7 +58,7 @@ export interface LunListener {
    * registration of that node.
    */
   onEjected(lun: Lun, raced: boolean): void;
-  /** True if the witness disks show that no other node took over what runs here. */
+  /** True if the witness disks show that no other node took over this node's resources. */
   isKept(lostAt: Instant): boolean;
   /** Called for each valid slot of another node that was read. */
   onSlot(slot: PulseSlot): void;
@@ -311,7 +311,7 @@ export class Lun {
     this.#aborts = (yield* this.#test.run(this.#context, key)) ?? this.#aborts;
   }
 
-  /** Makes the next pulse cycle due at once, because there is something new to write. */
+  /** Makes the next pulse cycle due immediately, because there is something new to write. */
   hurry(): void {
     if (this.#doubt.none) this.#due = earliest(this.#due, this.#context.now());
   }
@@ -378,7 +378,7 @@ export class Lun {
     if (opening.end === "failed") return this.#fail(opening.why);
     const { uuid, group } = opening.label;
     if (this.#listener.isDuplicate(this, uuid)) {
-      return this.#fail("the settings contain this disk twice");
+      return this.#fail("this disk is listed twice in the settings");
     }
     if (this.#uuid !== null && this.#uuid !== uuid) {
       this.#key = null;
@@ -510,7 +510,7 @@ export class Lun {
    * disk registers every path that exists now.
    */
   #reopen(): void {
-    this.#fail("the disk refuses this node's writes, although its key is registered");
+    this.#fail("the disk rejects this node's writes even though its key is registered");
     this.#due = latest(this.#context.now(), reopenAt(this.#context, this.#openedAt));
   }
 

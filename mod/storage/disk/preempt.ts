@@ -1,8 +1,8 @@
 /**
  * Removes a registration, on targets with and without PREEMPT AND ABORT. That command removes the
  * victim's registration and aborts its pending commands. A target that lacks it only removes the
- * registration: writes that it accepted earlier may still reach the disk, and no command tells when
- * the last one has.
+ * registration: writes that it accepted earlier may still reach the disk, and no command reveals
+ * when the last one has.
  *
  * @module
  */
@@ -42,7 +42,7 @@ export type Ejection =
 export class PendingAborts {
   readonly #context: StorageContext;
   readonly #isWitness: () => boolean;
-  /** When each command was given up, by the victim's key. */
+  /** When this node gave up on each command, by the victim's key. */
   readonly #since = new Map<string, Instant>();
 
   /**
@@ -73,7 +73,7 @@ export class PendingAborts {
 
 /**
  * The reservation types to preempt with, in turn, until the victim's key is gone. When asked to
- * preempt the holder of the reservation, the NVMe target of Linux only changes the reservation's
+ * preempt the holder of the reservation, the Linux NVMe target only changes the reservation's
  * type and removes no registration. Once all registrants hold the reservation, the next PREEMPT
  * removes the victim.
  */

@@ -15,7 +15,10 @@ import type { LastWords, StorageFact } from "../../streams.ts";
 import { BLOCK_BYTES } from "../layout/block.ts";
 import { type Echo, type Letter, PRESENCE, type PulseSlot, slotOffset } from "../layout/layout.ts";
 
-/** Number of own pulses whose issue time is remembered; an echo of an older one proves nothing. */
+/**
+ * Number of this node's pulses whose issue time is remembered; an echo of an older one proves
+ * nothing.
+ */
 export const ISSUES_MAX = 256;
 
 /** Maximum number of slots per read: adjacent slots are read together, up to 256 KiB. */

@@ -1,6 +1,6 @@
 /**
- * Tracks whether resources run on this node and whether its peers heard it recently. This decides
- * whether the node may register again on a disk that has lost its key.
+ * Tracks whether resources run on this node and whether its peers heard from it recently. This
+ * decides whether the node may register again on a disk that has lost its key.
  *
  * The danger: another node may have been told that this one can no longer write, and may have
  * started the same resources. If this node registered again, both could write. So it registers only
@@ -73,7 +73,7 @@ export class Standing {
   #votedUntil: Instant = EPOCH;
 
   /**
-   * True if no resource runs on this node. If a resource exited by itself, this also requires that
+   * True if no resource runs on this node. If a resource exited on its own, this also requires that
    * no other node can have taken it over in the meantime, because it is restarted here.
    */
   get idle(): boolean {
@@ -107,7 +107,7 @@ export class Standing {
     else if (this.#soundSince === NEVER) this.#soundSince = this.#soundAt;
   }
 
-  /** Called on `ha.clear`, and on `ha.empty` of this daemon: no process of a resource is left. */
+  /** Called on `ha.clear`, and on `ha.empty` of this daemon: no resource processes remain. */
   onEmpty(now: Instant): void {
     this.#cleared = true;
     this.#clearedAt = now;
@@ -153,8 +153,8 @@ export class Standing {
     if (!this.isSound(now, timing)) return false;
     if (absence !== "ejected") return true;
     // The node that removed the key did not win, or removed it before anything that runs here now
-    // was started. Either way, the removal does not concern what runs now, because no other node
-    // can have declared this one dead since.
+    // was started. Either way, the removal does not affect the resources that are running now,
+    // because no other node can have declared this one dead since.
     return kept || (this.#clearedAt >= lostAt && this.#unbroken);
   }
 
@@ -193,7 +193,8 @@ export function absenceReason(absence: Absence, disk: string): { detail: string;
     case "new":
       return {
         detail:
-          "this node will register as soon as no resource runs here, or the other nodes hear it",
+          "this node will register as soon as no resource runs here, or the other nodes hear " +
+          "from it",
         because: reason("storage.unfence-waits", { disk }),
       };
   }

@@ -30,7 +30,7 @@ import { isProtected, isReserved } from "../reservation_keys.ts";
 export const TEST_AGAIN_MS: Millis = 24 * 60 * 60 * 1000;
 /** Number of heartbeat intervals from registering on a disk to its first test. */
 export const TEST_FIRST_BEATS = 10;
-/** Number of heartbeat intervals before an incomplete test is repeated. */
+/** Number of heartbeat intervals before an incomplete test is retried. */
 const TEST_RETRY_BEATS = 50;
 
 const REFUSES = "it refuses writes from hosts that are not registered";
@@ -80,7 +80,7 @@ export class SelfTest {
     return this.#due;
   }
 
-  /** Called when the path leads to the disk `uuid`. Results of another disk do not apply to it. */
+  /** Called when the path leads to the disk `uuid`. Results for another disk do not apply to it. */
   recall(context: StorageContext, uuid: string): void {
     if (uuid === this.#uuid) return;
     this.#uuid = uuid;

@@ -72,7 +72,7 @@ export function closeBlock<T>(
   content: { readonly schema: Schema<T>; readonly value: T },
 ): Uint8Array {
   const body = encode(content.schema, content.value);
-  assert(body.length <= BODY_BYTES_MAX, "A body fits its block");
+  assert(body.length <= BODY_BYTES_MAX, "A body fits in its block");
   const header = new Writer(HEADER_BYTES).u32(MAGIC).u32(KINDS[kind]).u16(LAYOUT_VERSION)
     .u16(place.number);
   hex(16).write(header, place.uuid);
@@ -112,7 +112,7 @@ export function openBlock<T>(
   const kind = names.find((name) => KINDS[name] === number);
   const schema = kind === undefined ? undefined : layouts[kind];
   if (schema === undefined || owner !== place.number) {
-    return { found: "misdirected", why: `another block is where the ${names[0]} should be` };
+    return { found: "misdirected", why: `found a different block where the ${names[0]} should be` };
   }
   if (place.uuid !== null && uuid !== place.uuid) {
     return { found: "misdirected", why: `the block belongs to the disk ${uuid}` };

@@ -1,7 +1,7 @@
 /**
  * Decides whether a disk may be formatted, and builds the blocks that format it. The check looks
- * for the signatures of known formats in the first and last bytes of the disk. A signature tells
- * what data would be lost; a disk with unknown data is refused too.
+ * for the signatures of known formats in the first and last bytes of the disk. A signature
+ * identifies what data would be lost; a disk with unknown data is refused too.
  *
  * The offsets and magics are those of each format's on-disk headers, as listed in libblkid's
  * probers.
@@ -141,7 +141,7 @@ export interface FormatInput {
   /** When the disk is formatted, in seconds since 1970. */
   readonly wallSeconds: number;
   /**
-   * Uuids of the disks that decide the tie-break together with this one, and its own; empty if it
+   * Uuids of the disks that decide the tie-break together, including this one; empty if it
    * decides alone.
    */
   readonly group?: readonly string[];

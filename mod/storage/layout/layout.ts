@@ -4,7 +4,7 @@
  * ```text
  * block 0           label             owner of the disk, and the disks that decide together with it
  * block 1           witness register  the vote of the disk (streams.ts, WitnessRegister)
- * block 2 to 15     distress          the newest trouble of nodes whose lease ran short
+ * block 2 to 15     distress          the latest problem of nodes whose lease ran short
  * block 16 + n      pulse slot        written only by node n: its pulse, and its letters to others
  * ```
  *
@@ -31,10 +31,10 @@ import { BLOCK_BYTES, closeBlock, type Decoded, openBlock } from "./block.ts";
 
 export const LABEL_BLOCK = 0;
 export const REGISTER_BLOCK = 1;
-/** First block for distress messages. Versions that do not know them never use these blocks. */
+/** First block for distress messages. Versions that do not support them never use these blocks. */
 export const DISTRESS_BLOCK = 2;
 export const SLOT_BLOCK = 16;
-/** Maximum length of the words in a distress message. */
+/** Maximum length of the text in a distress message. */
 export const DISTRESS_BYTES_MAX = 3900;
 /** Highest node id with a pulse slot. */
 export const DISK_NODE_MAX = 1023;
@@ -76,7 +76,7 @@ export interface Letter {
   readonly to: NodeId;
   readonly boot: BootId;
   /**
-   * Number of pills that the writer has sent so far, this one included. It distinguishes pills of
+   * Number of pills that the writer has sent so far, this one included. It distinguishes pills from
    * one writer to the same daemon.
    */
   readonly seq: number;
@@ -104,12 +104,12 @@ export interface PulseSlot {
 }
 
 /**
- * The last words of a node whose lease runs short: what had gone wrong there. They are only for people,
- * and no decision depends on them.
+ * The last words of a node whose lease runs short: what had gone wrong there. They are
+ * informational only, and no decision depends on them.
  */
 export interface Distress {
   readonly boot: BootId;
-  /** Encrypted, because the disk or the witness may belong to somebody else. */
+  /** Encrypted, because the disk or the witness may belong to a third party. */
   readonly words: Uint8Array;
 }
 
@@ -258,7 +258,7 @@ export function decodePulse(
 
 /**
  * Byte offset of a node's distress message. Nodes whose ids differ by a multiple of the number of these
- * blocks share one, and the newest message stays.
+ * blocks share a block, and the newest message wins.
  */
 export function distressOffset(node: number): number {
   return (DISTRESS_BLOCK + node % (SLOT_BLOCK - DISTRESS_BLOCK)) * BLOCK_BYTES;

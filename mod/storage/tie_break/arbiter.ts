@@ -43,7 +43,7 @@ export const CLAIM_ROUNDS = 3;
 export interface Scales {
   readonly self: NodeId;
   readonly peer: NodeId;
-  /** The latest number of our disk locks that the peer is known to have received. */
+  /** The latest count of our disk locks that the peer is known to have received. */
   readonly ours: number;
   readonly theirs: number;
   /** True if this node already holds the witness vote. */
@@ -118,7 +118,7 @@ export type ClaimEnd =
   | { readonly end: "ejected"; readonly state: ReservationState }
   | { readonly end: "failed"; readonly why: string };
 
-/** The disk to claim, and whether to go on claiming it. */
+/** The disk to claim, and whether to keep claiming it. */
 export interface ClaimOptions {
   /** This node's key on the disk. */
   readonly key: string;
@@ -159,9 +159,9 @@ export function* claim(context: StorageContext, ask: ClaimOptions): Procedure<Cl
       return failed(`the key 0x${strangers[0]} does not belong to a member`);
     }
     const victims = [...former, ...[...others.values()].flat()];
-    // A node that is heard again must not lose its registration on yet another disk.
+    // A node that is heard from again must not lose its registration on yet another disk.
     if ((waited !== null || victims.length > 0) && !ask.wanted()) {
-      return failed("the other node is heard again");
+      return failed("the other node has been heard from again");
     }
     if (victims.length === 0) {
       if (isHolder(looked.state, key)) {

@@ -35,14 +35,14 @@ export type RaceEnd =
     readonly ballot: Ballot | null;
     readonly ejected: boolean;
   }
-  /** Another node was first on the disk of `seat`. */
+  /** Another node claimed the disk of `seat` first. */
   | { readonly end: "ejected"; readonly seat: Seat; readonly state: ReservationState }
   | { readonly end: "failed"; readonly why: string };
 
 /**
  * Claims the vote. `seats` are the witness disks that answer, in claim order. `epochs` returns a
  * number that is higher than the given one and that this daemon has not used before. `wanted`
- * returns false once the other node is heard again.
+ * returns false once the other node is heard from again.
  */
 export function* race(
   context: StorageContext,
@@ -103,7 +103,7 @@ function* readAll(seats: readonly Seat[]): Procedure<SeatRegister[]> {
 
 /** Explains, as a clause, why no majority is possible. */
 export function shortText(count: number, { order, needed }: Panel): string {
-  return `${count} of ${order.length} witness disks answer, ${needed} are needed`;
+  return `${count} of ${order.length} witness disks respond, but ${needed} are needed`;
 }
 
 function failed(why: string): { readonly end: "failed"; readonly why: string } {

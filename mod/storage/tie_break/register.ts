@@ -3,8 +3,8 @@
  *
  * If the disk supports it, a single command compares and writes. On other disks the registration
  * makes the two steps safe: if another node preempts this one in between, the target refuses the
- * write. Earlier writes of this node are waited for first. After a write that was accepted, a
- * second read confirms that it reached the disk. So this node writes only while it is registered,
+ * write. This node first waits for its earlier writes to complete. After a write that was accepted,
+ * a second read confirms that it reached the disk. So this node writes only while it is registered,
  * and a write counts only after both the registration and the content were seen again on a majority
  * of the disks. Any two majorities share a disk, so a node that reads one majority sees what was
  * written to another. The content with the higher ballot is newer; if the ballots are equal, the
@@ -47,7 +47,7 @@ export interface Seat {
   readonly pending: PendingAborts;
   /** The path of the disk, for messages. */
   readonly path: string;
-  /** True while this node still has the registration for which this seat was made. */
+  /** True while this node still has the registration that this seat was created for. */
   readonly stands: () => boolean;
 }
 
@@ -136,14 +136,14 @@ function* writeBlock(
   there: Uint8Array,
   bytes: Uint8Array,
 ): Procedure<string | null> {
-  if (!stands()) return "the registration of this node has changed";
+  if (!stands()) return "this node's registration has changed";
   let written = yield { call: "compare-and-write", offset: OFFSET, expect: there, bytes };
   if (isUnsupported(written)) {
-    // An earlier write of ours that got no answer may still be on its way, and would replace this
+    // An earlier write of ours that got no answer may still be in flight, and would replace this
     // one. It could name a node that lacks what was committed since.
     const drained = yield { call: "drain" };
     if (drained.result !== "done") return failureText(drained);
-    if (!stands()) return "the registration of this node has changed";
+    if (!stands()) return "this node's registration has changed";
     written = yield { call: "write", offset: OFFSET, bytes };
   }
   if (written.result !== "done") return failureText(written);

@@ -100,8 +100,9 @@ export class Witness {
 
   /**
    * True if a majority of the witness disks has held our key since `lostAt`, or since before
-   * anything that runs here was started, so that no other node can have taken over what runs here.
-   * That follows only if a takeover needs the witness vote, as it does between two voters.
+   * anything that runs here was started, so that no other node can have taken over this node's
+   * resources. That follows only if a takeover needs the witness vote, as it does between two
+   * voters.
    */
   isKept(lostAt: Instant): boolean {
     const panel = this.panel();
@@ -125,7 +126,8 @@ export class Witness {
   }
 
   /**
-   * Called when the heartbeat core reports a member's health; only that of the other voter matters.
+   * Called when the heartbeat core reports a member's health; only the other voter's health
+   * matters.
    */
   onMember(health: MemberHealth): void {
     if (health.node === partner(this.#context)) this.#context.calm = health.state === "online";
@@ -177,7 +179,7 @@ export class Witness {
 
   /**
    * Called when commits require both nodes again. This node keeps the vote until it hears the peer,
-   * because it would otherwise claim the vote again at once.
+   * because it would otherwise claim the vote again immediately.
    */
   onShared(): void {
     const peer = opponent(this.#context);
@@ -186,7 +188,7 @@ export class Witness {
 
   /**
    * Called when a pulse was written to this disk while this node was registered. Once a majority of
-   * the disks has such a pulse, the witness counts as having heard this node.
+   * the disks has such a pulse, the witness counts as having heard from this node.
    */
   onPulsed(lun: Lun, issuedAt: Instant): void {
     const { uuid } = lun;
@@ -352,7 +354,7 @@ export class Witness {
     this.#notBefore = after(this.#context.now(), this.#context.timing.beatMs);
     if (end.end === "failed") return this.#failed(end.why);
     if (end.end === "ejected") {
-      this.#failed("the other node was first");
+      this.#failed("the other node claimed the vote first");
       const lun = this.#lun(end.seat);
       if (lun?.has(end.seat.key) === true) return lun.ejected(end.state, { raced: true });
       // The loss of this registration was noticed before, and counted as the loss of a single disk.

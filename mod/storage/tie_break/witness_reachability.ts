@@ -2,8 +2,9 @@
  * Decides whether the witness has a vote. A witness that is not a disk has a vote while both voters
  * reach it. In a two-node cluster, an unreachable witness is worse than no witness: if one node
  * dies, the other has only one of three votes, and must stop its services too. Without a witness it
- * has one of two, and may keep what it runs. So a witness that one of the voters does not reach is
- * removed from the cluster spec, as an administrator would do, and is added again automatically.
+ * has one of two, and may keep its resources running. So a witness that one of the voters does not
+ * reach is removed from the cluster spec, as an administrator would do, and is added again
+ * automatically.
  *
  * @module
  */
@@ -27,11 +28,11 @@ const AGAIN_BEATS = 10;
  */
 export class Attendance {
   readonly #context: StorageContext;
-  /** The time from which both voters have heard each other on the network without a break. */
+  /** The start of the current unbroken period of network contact between the two voters. */
   #togetherSince: Instant = NEVER;
   /** When both voters last reached the witness, or when it moved. */
   #reachedAt: Instant = EPOCH;
-  /** The time from which both voters have reached the witness without a break. */
+  /** The start of the current unbroken period in which both voters have reached the witness. */
   #reachedSince: Instant = NEVER;
   /** When the witness last had its vote; `EPOCH` if never since its location was configured. */
   #votedAt: Instant = EPOCH;
@@ -63,11 +64,12 @@ export class Attendance {
     if (this.#togetherSince === NEVER) this.#togetherSince = now;
     const { spec, timing } = this.#context;
     const named = spec.witness?.disk ?? null;
-    // `home` is not the witness that counts: somebody restored an older location, for example.
+    // `home` is not the witness that counts: an administrator restored an older location, for
+    // example.
     const isOther = named !== null && home.uuid !== null && home.uuid !== named;
     this.#look(home, partner, isOther);
     // A shared disk that acts as the witness is left alone, because an administrator chose it. While
-    // this node has not reached a disk since its start, that disk may be the one.
+    // this node has not reached a disk since it started, that disk may be the witness.
     if (luns.some((lun) => lun !== home && named !== null && (lun.uuid ?? named) === named)) return;
     if (named !== null && !isOther) this.#votedAt = now;
     if (now < this.#notBefore) return;
@@ -86,7 +88,7 @@ export class Attendance {
     }
   }
 
-  /** `isOther`: the cluster spec names another witness, which nobody reaches. */
+  /** `isOther`: the cluster spec names another witness, which no node reaches. */
   #look(home: Lun, partner: NodeId, isOther: boolean): void {
     const now = this.#context.now();
     const seen = home.pulse.movedAt(partner);
@@ -99,8 +101,8 @@ export class Attendance {
   }
 
   /**
-   * True if the witness may have its vote. If it had one before, this takes a while: an
-   * administrator who sets another witness first takes the vote from this one.
+   * True if the witness may have its vote. If it had one before, there is a delay, because an
+   * administrator who is replacing the witness first removes this one's vote.
    */
   #isBack(): boolean {
     if (this.#reachedSince === NEVER) return false;

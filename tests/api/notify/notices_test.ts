@@ -166,11 +166,11 @@ Deno.test("readTargets() reads what people write, and names what is wrong", () =
   assert.deepEqual(script.command, ["page", "the one on call"]);
   for (
     const [wrong, why] of [
-      ["mail: a\n\tto nobody\n\tserver x\n", /"nobody" is not a mail address/],
+      ["mail: a\n\tto nobody\n\tserver x\n", /"nobody" is not an email address/],
       ["mail: a\n\tto a@b\n", /"server" is missing/],
       ["mail: a\n\tto a@b\n\tserver x:0\n", /HOST\[:PORT\]/],
       ["webhook: a\n\turl file:///etc/passwd\n", /must begin with http/],
-      ["webhook: a\n\turl https://x\n\tsecrte y\n", /"secrte" is unknown/],
+      ["webhook: a\n\turl https://x\n\tsecrte y\n", /"secrte" is not a valid key/],
       ["pager: a\n\tto b\n", /"pager" is not one of mail, webhook, script/],
     ] as const
   ) {

@@ -53,5 +53,5 @@ Deno.test("a target that could reach nobody is refused, and a failed test says w
   await put("script", { command: "false" });
   const failed = await ask("POST", `${HOOK}/test`);
   assert.deepEqual([failed.status, failed.body.code], [502, "notify.not-sent"]);
-  assert.match(failed.body.why, /false ended with 1/);
+  assert.match(failed.body.why, /false exited with 1/);
 });

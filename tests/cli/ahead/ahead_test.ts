@@ -53,14 +53,14 @@ Deno.test("ha stop, relocate and remove, and maintenance name what else stops be
     done(await cli([...add, "soft", "--resources", "exec:db,exec:log"]));
     node.document = { ...node.document, resources: running("db", "web", "log") };
     const stop = done(await cli(["ha", "stop", "exec:db"])).err;
-    assert.match(stop, /^exec:web stops first: rule "hard" says that it needs exec:db\n/);
+    assert.match(stop, /^exec:web stops first: rule "hard" makes it depend on exec:db\n/);
     assert.match(
       stop,
       /exec:log keeps running without exec:db, because rule "soft" is not strict\nwanted.*stop/,
     );
     done(await cli(["ha", "start", "exec:db"]));
     const move = done(await cli(["ha", "relocate", "exec:db", "nodeB"])).err;
-    assert.match(move, /^exec:web restarts too: [^\n]*\nrequested: "exec:db" moves to "nodeB"/);
+    assert.match(move, /^exec:web restarts too: [^\n]*\nrequested: "exec:db" will move to "nodeB"/);
     const stays = done(await cli(["ha", "relocate", "exec:db", "nodeA"])).err;
     assert.equal(stays, '"exec:db" is already on "nodeA": nothing moves\n');
     const [db, web, log] = node.document.resources;
@@ -71,7 +71,7 @@ Deno.test("ha stop, relocate and remove, and maintenance name what else stops be
     const removed = done(await cli(["ha", "remove", "exec:db"])).err;
     assert.match(
       removed,
-      /^exec:web stops first: .*to start it again, change the rule: pentad ha rules\n/,
+      /^exec:web stops first: .*to start it again, change the rule \(see pentad ha rules\)\n/,
     );
   });
 });
@@ -89,11 +89,11 @@ Deno.test("node maintenance off says what comes back at once, and --stay leaves 
     const back = done(await cli(off)).err;
     assert.match(
       back,
-      /^these resources return to "nodeB" at once, stopped and started again there: exec:web; .*--stay/,
+      /^these resources return to "nodeB" immediately, stopped and restarted there: exec:web; .*--stay/,
     );
     assert.match(
       done(await cli([...off, "--stay"])).err,
-      /^these resources were moved away from "nodeB", and do not return to it: exec:web/,
+      /^these resources were moved away from "nodeB", and will not return to it: exec:web/,
     );
     assert.equal(
       node.text("ha/crm_commands"),

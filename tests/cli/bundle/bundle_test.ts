@@ -144,7 +144,7 @@ Deno.test("a bundle from elsewhere answers what its daemon answered, and a damag
     const read = (...words: string[]) => cli(["--data", file, ...words]);
     const told = await read("explain");
     assert.match(told.out, /^because +nodeB is DOWN$/m);
-    assert.match(told.err, /is a support bundle that was made at 20/);
+    assert.match(told.err, /is a support bundle created at 20/);
     assert.match((await read("status")).out, /prod-a/);
     assert.match((await read("config", "ls")).err, /node\.offline/);
 

@@ -92,7 +92,7 @@ Deno.test("beside another cluster manager, the missing watchdog is no reason to 
   });
   const found = hostFindings(facts, MEANS).find(({ check }) => check === "watchdog");
   assert.match(found?.what ?? "", /^there is no watchdog \("corosync" is running/);
-  assert.match(found?.fix ?? "", /^once corosync has ended, pentad looks for one again/);
+  assert.match(found?.fix ?? "", /^once corosync has stopped, pentad checks for a watchdog again/);
 });
 
 Deno.test("each fault of a host is one finding with a remedy", () => {
@@ -194,7 +194,7 @@ Deno.test("a secret that others may read is a failure, with the command that end
   assert.deepEqual(ills(modes(0o640, 0o644)), ["fail modes", "fail modes"]);
   assert.deepEqual(ills(modes(0o600, 0o660)), ["fail modes"]);
   const [node] = hostFindings(modes(0o644, 0o640), MEANS).filter(({ check }) => check === "modes");
-  assert.equal(node?.fix, 'chmod 0600 "/state/node.json"');
+  assert.equal(node?.fix, 'run chmod 0600 "/state/node.json"');
   const facts = modes(0o600, 0o640);
   const foreign = facts.modes.map((each) => ({ ...each, owner: 1000 }));
   assert.equal(ills({ ...facts, modes: foreign }).length, 3);
@@ -354,7 +354,7 @@ Deno.test("a name that every host has is told, with how it is changed", () => {
     nameFindings("localhost", cluster)[0]?.fix
   );
   assert.deepEqual(fixes, [
-    'set "name" in the settings, then systemctl restart pentad',
-    "pentad node rename localhost NAME",
+    'set "name" in the settings, then run systemctl restart pentad',
+    "run pentad node rename localhost NAME",
   ]);
 });

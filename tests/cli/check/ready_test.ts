@@ -69,7 +69,7 @@ Deno.test("a reboot is well where the others have a majority and take over, and 
   const whats = found.map(({ what }) => what).join("\n");
   assert.match(whats, /without this node, 2 votes remain, and 2 are needed/);
   assert.match(whats, /exec:web moves to nodeB/);
-  assert.match(whats, /is the leader, and hands over/);
+  assert.match(whats, /is the leader, and will hand over/);
   assert.match(whats, /pentad node drain nodeA --reboot/);
 });
 

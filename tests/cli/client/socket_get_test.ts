@@ -34,12 +34,12 @@ Deno.test("a body in chunks is put together, and every answer that is cut off is
     assert.equal(text(answerOf(whole).bytes), parts.join(""));
     // The line after the last chunk has no content.
     for (let end = 0; end < whole.length - 2; end++) {
-      assert.throws(() => answerOf(whole.subarray(0, end)), /not complete$/);
+      assert.throws(() => answerOf(whole.subarray(0, end)), /is incomplete$/);
     }
   }));
   const short = bytes("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nab");
-  assert.throws(() => answerOf(short), /not complete$/);
-  assert.throws(() => answerOf(bytes("SSH-2.0-OpenSSH\r\n\r\n")), /no status line/);
+  assert.throws(() => answerOf(short), /is incomplete$/);
+  assert.throws(() => answerOf(bytes("SSH-2.0-OpenSSH\r\n\r\n")), /not an HTTP status line/);
 });
 
 Deno.test("the runtime's own server is understood, with a body in one piece and in many", async () => {

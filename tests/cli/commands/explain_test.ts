@@ -41,8 +41,8 @@ Deno.test("explain names the cause, what moved, how long it took, and what is wr
 
 Deno.test("explain says so if there was no trouble, and does not take a typo for that", async () => {
   await withDaemon(async ({ node, cli }) => {
-    assert.match(done(await cli(["explain"])).out, /recorded no trouble\nnow +all is well/);
-    assert.match(done(await cli(["explain", "nodeA"])).out, /no trouble with nodeA/);
+    assert.match(done(await cli(["explain"])).out, /recorded no incidents\nnow +all is well/);
+    assert.match(done(await cli(["explain", "nodeA"])).out, /no incidents with nodeA/);
     const typo = await cli(["explain", "nodeX"]);
     assert.equal(typo.code, 2);
     assert.match(typo.err, /did you mean "nodeA"/);
@@ -74,7 +74,7 @@ Deno.test("explain knows every code that pentad prints", async () => {
       done(await cli(["explain", "config.no-quorum"])).out,
       /fix +bring missing nodes/,
     );
-    assert.match(done(await cli(["explain", "ha.fence-wait"])).out, /<node> counts as dead/);
+    assert.match(done(await cli(["explain", "ha.fence-wait"])).out, /<node> is considered dead/);
   });
 });
 
@@ -89,7 +89,10 @@ Deno.test("explain CODE says what it means, its usual causes, what to do, and wh
       ...EVENTS.slice(1),
     ];
     const { out } = done(await cli(["explain", "heartbeat.silent"]));
-    assert.match(out, /^means +a node counts as DOWN.*\ncause +the host is off.*\n +fix +start/m);
+    assert.match(
+      out,
+      /^means +a node is considered DOWN.*\ncause +the host is off.*\n +fix +start/m,
+    );
     assert.match(out, /^last +2026.* nodeB: no heartbeat.*\nlast +2026.* nodeA: no heartbeat/m);
     assert.equal(out.match(/^last/gm)?.length, 3, "only the newest ones");
     const { means, causes, remedy, events } = json(
@@ -112,7 +115,7 @@ Deno.test("explain says why a resource is not on a node", async () => {
     node.put("ha/rules.cfg", rule);
     assert.match(
       await ask("nodeB"),
-      /^exec:web cannot run on nodeB: rule "home".*\n +fix +change that rule: pentad ha rules list/,
+      /^exec:web cannot run on nodeB: rule "home".*\n +fix +change that rule; see pentad ha rules list/,
     );
     node.put("ha/rules.cfg", "");
     node.put("ha/resources.cfg", "exec: web\n\tcommand x\n\tstate stopped\n");

@@ -176,7 +176,7 @@ Deno.test("a tree that holds the marker of an interrupted export is exported as 
   await withDirectory(async (root) => {
     const [own, next] = [entry(MARKER, "old"), entry(`${MARKER}~`, "older")];
     const cut = writeExport(stream({ ...HEAD, entries: 2 }, own, next), `${root}/cut`);
-    await refused(cut, "config.export-broken", /ends too early/);
+    await refused(cut, "config.export-broken", /is truncated/);
     assert.deepEqual(names(`${root}/cut`), [MARKER, `${MARKER}~`, `${MARKER}~~`]);
     await writeExport(stream({ ...HEAD, entries: 2 }, own, next, END), `${root}/whole`);
     assert.deepEqual(names(`${root}/whole`), [MARKER, `${MARKER}~`]);
@@ -188,8 +188,8 @@ Deno.test("an export that is cut, lengthened or no export is not taken for one",
   await withDirectory(async (root) => {
     const head = { ...HEAD, entries: 1 };
     const broken: [(Line | string)[], RegExp][] = [
-      [[head, entry("f", "1")], /ends too early/],
-      [[head], /ends too early/],
+      [[head, entry("f", "1")], /is truncated/],
+      [[head], /is truncated/],
       [[], /not a JSON object/],
       [[head, END], /0 entries instead of 1/],
       [[head, entry("f", "1"), END, entry("g", "1")], /data after the end/],

@@ -51,7 +51,7 @@ Deno.test("ha add, show, list and set of a group", async () => {
     refused(
       own,
       "ha.bad-group",
-      /"exec:b" is already in group:shop; take it out first: pentad ha set/,
+      /"exec:b" is already in group:shop; remove it first with pentad ha set/,
     );
     refused(await cli(["ha", "add", "group:x"]), "cli.usage", /needs --members/);
     refused(await cli(["ha", "add", "group:x", "--members", ","]), "ha.bad-group", /two members/);
@@ -71,7 +71,7 @@ Deno.test("ha add, show, list and set of a group", async () => {
     const list = done(await cli(["ha", "list"], HUMAN)).out;
     assert.match(
       list,
-      /\ngroup:shop +started ✓ +nodeA +started +all 3 members run *\n {2}exec:a +st/,
+      /\ngroup:shop +started ✓ +nodeA +started +all 3 members running *\n {2}exec:a +st/,
     );
     assert.match(list, /\n {2}exec:c .*\nexec:d /);
     const status = (await cli(["status"], HUMAN)).out;
@@ -80,15 +80,19 @@ Deno.test("ha add, show, list and set of a group", async () => {
     assert.match(plain, /\nexec:a\tstarted/, "scripts find each resource by its ID");
     show("a=started@nodeA b=error/started@nodeA c=stopped/started d=started@nodeB");
     const seen = done(await cli(["ha", "show", "group:shop"], HUMAN)).out;
-    assert.match(seen, /state +error[^]*reason +b is error[^]*members, in the order/);
+    assert.match(seen, /state +error[^]*reason +b is error[^]*members, in start order/);
     const document = json(await cli(["ha", "show", "group:shop", "--json"]));
     assert.deepEqual([document.id, document.state], ["group:shop", "error"]);
     refused(await cli(["ha", "show", "group:x"]), "ha.no-such-resource", /only group:shop/);
     assert.match(done(await cli(["ha", "log", "group:shop"])).out, /^exec:a\n[^]*\nexec:c\n/);
-    assert.match(done(await cli(["explain", "group:shop"])).out, /no trouble with group:shop/);
+    assert.match(done(await cli(["explain", "group:shop"])).out, /no incidents with group:shop/);
     refused(await cli(["ha", "set", "group:shop"]), "cli.usage", /nothing to change/);
     const both = ["--members", "exec:a,exec:b", "--add-members", "exec:d"];
-    refused(await cli(["ha", "set", "group:shop", ...both]), "ha.bad-group", /either all members/);
+    refused(
+      await cli(["ha", "set", "group:shop", ...both]),
+      "ha.bad-group",
+      /either the full member list/,
+    );
   });
 });
 
@@ -125,7 +129,7 @@ Deno.test("ha remove of a group stops it first, or keeps its members", async () 
     const early = await api.request("/v1/ha/groups/shop", { method: "DELETE" });
     assert.equal((await early.json()).code, "ha.group-runs");
     const kept = done(await cli(["ha", "remove", "group:shop", "--keep-members"]));
-    assert.match(kept.err, /dissolved; these resources stay: exec:a, exec:b/);
+    assert.match(kept.err, /dissolved; these resources remain: exec:a, exec:b/);
     assert.match(node.text("ha/resources.cfg"), /exec: a/);
     assert.doesNotMatch(node.text("ha/rules.cfg"), /group/);
     done(await cli(["ha", "add", "group:shop", "--members", "exec:a,exec:b"]));
@@ -135,7 +139,7 @@ Deno.test("ha remove of a group stops it first, or keeps its members", async () 
     show("a=stopped b=stopped c=started@nodeA d=started@nodeB");
     assert.match(
       done(await cli(["ha", "remove", "group:shop"])).err,
-      /and its members are removed/,
+      /and its members were removed/,
     );
     assert.deepEqual(node.text("ha/resources.cfg").match(/exec: \w/g), ["exec: c", "exec: d"]);
     assert.doesNotMatch(node.text("ha/rules.cfg"), /group/);
@@ -222,17 +226,17 @@ Deno.test("commands for groups are refused before anybody is asked", async () =>
 
 for (
   const [members, expected] of [
-    ["a=started@n1 b=started@n1", "started started n1: all 2 members run"],
-    ["a=stopped b=stopped", "stopped stopped null: 0 of 2 members run"],
-    ["a=started@n1 b=stopped", "started started n1: 1 of 2 members run"],
-    ["a=started@n1 b=started@n2", "relocate started null: its members run on n1 and n2"],
+    ["a=started@n1 b=started@n1", "started started n1: all 2 members running"],
+    ["a=stopped b=stopped", "stopped stopped null: 0 of 2 members running"],
+    ["a=started@n1 b=stopped", "started started n1: 1 of 2 members running"],
+    ["a=started@n1 b=started@n2", "relocate started null: its members are running on n1 and n2"],
     ["a=started/stopped@n1 b=stopped", "started stopped n1: a is started"],
     ["a=stopped/started b=error/started@n1", "error started null: b is error"],
     [
       "a=request_start/started@n1 b=stopped/started",
       "request_start started null: a is request_start",
     ],
-    ["a=stopped b=started/ignored@n1", "stopped stopped n1: 1 of 2 members run"],
+    ["a=stopped b=started/ignored@n1", "stopped stopped n1: 1 of 2 members running"],
   ] as const
 ) {
   Deno.test(`groupStatus(): ${members}`, () => {

@@ -15,7 +15,10 @@ Deno.test("ha start, stop and relocate order it; with --wait they see to its end
       node.document = { ...node.document, resources: [{ ...web, ...change }] };
     };
     const stop = done(await cli(["ha", "stop", "exec:web"]));
-    assert.match(stop.err, /wanted state of "exec:web" is now stopped; .*: pentad ha log exec:web/);
+    assert.match(
+      stop.err,
+      /wanted state of "exec:web" is now stopped; .* with pentad ha log exec:web/,
+    );
     assert.match(node.text("ha/resources.cfg"), /state stopped/);
     const late = await cli(["ha", "stop", "exec:web", "--wait", "1"]);
     assert.equal(late.code, 8, late.err);
@@ -37,7 +40,7 @@ Deno.test("ha start, stop and relocate order it; with --wait they see to its end
     assert.equal(failed.code, 1);
     assert.match(
       failed.err,
-      /"exec:web" is in the state error: it failed everywhere\n[^]*ha\.cannot-move/,
+      /"exec:web" is in state error: it failed everywhere\n[^]*ha\.cannot-move/,
     );
     const up = await cli(["ha", "set", "exec:web", "--comment", "x", "--wait", "9"]);
     assert.equal(up.code, 1);
@@ -59,7 +62,7 @@ Deno.test("ha start, stop and relocate order it; with --wait they see to its end
     done(await cli(["ha", "set", "exec:web", "--state", "started"]));
     node.put("ha/crm_commands", "");
     const mended = done(await cli(["ha", "set", "exec:web", "--command", "true"]));
-    assert.match(mended.err, /is changed, and is starting again/);
+    assert.match(mended.err, /was changed, and is starting again/);
     assert.equal(node.text("ha/crm_commands"), "retry exec:web\n");
     const { ha } = node.document;
     node.document = { ...node.document, ha: { ...node.document.ha, mode: "disarmed" } };
@@ -188,7 +191,7 @@ Deno.test("ha disarm and arm: what it means first, refused while something moves
     };
     const dry = await cli(["ha", "disarm", "--dry-run"]);
     assert.equal(dry.code, 10);
-    assert.match(dry.out, /1 resource keeps running without a lease and a watchdog/);
+    assert.match(dry.out, /1 resource keeps running without a lease or a watchdog/);
     assert.equal(node.text("ha/crm_commands"), "");
     assert.match(done(await cli(["ha", "disarm"])).err, /requested: 1 resource keeps running/);
     assert.equal(node.text("ha/crm_commands"), "disarm\n");
@@ -227,7 +230,7 @@ Deno.test("ha disarm and arm: what it means first, refused while something moves
     assert.match(status.out, /^prod-a {3}quorate .* {3}HA DISARMED {3}/);
     assert.match(
       status.out,
-      /! ha\.disarmed {2}HA is disarmed: nothing is started.*fix: pentad ha arm/,
+      /! ha\.disarmed {2}HA is disarmed: nothing is started.*fix: run pentad ha arm/,
     );
     set({ ha: { ...node.document.ha, mode: "arming", unguarded: ["nodeB"] } });
     const arming = await cli(["ha", "arm", "--wait", "1"]);
@@ -257,7 +260,7 @@ Deno.test("node drain --reboot orders it for this life, waits for the next one, 
     assert.ok(refused.err.includes("node.not-ok-to-stop"));
     const risk = ["--accept-risk", "not-ok-to-stop"];
     const ran = done(await cli(["node", "drain", "--all", "--reboot", ...risk, "--wait", "20"]));
-    assert.match(ran.err, /"nodeB" is back, and everything is running\n.*"nodeA" is emptied/s);
+    assert.match(ran.err, /"nodeB" is back, and everything is running\n.*"nodeA" will be drained/s);
     const lines = node.text("ha/crm_commands").trim().split("\n");
     assert.deepEqual(lines, ["reboot nodeB fedcba9876543210", "reboot nodeA 0123456789abcdef"]);
     node.meddle = null;
@@ -311,7 +314,7 @@ Deno.test("backAgain() waits until the node and all others hear each other", () 
     return { ...status, nodes: [self, { ...nodeB, touches: b }, nodeC] };
   };
   const ask = { name: "nodeB", boot: "old", before: trio(all, all) };
-  const waits = { now: '"nodeB" is back, but not in touch with nodeC yet' };
+  const waits = { now: '"nodeB" is back, but not in contact with nodeC yet' };
   assert.deepEqual(backAgain(trio(["nodeA", "nodeB"], all), ask), waits);
   assert.deepEqual(backAgain(trio(all, ["nodeA", "nodeC"]), ask), waits);
   assert.ok("done" in backAgain(trio(all, all), ask));

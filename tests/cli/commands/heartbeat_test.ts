@@ -19,13 +19,13 @@ function record(node: FakeNode, lates: readonly number[]): void {
 Deno.test("heartbeat timing --proven judges each profile", async () => {
   await withDaemon(async ({ node, cli }) => {
     const proven = (...more: string[]) => cli(["heartbeat", "timing", "--proven", ...more]);
-    assert.match(done(await proven()).out, /no heartbeats of other nodes are on record yet/);
+    assert.match(done(await proven()).out, /no heartbeats from other nodes have been recorded yet/);
     record(node, [700, 3, 12]);
     const all = done(await proven());
     assert.match(all.out, /^72 h 00 m .* 700 ms late, between this node and nodeB/);
     assert.match(all.out, /standard\t1 m 0 s\t5.0 s\tfewer than one in 24 h 02 m/);
     assert.match(all.out, /fast\t4.2 s\t1.0 s\tpossible: 1 close call, late by 500 ms or more/);
-    assert.match(all.err, /less than a week/);
+    assert.match(all.err, /shorter than a week/);
     assert.equal(json(await proven("--last", "2d", "--json")).fastest, "quiet");
   });
 });

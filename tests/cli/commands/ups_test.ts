@@ -14,7 +14,7 @@ Deno.test("ups reports what NUT says, and leaves out events that change nothing"
     assert.match(done(await cli(["ups", "ONLINE"])).err, /has mains power/);
     assert.equal(await power(), "");
     const none = await cli(["ups"]);
-    assert.match(none.err, /name the event: ONLINE, ONBATT/);
+    assert.match(none.err, /specify the event: ONLINE, ONBATT/);
     assert.equal(none.code, 2);
   });
 });

@@ -85,7 +85,7 @@ Deno.test("MariaDB, which waits for one follower, has two nodes", async () => {
     node.document = { ...node.document, nodes };
     const add = ["database", "add", "shop", "--agent", "heartbeat:mariadb", "--on"];
     const { err } = await cli([...add, "nodeA,nodeB,nodeC"]);
-    assert.ok(err.includes(CODES.unready) && err.includes("it can have 2 nodes"), err);
+    assert.ok(err.includes(CODES.unready) && err.includes("it is limited to 2 nodes"), err);
     assert.equal(stored(node), null);
   });
 });
@@ -96,7 +96,7 @@ Deno.test("two databases with the same files are refused where they share a node
     done(await cli(ADD));
     const other = ADD.map((word) => word === "shop" ? "other" : word);
     const { err } = await cli(other);
-    assert.ok(err.includes(CODES.folder) && err.includes('"ocf:shop" uses'), err);
+    assert.ok(err.includes(CODES.folder) && err.includes('"ocf:shop" also uses'), err);
     assert.equal(stored(node, "other"), null);
     const apart = ["rundir=/run/other", "config=/etc/redis/other.conf"];
     done(await cli([...other, "--param", ...apart]));
@@ -120,7 +120,7 @@ Deno.test("an old instance writes only after a loss was accepted", async () => {
     done(await cli(ADD));
     const moved = await cli(["ha", "switchover", "ocf:shop", "nodeB"]);
     assert.ok(
-      moved.err.includes(CODES.move) && moved.err.includes("lacks transactions"),
+      moved.err.includes(CODES.move) && moved.err.includes("is missing transactions"),
       moved.err,
     );
     const use = ["database", "use", "shop", "--on", "nodeB"];

@@ -54,14 +54,14 @@ Deno.test("newDisk() says what is wrong", () => {
     [PAIR, { from: ["a=/dev/sdb"] }, /each of two different nodes/],
     [PAIR, { size: "1G", on: "a,a" }, /two different nodes/],
     [PAIR, { from: ["a=/dev/sdb", "d=/dev/sdb"] }, /no node "d"/],
-    [PAIR, { from: ["sdb"] }, /how large/],
-    [PAIR, {}, /how large/],
-    [PAIR, { size: "big" }, /no size/],
-    [PAIR, { size: "0" }, /no size/],
-    [PAIR, { from: ["/dev/../etc/passwd"] }, /is no device/],
-    [PAIR, { from: ["/dev/sdb; reboot"] }, /is no device/],
-    [PAIR, { size: "1G", from: ["/srv/../etc"] }, /is no device/],
-    [PAIR, { size: "1G", from: ["/srv\n/disks"] }, /is no device/],
+    [PAIR, { from: ["sdb"] }, /specify the disk size/],
+    [PAIR, {}, /specify the disk size/],
+    [PAIR, { size: "big" }, /not a size/],
+    [PAIR, { size: "0" }, /not a size/],
+    [PAIR, { from: ["/dev/../etc/passwd"] }, /is not a device/],
+    [PAIR, { from: ["/dev/sdb; reboot"] }, /is not a device/],
+    [PAIR, { size: "1G", from: ["/srv/../etc"] }, /is not a device/],
+    [PAIR, { size: "1G", from: ["/srv\n/disks"] }, /is not a device/],
   ];
   for (const [nodes, request, why] of cases) {
     assert.throws(() => disk(nodes, request), why, JSON.stringify(request));

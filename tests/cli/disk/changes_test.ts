@@ -29,9 +29,15 @@ Deno.test("a copy that goes elsewhere is empty there, and counts as old at once"
 
 Deno.test("the only current copy goes nowhere", () => {
   const old = { ...DISK, current: ["b"] };
-  assert.throws(() => withCopyAt(old, { from: "b", node: "c", size: 1 }), /only b has all data/);
+  assert.throws(
+    () => withCopyAt(old, { from: "b", node: "c", size: 1 }),
+    /only b has all the data/,
+  );
   assert.throws(() => withCopyAt(DISK, { from: "c", node: "d", size: 1 }), /c has no copy/);
-  assert.throws(() => withCopyAt(DISK, { from: "b", node: "a", size: 1 }), /a has the other copy/);
+  assert.throws(
+    () => withCopyAt(DISK, { from: "b", node: "a", size: 1 }),
+    /a already has the other copy/,
+  );
 });
 
 /** Printed by `drbdadm dump-xml` of drbd-utils 9.22; `host`: the attributes of its hosts. */
@@ -67,14 +73,14 @@ Deno.test("a DRBD resource keeps its device, port and addresses", () => {
   assert.deepEqual([disk.minor, disk.port, disk.nodes], [0, 7788, ["b", "one"]]);
   assert.deepEqual(disk.addresses, { one: "192.0.2.1", b: "192.0.2.2" });
   assert.deepEqual([disk.current, disk.isNew], [["b", "one"], false]);
-  assert.match(String(adopted(found, members.slice(0, 1))), /two is no node of this cluster/);
+  assert.match(String(adopted(found, members.slice(0, 1))), /two is not a node of this cluster/);
 });
 
 Deno.test("parseResource() says why a resource cannot be taken over", () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ["", /does not describe/],
     [dump().replaceAll("r0", "r1"), /does not describe/],
-    [dump({ file: "/etc/drbd.conf" }), /stands in \/etc\/drbd.conf/],
+    [dump({ file: "/etc/drbd.conf" }), /is defined in \/etc\/drbd.conf/],
     [dump({ metadata: "/dev/vg0/meta" }), /metadata is on another device/],
     [dump({ more: '<volume vnr="1"></volume>' }), /more than one volume/],
     [dump().replace("</resource>", '<host name="three"></host></resource>'), /has 3 hosts/],

@@ -90,7 +90,7 @@ Deno.test("pentad disk grow, verify, use and replace change what the nodes read"
     change((disk) => ({ ...disk, size: 2 ** 30 }));
     done(await cli(["disk", "grow", "data", "+1G"]));
     assert.equal(stored().size, 2 ** 31);
-    assert.match((await cli(["disk", "grow", "data", "1G"])).err, /cannot become smaller/);
+    assert.match((await cli(["disk", "grow", "data", "1G"])).err, /cannot be shrunk/);
 
     assert.equal((await cli(["--wait", "1", "disk", "verify", "data"])).code, EXIT.timeout);
     assert.equal(stored().comparison?.ended, null, "the node that uses the disk compares");

@@ -68,7 +68,7 @@ function sent(copy: ScheduledCopy): ScheduledCopy {
 Deno.test("a scheduled copy is made once both nodes have the first snapshot", async () => {
   await withCopies(async ({ cli, node, said }) => {
     await addScheduled(cli, "shop", { ...REQUEST, dryRun: true });
-    assert.match(said.join(""), /nodeB will receive "\/srv\/shop" of nodeA every 15 m 0 s/);
+    assert.match(said.join(""), /nodeB will receive "\/srv\/shop" from nodeA every 15 m 0 s/);
     assert.equal(copyIn(node), null);
     answer(node, sent);
     await addScheduled(cli, "shop", REQUEST);
@@ -110,12 +110,12 @@ Deno.test("a loss is accepted only in words that say what it is", async () => {
     answer(node, sent);
     await addScheduled(cli, "shop", REQUEST);
     const why = await refused("storage.would-lose", use("nodeB", false));
-    assert.match(why, /^what nodeA wrote after \S+ \S+ \(40 m \d+ s ago\) would be lost/);
-    assert.match(why, /to lose nothing: pentad ha migrate disk:shop nodeB/);
+    assert.match(why, /^the data that nodeA wrote after \S+ \S+ \(40 m \d+ s ago\) would be lost/);
+    assert.match(why, /to avoid the loss, run pentad ha migrate disk:shop nodeB/);
     await refused("storage.no-snapshot", use("constructor", true));
     await use("nodeB", true);
     assert.deepEqual(copyIn(node)?.accepted, { node: "nodeB", id: "1-1" });
-    assert.match(said.join(""), /nodeB may go on without what nodeA wrote after/);
+    assert.match(said.join(""), /nodeB may continue without the data that nodeA wrote after/);
   });
 });
 
@@ -133,7 +133,7 @@ Deno.test("a scheduled copy is removed after its resource, and the data stays", 
     await removeScheduled(cli, "shop");
     assert.equal(copyIn(node), null);
     assert.doesNotMatch(new TextDecoder().decode(node.read("ha/rules.cfg") ?? undefined), /shop/);
-    assert.match(said.join(""), /stays, and the snapshots in "\/srv\/.pentad\/shop-\d+"/);
+    assert.match(said.join(""), /and the snapshots in "\/srv\/.pentad\/shop-\d+" are kept/);
   });
 });
 

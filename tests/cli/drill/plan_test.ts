@@ -86,7 +86,7 @@ Deno.test("within(): nothing moves from a node that is back before its death is 
   assert.equal(within(PLAN, 5000), PLAN);
   const short = within(PLAN, 4000);
   assert.deepEqual(short.moves, []);
-  assert.match(short.stays ?? "", /nodeB is back before its death is proven/);
+  assert.match(short.stays ?? "", /nodeB will be back before its death is proven/);
 });
 
 const AWAY: Away = { ms: 15_000, boot: "fedcba9876543210", restarts: true, resetMs: null };
@@ -128,8 +128,8 @@ Deno.test("Timeline: a takeover as promised", () => {
 Deno.test("Timeline: each thing that goes wrong has a remedy", () => {
   const said = (timeline: Timeline) => timeline.lessons().map(({ what }) => what).join("; ");
   const never = followed({}, [1300, silent], [900_000, silent]);
-  assert.match(said(never), /exec:web did not start on another node; nodeB is not back/);
-  assert.match(resultOf(never, never.lessons()), /^did not go as it should: exec:web/);
+  assert.match(said(never), /exec:web did not start on another node; nodeB has not come back/);
+  assert.match(resultOf(never, never.lessons()), /^did not go as expected: exec:web/);
   const slow = followed({}, [1300, silent], [30_000, takenOver], [40_000, restarted]);
   assert.match(said(slow), /the proof that nodeB is dead took 30\.0 s instead of 4\.2 s/);
   const quorum: Change = (status) => {

@@ -60,7 +60,7 @@ Deno.test("pentad drill says what would happen, and begins only with consent", a
       );
     }
     const broken = await cli(["drill", "cut", "nodeB", "--yes", "--check", "exit 1"]);
-    assert.match(broken.err, /the check fails already: exit 1/);
+    assert.match(broken.err, /the check is already failing: exit 1/);
     node.document = { ...three(), quorate: false };
     const unsafe = await cli(["drill", "cut", "nodeB", "--yes"]);
     assert.ok(unsafe.err.includes(CODES.unsafe), unsafe.err);
@@ -84,7 +84,7 @@ Deno.test("pentad drill takes the order back if the node does not know drills", 
     node.document = three();
     const { code, err } = await cli(["drill", "cut", "nodeB", "--yes", "--wait", "1"]);
     assert.equal(code, EXIT.failed);
-    assert.match(err, /a version that knows no drills never does[^]*ha\.drill-refused/);
+    assert.match(err, /its version may not support drills[^]*ha\.drill-refused/);
     assert.equal(node.read(DRILL_FILE), null);
   });
 });

@@ -115,13 +115,13 @@ Deno.test("adopt takes over the guests of Proxmox VE once its HA manager has los
     const run = (path: string, ...more: string[]) => cli(["adopt", path, ...more]);
     const waiting = await run(pve, "--wait", "1");
     assert.match(waiting.err, /ha-manager remove vm:100/);
-    assert.match(waiting.err, /Proxmox VE's HA manager still has vm:100/);
+    assert.match(waiting.err, /Proxmox VE's HA manager still manages vm:100/);
     assert.deepEqual([waiting.code, node.document.ha.mode], [8, "disarmed"]);
     Deno.writeTextFileSync(theirs, "");
     const { out } = done(await run(pve));
     assert.match(out, /vm:100\tnodeA/);
     assert.equal(node.document.ha.mode, "armed");
     Deno.writeTextFileSync(`${pve}/ha/manager_status`, '{ "form": 1, "nodes": {} }');
-    assert.match((await run(pve)).err, /is the tree of this cluster/);
+    assert.match((await run(pve)).err, /is this cluster's own tree/);
   });
 });

@@ -131,7 +131,7 @@ const SAMPLES: readonly Sample[] = [
     placement: { "ip:vip": null },
     says: {
       "no-2": "written: node-affinity no-2: resources ip:vip, nodes n1, strict 1",
-      "cli-ban": "written: part of the rule no-2; left over from a move by hand",
+      "cli-ban": "written: part of the rule no-2; left over from a manual move",
     },
   },
   {
@@ -200,7 +200,7 @@ const SAMPLES: readonly Sample[] = [
     placement: { "ip:rsc_ip": "hana1" },
     says: {
       rsc_HANA: "none: pentad promotes only databases",
-      "rsc_colocation col": "none: it is about msl_HANA, which is not imported",
+      "rsc_colocation col": "none: it refers to msl_HANA, which is not imported",
     },
   },
   {
@@ -232,7 +232,7 @@ const SAMPLES: readonly Sample[] = [
     says: {
       "pg (":
         "by hand: pentad database add pg --agent heartbeat:pgsqlms --on NODE,NODE --param pgdata=/srv/pg",
-      "drbd (": "by hand: pentad disk adopt r0",
+      "drbd (": "by hand: run pentad disk adopt r0",
       "fence-a":
         "by hand: pentad node fence-device add a --agent fence_ipmilan ip=192.0.2.101 username=admin " +
         "lanplus=1 --secrets",
@@ -322,7 +322,7 @@ Deno.test("a CIB is refused with the line that cannot be read", () => {
     ["<cib>\n<configuration>\n</cib>", /cib.xml line 2: Opening and ending tag mismatch/],
     ["<cib>\n<configuration", /cib.xml line 2: /],
     ["<cib>\n<configuration a=1/></cib>", /line 2: attribute/],
-    ["<resources>\n</resources>", /line 1: <resources> is not a whole CIB/],
+    ["<resources>\n</resources>", /line 1: <resources> is not a complete CIB/],
     ['<!DOCTYPE cib [<!ENTITY a "b">]>\n<cib>\n&a;</cib>', /entity not found/],
   ];
   for (const [text, why] of refused) assert.throws(() => imported(text), why);

@@ -56,7 +56,7 @@ const SAMPLES: readonly Sample[] = [
       "    net {\n      algorithm: ffsplit\n      host: 192.0.2.9\n      tls: on\n    }\n  }\n}\n",
     nodes: ["alpha", "beta"],
     survives: true,
-    says: { "device.net.host": "by hand: pentad witness install" },
+    says: { "device.net.host": "by hand: run pentad witness install" },
   },
   {
     means: "Proxmox VE, two networks for the cluster",
@@ -74,7 +74,7 @@ const SAMPLES: readonly Sample[] = [
       "logging {\n  to_logfile: yes\n  logfile: /var/log/cluster/corosync.log\n}\n",
     nodes: ["db1", "db2"],
     survives: false,
-    says: { two_node: "by hand: a pair needs a third vote", secauth: "built in: pentad always" },
+    says: { two_node: "by hand: two nodes need a third vote", secauth: "built in: pentad always" },
   },
   {
     means: "SUSE: ciphers by name, a group address, and a logger with a block of its own",
@@ -182,11 +182,11 @@ Deno.test("textOf() reads a file in whatever encoding it was saved", () => {
 Deno.test("corosync.conf is refused with the line that cannot be read", () => {
   const refused: readonly (readonly [string, RegExp])[] = [
     ["totem {\n version: 2\n", /line 1: the block "totem" is not closed/],
-    ["totem {\n version: 2\n}\n}\n", /line 4: "}" closes no block/],
+    ["totem {\n version: 2\n}\n}\n", /line 4: "}" has no matching opening brace/],
     ["totem {\n version 2\n}\n", /line 2: "version 2" is neither/],
     [" {\n}\n", /line 1: there is no name/],
     ["logging {\n}\n", /neither a totem nor a nodelist block/],
-    [nodelist(["a", "a"]), /line 1: two nodes are called "a"/],
+    [nodelist(["a", "a"]), /line 1: two nodes are named "a"/],
   ];
   for (const [text, why] of refused) assert.throws(() => imported(text), why);
 });

@@ -75,7 +75,7 @@ Deno.test("a copy of config.db that is incomplete or damaged is refused, and say
     const other = new DatabaseSync(path);
     other.exec("CREATE TABLE bookmarks (name TEXT)");
     other.close();
-    await refused(path, /not that of Proxmox VE/);
+    await refused(path, /not a Proxmox VE one/);
   });
 });
 

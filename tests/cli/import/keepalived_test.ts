@@ -109,7 +109,7 @@ const SAMPLES: readonly Sample[] = [
     ),
     events: [off("lb1")],
     placement: { "ip:VI_1": "lb2", "ip:VI_2": "lb2" },
-    says: { notify_master: "by hand: for messages" },
+    says: { notify_master: "by hand: for notifications" },
   },
   {
     means: "an LVS director: the address is imported, the balancing is not",
@@ -123,7 +123,7 @@ const SAMPLES: readonly Sample[] = [
     placement: { "ip:VI_1": "lb1" },
     says: {
       virtual_server: "none: pentad does not balance",
-      notification_email: "by hand: for messages",
+      notification_email: "by hand: for notifications",
     },
   },
   {
@@ -136,7 +136,7 @@ const SAMPLES: readonly Sample[] = [
       )
     ),
     placement: { "ip:VI_1": "lb1" },
-    says: { unicast_peer: "built in: the nodes know", notify_master: "by hand: for messages" },
+    says: { unicast_peer: "built in: the nodes know", notify_master: "by hand: for notifications" },
   },
   {
     means: "a unit runs where the address is",
@@ -161,7 +161,7 @@ const SAMPLES: readonly Sample[] = [
       instance(priority, '    notify_master "/usr/bin/systemctl restart haproxy"\n')
     ),
     placement: { "ip:VI_1": "lb1" },
-    says: { notify_master: "by hand: for messages" },
+    says: { notify_master: "by hand: for notifications" },
   },
   {
     means: "several addresses, IPv6 among them, and a process that is tracked",
@@ -190,8 +190,8 @@ for (const { means, hosts, events = [], placement, says = {} } of SAMPLES) {
     for (const [found, line] of Object.entries(says)) {
       assert.ok(about(plan, found)[0]?.startsWith(line), `${found}: ${about(plan, found)}`);
     }
-    // As the report says, a pair needs a third vote for a takeover.
-    assert.match(about(plan, "two hosts")[0] ?? "", /^by hand: a pair needs a third vote/);
+    // As the report says, two nodes need a third vote for a takeover.
+    assert.match(about(plan, "two hosts")[0] ?? "", /^by hand: two nodes need a third vote/);
     assert.deepEqual(played(plan, events, { witness: "remote" }).placement, placement);
     assert.ok(!JSON.stringify(plan).includes("geheim"));
   });
@@ -212,7 +212,7 @@ Deno.test("the file of one host says what is missing", async () => {
   assert.deepEqual(plan.rules.map(({ id }) => id), ["VI_1"]);
   assert.match(
     about(plan, "priority 150")[0] ?? "",
-    /^by hand: name the files of all hosts at once/,
+    /^by hand: import the files of all hosts together/,
   );
 });
 
@@ -231,14 +231,14 @@ Deno.test("keepalived.conf is read with comments, definitions and blocks in odd 
 Deno.test("keepalived.conf is refused with the place that cannot be read", async () => {
   const refused: readonly (readonly [string, RegExp])[] = [
     ["vrrp_instance a {\n", /line 1: the block "vrrp_instance a" is not closed/],
-    ["global_defs {\n}\n}\n", /line 3: "}" closes no block/],
+    ["global_defs {\n}\n}\n", /line 3: "}" has no matching opening brace/],
     ['vrrp_script a {\n script "killall\n}\n', /line 2: a quote is not closed/],
-    ["vrrp_instance a {\n@lb1 priority 9\n}\n", /line 2: .* counts on one host only/],
+    ["vrrp_instance a {\n@lb1 priority 9\n}\n", /line 2: .* is host-specific/],
     [
       "vrrp_instance a {\n virtual_ipaddress {\n  vip\n }\n}\n",
       /line 3: "vip" is not an IP address/,
     ],
-    ["include other.conf\n", /line 1: name the file instead of standard input/],
+    ["include other.conf\n", /line 1: includes cannot be resolved from standard input/],
   ];
   // deno-lint-ignore no-await-in-loop -- the tests are quick
   for (const [text, why] of refused) await assert.rejects(imported({ lb1: text }), why);

@@ -138,7 +138,7 @@ const SAMPLES: readonly Sample[] = [
     },
     events: [{ event: "shutdown", node: "pve1", how: "reboot" }],
     placement: { "vm:100": "pve2" },
-    says: { keyboard: "none: it is about the web", ha: "written: datacenter.cfg" },
+    says: { keyboard: "none: it applies only to Proxmox VE's web", ha: "written: datacenter.cfg" },
   },
   {
     means: "a group with a node that has left, and a machine in a group that was deleted",
@@ -172,7 +172,7 @@ const SAMPLES: readonly Sample[] = [
         "written: nodes/pve/qemu-server/100.conf; only a host with qm can open " +
         "local-lvm:vm-100-disk-0 (/dev/pve/vm-100-disk-0); nothing starts it until",
       "an empty file": "none: nothing is defined",
-      "lvmthin: local-lvm": "none: pentad has no storages",
+      "lvmthin: local-lvm": "none: pentad has no storage definitions",
     },
   },
 ];

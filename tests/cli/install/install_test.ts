@@ -113,7 +113,7 @@ Deno.test("a repeated install corrects the name and address, but not in edited s
     Deno.removeSync(identity);
     const edited = `// Mine.\n${last}`;
     Deno.writeTextFileSync(path, edited);
-    assert.match(await run(...HOST), /no effect: .* is unchanged, because somebody has edited it/);
+    assert.match(await run(...HOST), /no effect: .* is unchanged, because it has been edited/);
     assert.doesNotMatch(await run("--name", "nodeB", "--address", "2001:db8::1"), /no effect/);
     assert.equal(settings(), edited);
   });

@@ -26,7 +26,7 @@ Deno.test("fence-device add, set, show and remove; secrets come by stdin and are
     const input = "# of the board\npassword=it's a secret\n";
     assert.match(
       done(await cli([...ADD, "--secrets"], { input })).err,
-      /"nodeB" of "nodeB" is added/,
+      /"nodeB" of "nodeB" was added/,
     );
     const text = node.text(FILE);
     assert.match(text, /^fence: nodeB\n\tnode nodeB\n\tagent fence_ipmilan\n\tmember 2\n/);
@@ -50,7 +50,7 @@ Deno.test("a fence device is not taken that does not answer, or is another host'
     node.power = { state: "failed", why: "fence_ipmilan exited with 1: login failed" };
     refused(await cli(ADD), "ha.fence-device-fails", /login failed/);
     node.power = { state: "off", why: "" };
-    refused(await cli(ADD), "ha.fence-device-fails", /the device controls something else/);
+    refused(await cli(ADD), "ha.fence-device-fails", /the device controls the wrong machine/);
     assert.equal(node.text(FILE), "");
     done(await cli([...ADD, "--unchecked"]));
     refused(await cli(ADD), "ha.fence-device-exists", /"nodeB"/);
@@ -70,7 +70,7 @@ Deno.test("fence-device refuses what is no parameter without repeating it", asyn
   refused(
     await cli([...DEVICE, "remove", ".."]),
     "ha.no-such-fence-device",
-    /not the name of a device/,
+    /not a valid device name/,
   );
 });
 

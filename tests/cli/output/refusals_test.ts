@@ -36,7 +36,7 @@ Deno.test("wrong usage is 2, with one suggestion where something is near", async
     [["config", "set", "f", "x", "--expect", "abc"], /whole number/],
     [["config", "set", "f", "x", "--request", "ABC"], /16 lower-case hex digits/],
     [["status", "--wait", "1e3"], /number of seconds from 1 to 86400/],
-    [["join"], /give a member .*--ticket -/],
+    [["join"], /specify a member .*--ticket -/],
     [["ha", "add", "exec:web", "--state", "on"], /choices are started, stopped/],
     [["node", "maintenance", "nodeB", "yes"], /choices are on, off/],
     [["join", "--", "-oProxyCommand=x"], /is not \[root@\]HOST/],
@@ -287,7 +287,7 @@ Deno.test("an answer that breaks off is unreachable, and names the request to be
     refused(ran, "node.unreachable", /closed the connection/);
     assert.match(
       ran.err,
-      /^to repeat this request without applying it twice: --request [0-9a-f]{16}\n/,
+      /^to retry this request without applying it twice, add --request [0-9a-f]{16}\n/,
     );
   } finally {
     listener.close();
@@ -315,7 +315,7 @@ Deno.test("a daemon that hangs is 8 after the limit, and names the request to be
     node.change = () => Promise.resolve({ ok: false, problem });
     const ran = await cli(["config", "set", "f", "y", "--request", "00000000000000aa"]);
     refused(ran, "config.unknown-outcome");
-    assert.match(ran.err, /without applying it twice: --request 00000000000000aa\n/);
+    assert.match(ran.err, /without applying it twice, add --request 00000000000000aa\n/);
   });
 });
 
@@ -349,7 +349,7 @@ Deno.test("Ctrl-C while a change is on its way says that it may still take effec
     assert.equal(signal, "SIGINT");
     assert.equal(
       new TextDecoder().decode(stderr),
-      "interrupted: the daemon has the request, which may still take effect\n",
+      "interrupted: the daemon has received the request, which may still take effect\n",
     );
   });
 });

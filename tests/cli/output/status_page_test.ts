@@ -171,10 +171,10 @@ Deno.test("a full disk is named on the other nodes too, with what becomes of the
     .filter(({ code }) => code === "heartbeat.silent");
   assert.equal(
     lone?.what,
-    "nodeB has failed: cannot write the database: its disk is full; what it ran stays down until " +
-      "it is back: without a third vote, one node of two cannot take over",
+    "nodeB has failed: cannot write the database: its disk is full; its resources stay down until " +
+      "it is back: without a third vote, the remaining node cannot take over",
   );
-  assert.match(lone.fix, /^on nodeB: free space on the disk/);
+  assert.match(lone.fix, /^on nodeB: free up space on the disk/);
   const proofs = [{ proof: "wait", in_ms: 3000 }] as const;
   const [taken] = warningsOf(other({ ...fault, proofs }));
   assert.match(taken?.what ?? "", /its disk is full; takeover within 3 s$/);
@@ -188,7 +188,7 @@ Deno.test("a full disk is named on the other nodes too, with what becomes of the
     what(3),
     /; its resources were killed, and the other nodes take them over if a majority is up$/,
   );
-  assert.match(what(2), /stay down until this node is back: without a third vote, one node of/);
+  assert.match(what(2), /stay down until this node is back: without a third vote, the remaining/);
   assert.match(what(1), /stay down until this node is back$/);
 });
 
@@ -380,7 +380,7 @@ Deno.test("a link that is out on this host is told as that, and nobody else is b
   assert.deepEqual(codes(one), ["heartbeat.no-carrier"]);
   assert.match(warningsOf(one)[0]?.what ?? "", /^eth0 has no carrier/);
   const theirs = warningsOf({ ...lost, interfaces: [{ ...first, up: true }, second] });
-  assert.equal(theirs[0]?.what, "nodeB is heard on 1/2 links, not at 192.0.2.2:5405");
+  assert.equal(theirs[0]?.what, "nodeB is reachable on 1/2 links, not at 192.0.2.2:5405");
   const all = { ...other({ state: "down" }), quorate: false, interfaces: [first] };
   assert.deepEqual(codes(all), ["heartbeat.no-carrier", "config.no-quorum"]);
   assert.equal(warningsOf(all)[1]?.fix, "repair the network of this host");
@@ -407,7 +407,7 @@ Deno.test("a pair without a third vote is told what one death means, and is no w
   const status = { ...healthy(), votes: { present: 2, expected: 2, needed: 2 } };
   assert.match(
     page(status),
-    /\n- heartbeat\.pair {2}if one node dies, .*fix: add a third vote: pentad storage witness set/,
+    /\n- heartbeat\.pair {2}if one node fails, .*fix: add a third vote: run pentad storage witness set/,
   );
   assert.equal(exitOf(status), 0);
 });
@@ -485,7 +485,7 @@ Deno.test("two members that do not hear each other are told by a third one, whic
     return warningsOf({ ...status, nodes: [self, { ...nodeB, touches: b }, nodeC] });
   };
   const [cut, ...others] = withTouches(["nodeA", "nodeB"], ["nodeA", "nodeC"]);
-  assert.match(cut?.what ?? "", /^nodeB and nodeC do not hear each other/);
+  assert.match(cut?.what ?? "", /^nodeB and nodeC cannot reach each other/);
   assert.deepEqual([cut?.code, others], ["heartbeat.isolated", []]);
   // One of them has just come, and has reported nothing yet, or the other one has not noticed.
   assert.deepEqual(withTouches(["nodeA", "nodeB"], []), []);
@@ -502,6 +502,6 @@ Deno.test("a node that comes and goes is noted, also while all is well", () => {
     return notesOf({ ...status, nodes }).map(({ what }) => what.slice(0, what.indexOf(" in the")));
   };
   assert.deepEqual(noted(2, 0), []);
-  assert.deepEqual(noted(7, 1), ["contact to nodeB was lost 7 times"]);
-  assert.deepEqual(noted(7, 8), ["contact to all other nodes was lost 8 times"]);
+  assert.deepEqual(noted(7, 1), ["contact with nodeB was lost 7 times"]);
+  assert.deepEqual(noted(7, 8), ["contact with all other nodes was lost 8 times"]);
 });

@@ -64,7 +64,7 @@ const REFUSED: readonly (readonly [string, RegExp])[] = [
   ["pvecm keygen /tmp/key", /pentad join renew-key/],
   ["pvecm addnode pve3", /pentad join HOST/],
   ["pvecm create lab --votes 2", /one vote/],
-  ["ha-manager add vm:100 --nonsense 1", /"--nonsense" is unknown here/],
+  ["ha-manager add vm:100 --nonsense 1", /"--nonsense" is not a known option/],
   ["ha-manager frobnicate", /has no command "frobnicate"/],
   ["ha-manager migrate vm:100", /<sid> <node>/],
 ];

@@ -32,7 +32,7 @@ Deno.test("the journal grows with changes only, and is continued", async () => {
       await writer.add({ at, alive: true });
     }
     assert.equal((await Deno.stat(path)).size, size);
-    await assert.rejects(JournalWriter.open(path, start, 2), /another shadow writes/);
+    await assert.rejects(JournalWriter.open(path, start, 2), /another pentad shadow is writing/);
     writer.close();
     const next = await JournalWriter.open(path, start, 1_000_000_000_200);
     await next.add({ at: 1_000_000_000_201, ended: true });
@@ -59,7 +59,7 @@ Deno.test("shadow report refuses what is no journal, and names the file", async 
       files: { "lb1.jsonl": text },
     });
     assert.equal(code, 2, err);
-    assert.match(err, /lb1\.jsonl" is no journal of pentad shadow/);
+    assert.match(err, /lb1\.jsonl" is not a pentad shadow journal/);
   }
   const missing = await cli(["shadow", "report", "old"]);
   assert.match(missing.err, /"old" does not exist/);

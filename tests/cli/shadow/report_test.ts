@@ -71,7 +71,7 @@ const CASES: readonly Case[] = [
     lb2: [[0, "online"], [104, "online+"], [405, "idle"], [500, "end"]],
     says: [
       "lb1 died: lb2 after 4 s; pentad: lb2 after 60 s; same",
-      "lb2 takes no services: down; pentad: lb2, no break; differs",
+      "lb2 accepts no services: down; pentad: lb2, no downtime; differs",
     ],
   },
   {
@@ -94,7 +94,7 @@ const CASES: readonly Case[] = [
     lb1: [[0, "online+"], [100, "idle"], [300, "online+"], [400, "end"]],
     lb2: [[0, "online"], [101, "online+"], [300, "online"], [400, "end"]],
     says: [
-      "lb1 takes no services: lb2 after 1 s; pentad: lb2 after < 1 s; same",
+      "lb1 accepts no services: lb2 after 1 s; pentad: lb2 after < 1 s; same",
       "lb1 is back: lb1 after < 1 s; pentad: lb1 after < 1 s; same",
     ],
   },
@@ -108,7 +108,7 @@ const CASES: readonly Case[] = [
     what: "the hosts do not hear each other, and both have the address",
     lb1: [[0, "online+"], [400, "end"]],
     lb2: [[0, "online"], [100, "online+"], [130, "online"], [400, "end"]],
-    says: ["no node changed: lb1, no break; pentad: –; differs"],
+    says: ["no node changed: lb1, no downtime; pentad: –; differs"],
   },
   {
     what: "only the shadow ends for a while, and nothing can be said about that time",
@@ -203,7 +203,7 @@ Deno.test("where no rule prefers a node, the report says that any will do", () =
     [
       leaves,
       [],
-      /^no rule prefers one of these nodes, so pentad takes the one with the lowest load$/,
+      /^no rule prefers one of these nodes, so pentad picks the one with the lowest load$/,
     ],
     [leaves, [PREFERS_SECOND], /^systemd:web → n2/],
     [returns, [], /^no rule prefers another node, so pentad leaves it where it runs$/],
@@ -240,8 +240,8 @@ Deno.test("the others tell about a node whose shadow was not started again", () 
 Deno.test("the report says what may have happened to a service while all nodes were up", async () => {
   const cases = [
     [[[0, "online+"], [100, "online"], [105, "online+"], [400, "end"]], /was restarted/],
-    [[[0, "online+"], [100, "online"], [400, "end"]], /a person stopped it/],
-    [[[0, "online"], [100, "online+"], [400, "end"]], /a person started it/],
+    [[[0, "online+"], [100, "online"], [400, "end"]], /an administrator stopped it/],
+    [[[0, "online"], [100, "online+"], [400, "end"]], /an administrator started it/],
   ] as const;
   for (const [looks, says] of cases) {
     const { incidents } = shadowReport([await journalOf("lb1", looks)], {

@@ -92,7 +92,7 @@ Deno.test("witness install puts program and unit in place, and refuses a member"
     assert.equal(witnessSettings({}, settings).listen, "[::]:7002");
     const edited = '{ "listen": "7003" }';
     Deno.writeTextFileSync(settings, edited);
-    assert.match((await run("--listen", "7002")).err, /--listen has no effect: .* has edited it/);
+    assert.match((await run("--listen", "7002")).err, /--listen has no effect: .* has been edited/);
     assert.equal(Deno.readTextFileSync(settings), edited);
 
     // The newer program installs itself.

@@ -59,7 +59,7 @@ Deno.test("without consent it says what it would cost and changes nothing", () =
     ["node3", false],
   ]);
   const text = report.warnings.join("\n");
-  assert.match(text, /node2 and node3 are a majority without this node/);
+  assert.match(text, /node2 and node3 form a majority without this node/);
   assert.match(text, new RegExp(`log ends at index ${report.lastIndex} of term`));
   assert.match(
     text,
@@ -202,7 +202,10 @@ Deno.test("it takes the register, so that nobody else can win with the witness",
   desk.run(1000);
   assert.match(desk.node(1).core?.view().blocked ?? "", /bring node2 back/);
   const { report } = force(desk, 1, false);
-  assert.match(report.warnings.join("\n"), /the witness says that only node2 holds everything/);
+  assert.match(
+    report.warnings.join("\n"),
+    /according to the witness, only node2 has all committed/,
+  );
   assert.notEqual(force(desk, 1, true).index, null);
   assert.deepEqual([...desk.register.set], [1]);
   assert.ok(desk.register.term > 40);

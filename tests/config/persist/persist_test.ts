@@ -333,5 +333,8 @@ Deno.test("joinBatches() leaves the log where the last compaction did, and asser
     keepLog: true,
     keepHistory: true,
   };
-  assert.throws(() => joinBatches([compact(3), { install: { base, ...rest } }]), /goes alone/);
+  assert.throws(
+    () => joinBatches([compact(3), { install: { base, ...rest } }]),
+    /a batch of its own/,
+  );
 });

@@ -49,7 +49,7 @@ Deno.test("Log.compact() changes nothing behind the new base, whatever comes aft
 Deno.test("Log.truncate() never reaches up to the base", () => {
   const log = logOf([1, 1, 1, 1]);
   log.compact(2);
-  assert.throws(() => log.truncate(2), /cannot be taken back/);
+  assert.throws(() => log.truncate(2), /are never truncated/);
   log.truncate(3);
   assert.equal(log.last, 2);
   assert.throws(() => log.compact(3), /an entry that it holds/);
@@ -61,7 +61,10 @@ Deno.test("Log.restart() keeps what follows only where the new base is in it", (
   const kept = logOf([1, 2, 3, 4]);
   kept.restart(base, true);
   assert.deepEqual([kept.last, kept.chainAt(4)], [4, log.chainAt(4)]);
-  assert.throws(() => logOf([9, 9, 9]).restart({ ...base, chain: 5 }, true), /holds the new base/);
+  assert.throws(
+    () => logOf([9, 9, 9]).restart({ ...base, chain: 5 }, true),
+    /contains the new base/,
+  );
   log.restart({ index: 70, term: 9, chain: 5 }, false);
   assert.deepEqual([log.last, log.lastTerm, log.chainAt(70), log.bytes], [70, 9, 5, 0]);
 });

@@ -126,7 +126,7 @@ Deno.test("SnapshotReader.take() finds every turned bit, and chunks that are mis
   assert.match(String(read([first, ...rest])), /arrived instead of chunk/);
   assert.match(String(read([first, first])), /arrived instead of chunk/);
   const swapped = [first, { ...rest[0], at: 1 } as Chunk];
-  assert.match(String(read(swapped)), /fail their CRC-32/, "right in itself, wrong in its place");
+  assert.match(String(read(swapped)), /failed their CRC-32/, "right in itself, wrong in its place");
 });
 
 /** Chunks from a lying sender: the CRCs are right, and it chooses the content. */
@@ -159,7 +159,7 @@ Deno.test("SnapshotReader believes no claim: sizes, counts, numbers, names, desc
   const lies: [RegExp, readonly Part[]][] = [
     [/its size 1048577 is invalid/, [rowPart({ size: FILE_BYTES_MAX + 1 }), end]],
     [/its size 1 is invalid/, [rowPart({ type: "directory", size: 1 }), end]],
-    [/is cut short/, [rowPart({ size: 9, data }), end]],
+    [/is truncated/, [rowPart({ size: 9, data }), end]],
     [/longer than its stated size/, [rowPart({ size: 2, data }), end]],
     [/data that belongs to no file/, [{ kind: "more", data }, noRows]],
     [/its number is invalid/, [rowPart({ ino: 0 }), end]],
@@ -173,7 +173,7 @@ Deno.test("SnapshotReader believes no claim: sizes, counts, numbers, names, desc
     [/is not a directory/, [rowPart({ parent: 77 }), end]],
     [/number of rows or requests/, [rowPart({}), { ...end, rows: 4_000_000_000 }]],
     [/number of rows or requests/, [{ ...noRows, requests: 9 }]],
-    [/continues after its end/, [noRows, noRows]],
+    [/has data after its end/, [noRows, noRows]],
     [/ends too early or too late/, []],
     [/cluster spec in the snapshot is invalid/, [{ kind: "spec", index: 1, body: data }, noRows]],
     [/out of order/, [{ ...request, index: INDEX + 1 }, { ...noRows, requests: 1 }]],

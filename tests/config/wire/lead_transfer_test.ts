@@ -82,9 +82,9 @@ Deno.test("a transfer to nobody, to a stranger, to a silent one or to a second o
   lone.pass(250);
   lone.acknowledge(2, 1);
   lone.pass(100);
-  assert.match(why(3, "c"), /"node3" does not answer/);
+  assert.match(why(3, "c"), /"node3" is not responding/);
   assert.equal(why(2, "d"), "taken");
-  assert.match(why(2, "e"), /another transfer is under way/);
+  assert.match(why(2, "e"), /another transfer is in progress/);
 });
 
 Deno.test("timeout-now is obeyed from the leader of our term, and only where our log is not behind", () => {

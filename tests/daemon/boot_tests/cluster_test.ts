@@ -44,7 +44,7 @@ Deno.test({
       await a.run("ha", "add", "vm:100", "--wait", "60");
 
       const { code, stdout } = await a.cli("drill", "boot", "100");
-      assert.match(stdout, /^vm:100 would not have come back: .*off.* \(its copy on nodeB\)/);
+      assert.match(stdout, /^vm:100 would not have started: .*off.* \(its copy on nodeB\)/);
       assert.equal(code, 3);
       await b.until(
         "the failure is known",

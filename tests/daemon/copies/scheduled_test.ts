@@ -48,7 +48,9 @@ onHosts("a node takes over from its copy; the other one returns with newer data"
   const kept = "/mnt/.pentad/shop-*/not-taken-over-*/data";
   assert.equal(await hosts.must("a", `cat ${kept}/orders`), "1\n2\n3");
   assert.match(await hosts.must("a", `btrfs property get -ts ${kept} ro`), /ro=true/);
-  assert.ok(hosts.said.some((text) => text.startsWith("what a wrote and b did not take over")));
+  assert.ok(
+    hosts.said.some((text) => text.startsWith("data written on a that b did not take over")),
+  );
 
   // In an orderly move, nothing is lost.
   await hosts.must("b", "echo 5 >> /mnt/shop/orders");
@@ -65,7 +67,7 @@ onHosts("an old copy is refused with its age, until a person accepts the loss", 
   hosts.runsOn = "b";
   hosts.ask("b");
   await hosts.until("b answers", () => hosts.answers.has("b"), ["b"]);
-  assert.match(hosts.answers.get("b") ?? "", /the copy of b is 40 m \d+ s old/);
+  assert.match(hosts.answers.get("b") ?? "", /the copy on b is 40 m \d+ s old/);
   const id = hosts.copy.snapshots.b?.id ?? "";
   hosts.copy = { ...hosts.copy, accepted: { node: "b", id } };
   assert.equal(await hosts.starts("b"), null);
@@ -107,7 +109,7 @@ onHosts("a host that cannot take part says why", async (hosts) => {
   await hosts.must("b", "btrfs subvolume create /mnt/shop");
   await hosts.until("both say why", () => Object.keys(hosts.copy.faults).length === 2);
   assert.match(hosts.copy.faults.a ?? "", /is not a btrfs subvolume/);
-  assert.match(hosts.copy.faults.b ?? "", /"\/mnt\/shop" is there already/);
+  assert.match(hosts.copy.faults.b ?? "", /"\/mnt\/shop" already exists/);
 
   await hosts.must("b", "btrfs subvolume delete /mnt/shop; rm ~/.ssh/known_hosts");
   await hosts.must("a", "rm -r /mnt/shop; btrfs subvolume create /mnt/shop");

@@ -34,7 +34,7 @@ Deno.test({
       const again = { size: 8 * MIB, begun: "" };
       await assert.rejects(
         planVolume("data", folder, again),
-        /maybe with the data of a removed disk/,
+        /may hold the data of a removed disk/,
       );
       assert.equal(await planVolume("data", folder, { ...again, begun: path }), path);
       await deleteVolume(path);

@@ -81,7 +81,10 @@ Deno.test("an old instance of MariaDB never writes, and a current one has what i
     const { server, agent } = hosts.host(0).local;
     assert.equal(await server.fault(false), null);
     await sql(0, "stop slave; reset master; set global gtid_slave_pos = ''");
-    assert.match(await server.fault(false) ?? "", /is no copy of the first one: .*mariadb-backup$/);
+    assert.match(
+      await server.fault(false) ?? "",
+      /is not a copy of the first instance: .*mariadb-backup$/,
+    );
     const places = { ...agent.parts.places, ocf: "/nowhere" };
     const bare = new MariaDb(new DatabaseAgent({ ...agent.parts, places }), String);
     assert.match(await bare.fault(false) ?? "", /install the package resource-agents$/);

@@ -78,7 +78,7 @@ Deno.test("PostgreSQL that was never replicated, or lacks its agent, is no follo
     assert.equal(await hosts.host(0).local.server.fault(true), null);
     assert.equal(await server.fault(false), null);
     await Deno.remove(`${hosts.folder}/nodeB/data/standby.signal`);
-    assert.match(await server.fault(false) ?? "", /is a database of its own: .* pg_basebackup -R$/);
+    assert.match(await server.fault(false) ?? "", /is a standalone database: .* pg_basebackup -R$/);
     const places = { ...agent.parts.places, ocf: "/nowhere" };
     const bare = new PostgreSql(new DatabaseAgent({ ...agent.parts, places }));
     assert.match(await bare.fault(false) ?? "", /install the package resource-agents-paf$/);

@@ -77,7 +77,7 @@ Deno.test("Redis with data of its own, or without its agent, is no follower", {
     assert.equal(await server.fault(false), null);
     await cli(1, "replicaof", "no", "one");
     await cli(1, "set", "own", "1");
-    assert.match(await server.fault(false) ?? "", /data of its own \(1 keys\)/);
+    assert.match(await server.fault(false) ?? "", /its own data \(1 keys\)/);
     const places = { ...agent.parts.places, ocf: "/nowhere" };
     const bare = new Redis(new DatabaseAgent({ ...agent.parts, places }), () => null);
     assert.match(await bare.fault(false) ?? "", /install the package resource-agents$/);

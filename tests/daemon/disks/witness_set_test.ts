@@ -59,6 +59,6 @@ Deno.test("setWitness() removes the location of a witness before its vote, and s
     const { done, set } = pair();
     await set(...names);
     assert.deepEqual(done, ["remove", ...steps]);
-    await assert.rejects(pair({ fails: true }).set(...names), /still has its vote.*repeat/);
+    await assert.rejects(pair({ fails: true }).set(...names), /still has its vote.*command again/);
   }
 });

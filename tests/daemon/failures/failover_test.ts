@@ -122,7 +122,7 @@ Deno.test({
       await first.run("ha", "migrate", "vm:100", other.name, "--wait", "60");
       await owner(cluster, ["vm:100"], { seenBy: other, on: other.name });
       const events = await first.run("ha", "log", "vm:100");
-      assert.match(events, /was migrated from \S+ to \S+ while it was running/);
+      assert.match(events, /was live-migrated from \S+ to \S+/);
       assert.match(await other.run("config", "get", definition(other)), /^name: web/);
       await booted(other);
       // A relocation stops the machine and starts it on the other node.

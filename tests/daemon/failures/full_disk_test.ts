@@ -170,7 +170,7 @@ for (const names of [["nodeA", "nodeB"], ["nodeA", "nodeB", "nodeC"]]) {
         ));
         assert.match(
           await other.run("ha", "log", "exec:web"),
-          /nodeA reported that nothing runs there any more/,
+          /nodeA reported that it is no longer running anything/,
         );
       }
       Deno.removeSync(`${state}/filler`);
@@ -197,7 +197,7 @@ Deno.test({
     );
     assert.deepEqual([named?.name, config.writable], ["local", false]);
     const { stdout } = await solo.cli("status");
-    assert.match(stdout, /! node\.disk-full .* fix: free space/);
+    assert.match(stdout, /! node\.disk-full .* fix: free up space/);
     const checked = await solo.cli("check", "--settings", solo.settings);
     assert.match(checked.stdout, /daemon\t.*disk is full.*see pentad status/);
     assert.match(await (await solo.api("GET", "/v1/config/a")).text(), /node\.disk-full/);

@@ -213,7 +213,7 @@ Deno.test("who cannot be let go is told so before anything stops", async () => {
     const unsafe = await a.cli("leave");
     assert.match(
       unsafe.stderr,
-      /why .*2 voters online, and has 1\n.*fix .*\n.*config\.unsafe-membership/,
+      /why .*2 voters online, but has 1\n.*fix .*\n.*config\.unsafe-membership/,
     );
     assert.deepEqual([(await a.status())?.node?.boot, slow.pids()], before);
     await b.crash();

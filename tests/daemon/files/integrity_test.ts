@@ -74,7 +74,7 @@ Deno.test("a state directory of another machine does not start, until a person a
     Deno.writeTextFileSync(path, JSON.stringify({ ...identity, machine }));
     const { code, stderr } = await node.daemonOnce();
     assert.equal(code, 7);
-    assert.match(stderr, /Cannot start: this state directory was made on another host/);
+    assert.match(stderr, /Cannot start: this state directory was created on another host/);
     assert.match(stderr, /machine-id is different/);
     assert.match(stderr, /pentad daemon --accept-machine/);
     assert.match(stderr, /node\.other-machine/);

@@ -40,7 +40,7 @@ Deno.test(
       // No init system runs here: the test itself must start the daemon.
       const halfway = await deploy();
       assert.equal(halfway.code, 1);
-      assert.match(halfway.err, /systemd is not running there.*repeat/);
+      assert.match(halfway.err, /systemd is not running there.*retry/);
       assert.ok(halfway.err.includes(`code   ${"join.deploy"}`));
       const installed = await machines.run(1, PENTAD, "version");
       assert.match(installed.out, /^pentad /);
@@ -92,7 +92,7 @@ Deno.test(
       await machines.until(0, "it is missed", ({ nodes }) => nodes[1]?.state === "down");
       const taken = await deploy();
       assert.equal(taken.code, 1);
-      assert.match(taken.err, /a member is already called "nodeB"; .* use --replace/);
+      assert.match(taken.err, /there is already a member named "nodeB"; .* use --replace/);
       const replaced = await deploy("--replace");
       assert.equal(replaced.code, 0, replaced.err);
       assert.match(replaced.err, /replace: the old "nodeB" is confirmed dead and removed/);

@@ -71,7 +71,7 @@ Deno.test("a member that gets a resource while its removal waits for another cha
   const runtime = { node, spec: specOf(3, false), request } as unknown as NodeRuntime;
   const member = new NodeRequests(runtime, () => {});
   const membership = new Membership(runtime, member, { links: [], peer: "" });
-  await assert.rejects(membership.removeMember("node2"), /"node2" has exec:web/);
+  await assert.rejects(membership.removeMember("node2"), /"node2" still has exec:web/);
   member.stop();
 });
 

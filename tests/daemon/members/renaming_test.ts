@@ -27,7 +27,7 @@ Deno.test("a member is renamed where nothing names it, and moves to other addres
       assert.match(stderr, why);
       assert.match(stderr, /config\.rename-refused/);
     };
-    await refused(["nodeC", "nodeB"], /a node is already called "nodeB"/);
+    await refused(["nodeC", "nodeB"], /a node named "nodeB" already exists/);
     for (const folder of ["nodes", "nodes/nodeC", "nodes/nodeC/qemu-server"]) {
       await a.api("PUT", `/v1/config/${folder}?type=directory`, {
         headers: { "If-None-Match": "*" },

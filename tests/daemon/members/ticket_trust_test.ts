@@ -34,7 +34,10 @@ Deno.test(
           pentad(0, ["upgrade", file, "--all", "--root", `${folder}/root`, ...far]);
         const { code, stderr } = await upgrade();
         assert.equal(code, 7, stderr);
-        assert.match(stderr, /no SSH keys of nodeA, nodeB: a join with a ticket exchanges none/);
+        assert.match(
+          stderr,
+          /no SSH keys for nodeA, nodeB: joining with a ticket does not exchange keys/,
+        );
         assert.match(stderr, /on each of these nodes, run pentad join trust --members;/);
         assert.ok(stderr.includes(`code   ${"install.no-login"}`), stderr);
         assert.deepEqual(await lines(nodeA, "priv/authorized_keys"), []);
@@ -46,7 +49,7 @@ Deno.test(
         for (const [from, to] of [[0, 1], [1, 0]] as const) {
           assert.equal(await logsIn(hosts, from, to), "in");
         }
-        assert.match((await upgrade()).stderr, /nodeB: has pentad \S+ already/);
+        assert.match((await upgrade()).stderr, /nodeB: already has pentad \S+/);
       });
     } finally {
       Deno.removeSync(folder, { recursive: true });

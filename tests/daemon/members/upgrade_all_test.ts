@@ -49,7 +49,7 @@ Deno.test(
       assert.match(err, /nodeB: pentad 99\.0\.0 is in use/);
       assert.equal(await version(1), NEXT);
       const again = await machines.run(0, PENTAD, "--wait", "60", "upgrade", next, "--all");
-      assert.match(again.err, /nodeB: has pentad 99\.0\.0 already/, again.err);
+      assert.match(again.err, /nodeB: already has pentad 99\.0\.0/, again.err);
     } finally {
       await machines.end();
       await hosts.close();

@@ -50,7 +50,7 @@ const FAILURES: readonly Failure[] = [
     what: "one of two links works in one direction only",
     names: PAIR,
     inject: ({ network }) => network.deafenSecond(0, 1),
-    told: [/because +link 1 to nodeB/, /because .*nodeA is heard on link 1 but does not hear/],
+    told: [/because +link 1 to nodeB/, /because .*link 1 works in one direction only: nodeA /],
   },
   {
     what: "a node loses its power",
@@ -80,13 +80,13 @@ const FAILURES: readonly Failure[] = [
     what: "a node loses its shared disk",
     names: PAIR,
     inject: ({ nodes: [, b] }) => Promise.resolve(b.pullDisk()),
-    told: [/because .*nodeB: disk \S+ does not answer/, /because .*disk \S+ does not answer/],
+    told: [/because .*nodeB: disk \S+ is not responding/, /because .*disk \S+ is not responding/],
   },
   {
     what: "the shared disk of a node hangs",
     names: PAIR,
     inject: ({ nodes: [, b] }) => Promise.resolve(b.signal("SIGSTOP", "disk-worker")),
-    told: [/because .*nodeB: disk \S+ does not answer/, /because .*disk \S+ does not answer/],
+    told: [/because .*nodeB: disk \S+ is not responding/, /because .*disk \S+ is not responding/],
   },
   {
     what: "a node hangs until its watchdog ends it",
@@ -113,7 +113,7 @@ const FAILURES: readonly Failure[] = [
     what: "both nodes lose the witness",
     names: PAIR,
     inject: ({ nodes }) => Promise.resolve(nodes.forEach((node) => node.pullDisk())),
-    told: [/because .*disk \S+ does not answer/, /because .*disk \S+ does not answer/],
+    told: [/because .*disk \S+ is not responding/, /because .*disk \S+ is not responding/],
   },
   {
     what: "a service does not start anywhere",

@@ -116,7 +116,7 @@ Deno.test("a node that starts first reads on the shared disk what the last survi
     });
     await b.powerCut();
     await a.start();
-    const found = /nodeB's last words, on the shared disk: no leader has been heard/;
+    const found = /nodeB's last words, on the shared disk: no contact with a leader/;
     let said = "";
     for (const end = Date.now() + LIMIT_MS; Date.now() < end && !found.test(said);) {
       // deno-lint-ignore no-await-in-loop -- asks again until the node has read them

@@ -109,7 +109,7 @@ Deno.test({
         await cluster.form();
         const node = cluster.node(0);
         const adopt = () => old1.output(...pentad(), "--socket", node.socket, "adopt", CIB);
-        assert.match(await adopt(), /Pacemaker would stop its resources when it ends/);
+        assert.match(await adopt(), /Pacemaker would stop its resources when it exits/);
         await old1.retried("crm_attribute", "--name", "maintenance-mode", "--update", "true");
         const adoption = adopt();
         await node.until("it waits for Pacemaker", (status) => isAwaited(status, "pacemakerd"));
@@ -128,7 +128,7 @@ function isAwaited(
   { resources }: { readonly resources: readonly { readonly reason: string }[] },
   program: string,
 ): boolean {
-  return resources.some(({ reason }) => reason.includes(`${program} may still run`));
+  return resources.some(({ reason }) => reason.includes(`${program} may still be running`));
 }
 
 function resourcesOf(node: LocalNode): Promise<string> {

@@ -132,7 +132,7 @@ async function adoptFromKeepalived([first, second]: readonly Host[]): Promise<vo
   const adoption = first.pentad("adopt", ...NAMES.slice(0, 2).map((name) => `/given/${name}.conf`));
   await first.until(
     "it waits for keepalived",
-    async () => /keepalived may still run/.test(await first.pentad("ha", "list")),
+    async () => /keepalived may still be running/.test(await first.pentad("ha", "list")),
   );
   await second.host.must("systemctl", "disable", "--now", "keepalived");
   await first.host.must("systemctl", "disable", "keepalived");
@@ -165,7 +165,7 @@ Deno.test({
       await busy.host.must("crm_attribute", "--name", "maintenance-mode", "--update", "true");
       const adoption = busy.pentad("adopt", CIB);
       await busy.until("it waits for Pacemaker", async () =>
-        /pacemakerd may still run/.test(await busy.pentad("ha", "list")));
+        /pacemakerd may still be running/.test(await busy.pentad("ha", "list")));
       const end = ["systemctl", "disable", "--now", "pacemaker", "corosync"];
       await Promise.all(hosts.map(({ host }) =>
         host.must(...end)

@@ -40,10 +40,10 @@ Deno.test("a container is described in the words of docker run", () => {
 
 for (
   const [properties, why] of [
-    [[], /"image" is missing/],
+    [[], /"image" or "compose" is required/],
     [["image nginx:1.27"], /has no digest.*pentad ha set container:shop --image nginx:1.27/],
-    [["image nginx@sha256:12"], /"sha256:12" is no digest/],
-    [[IMAGE, "volumes data:/data"], /a volume of the engine would exist on one node only/],
+    [["image nginx@sha256:12"], /"sha256:12" is not a valid image digest/],
+    [[IMAGE, "volumes data:/data"], /a named volume would exist on only one node/],
     [[IMAGE, "publish 80"], /"80" in publish is not \[ADDRESS:\]HOST_PORT:CONTAINER_PORT/],
     [[IMAGE, "publish 0:80"], /"0:80" in publish/],
     [[IMAGE, "env HOME"], /word 1 of env is not NAME=VALUE/],
@@ -52,7 +52,7 @@ for (
     [[IMAGE, "options --restart=on-failure:3"], /remove --restart/],
     [[IMAGE, "options --name=other"], /remove --name from options/],
     [["compose shop.yml"], /must begin with \//],
-    [["compose /srv/shop.yml", "publish 80:80"], /"publish" belongs into the compose file/],
+    [["compose /srv/shop.yml", "publish 80:80"], /"publish" belongs in the compose file/],
   ] as const
 ) {
   Deno.test(`refused: a container with ${properties.join(", ") || "nothing"}`, () => {
@@ -68,8 +68,8 @@ Deno.test("a host without an engine counts as empty, one whose engine does not a
   const [docker, podman] = ["a", "b"].map((Name) => JSON.stringify([{ Name }], null, 4));
   const both = seen(0, `${docker}\n${podman}\n`);
   assert.deepEqual("why" in both ? both : both.map(({ name }) => name), ["a", "b"]);
-  assert.match(JSON.stringify(seen(1)), /the container engine does not answer/);
-  assert.match(JSON.stringify(seen(0, "[")), /cannot be read/);
+  assert.match(JSON.stringify(seen(1)), /the container engine is not responding/);
+  assert.match(JSON.stringify(seen(0, "[")), /cannot be parsed/);
 });
 
 Deno.test("the reason of an engine is reported, without its help", () => {

@@ -95,10 +95,10 @@ for (const [what, answer, expected] of UNITS) {
 }
 
 const ENDED: readonly (readonly [string, OperationResult, RegExp | null])[] = [
-  ["runs", exits(0, "123"), /keepalived must have ended first: it still runs here/],
+  ["runs", exits(0, "123"), /keepalived must be stopped first: it is still running here/],
   ["has ended", exits(1), null],
-  ["cannot be looked for", exits(127, "sh: pgrep: not found"), /must have ended first: .*pgrep/],
-  ["is not found in time", LATE, /must have ended first: it took too long/],
+  ["cannot be looked for", exits(127, "sh: pgrep: not found"), /must be stopped first: .*pgrep/],
+  ["is not found in time", LATE, /must be stopped first: it took too long/],
 ];
 for (const [what, answer, expected] of ENDED) {
   Deno.test(`nothing is taken over while its former manager ${what}`, () => {

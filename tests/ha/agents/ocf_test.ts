@@ -120,8 +120,8 @@ Deno.test("what the meta-data says against parameters is a doubt, a misspelled n
     parameterDoubts(good(), given, level);
   assert.deepEqual(doubts({ ip: "10.0.0.1", count: "-4", flag: "Yes" }, 10), []);
   assert.deepEqual(doubts({ count: "4s", flag: "safe", hidden: "" }, 20), [
-    'expects a whole number as "count", not "4s"',
-    'expects true or false as "flag", not "safe"',
+    'expects a whole number for "count", not "4s"',
+    'expects true or false for "flag", not "safe"',
     'has no parameter "hidden"',
     'needs the parameter "ip"',
     "has no check level 20, only 0, 10",

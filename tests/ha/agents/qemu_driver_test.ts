@@ -118,7 +118,7 @@ Deno.test("a QEMU that takes long to open its disks has the whole time for its s
   assert.equal(machine.end((done) => machine.driver.start(starting, done)), null);
   machine.silentUntil = Infinity;
   const failure = machine.end((done) => machine.driver.start(starting, done));
-  assert.match(failure?.why ?? "", /does not (answer|accept connections)/);
+  assert.match(failure?.why ?? "", /is not (responding|accepting connections)/);
 });
 
 Deno.test("a QEMU that is busy for a while is shut down, and one that never answers is killed", () => {

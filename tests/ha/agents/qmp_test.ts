@@ -77,8 +77,8 @@ Deno.test("commands are said one by one, each after the answer to the one before
 
 for (
   const [name, act, why] of [
-    ["does not listen", (m: Monitor) => m.hangsUp(), /does not accept connections/],
-    ["is silent", (m: Monitor) => m.isLate(), /does not answer/],
+    ["does not listen", (m: Monitor) => m.hangsUp(), /is not accepting connections/],
+    ["is silent", (m: Monitor) => m.isLate(), /is not responding/],
     ["hangs up", (m: Monitor) => (m.says(GREETING), m.hangsUp()), /closed the connection/],
     ["speaks otherwise", (m: Monitor) => m.says("SSH-2.0\n"), /an invalid message/],
     ["says no object", (m: Monitor) => m.says("[1]\n"), /an invalid message/],
@@ -102,7 +102,7 @@ for (
       (m: Monitor) => {
         for (let at = 0; at <= QMP_STRAY_MAX; at++) m.says('{"event":"X"}\n');
       },
-      /sends other messages/,
+      /keeps sending other messages/,
     ],
     [
       "refuses",

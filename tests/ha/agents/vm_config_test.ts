@@ -169,7 +169,7 @@ for (
     ["memory: 8", /"8" is not a number from 16/],
     ["cores: 0", /cores: "0" is not a number from 1/],
     ["name: a b", /is not a DNS name/],
-    ["cpu: custom-mine", /only Proxmox VE knows/],
+    ["cpu: custom-mine", /exists only in Proxmox VE/],
     ["cpu: host,flags=aes", /"aes" is not a flag/],
     ["bios: uefi", /not one of seabios, ovmf/],
     ["bios: ovmf", /needs efidisk0/],
@@ -185,7 +185,7 @@ for (
     [`net0: fast=${MAC}`, /the model is missing/],
     ["net0: virtio,bridge=vmbr0", /the hardware address is missing/],
     ["net0: virtio=01:00:00:00:00:01", /a multicast address/],
-    [`net0: virtio=${MAC},bridge=a/b`, /not the name of a bridge/],
+    [`net0: virtio=${MAC},bridge=a/b`, /not a valid bridge name/],
     [`net0: virtio=${MAC},bridge=vmbr0,tag=7`, /a bridge that belongs to that VLAN/],
     ["serial4: socket", /serial0 to serial3/],
     ["serial0: /etc/passwd", /neither "socket" nor a device/],
@@ -208,7 +208,7 @@ for (
 }
 
 Deno.test("a key that is there twice is refused, and a lock of the dead is void", () => {
-  assert.match(readVmConfig("cores: 1\ncores: 2").faults[0]?.why ?? "", /already in line 1/);
+  assert.match(readVmConfig("cores: 1\ncores: 2").faults[0]?.why ?? "", /already set on line 1/);
   assert.deepEqual(readVmConfig("lock: backup").faults, []);
 });
 

@@ -95,7 +95,7 @@ Deno.test("of two virtual machines that start at the same time only one gets a d
   const host = new Host();
   let isKilled = false;
   assert.deepEqual(host.find(host.start("vm:100", () => isKilled)), [PLACE]);
-  assert.equal(host.find(host.start("vm:101")), "once: vm:100 uses disk data");
+  assert.equal(host.find(host.start("vm:101")), "once: vm:100 is using disk data");
   assert.deepEqual(host.find(host.start("vm:100", () => isKilled)), [PLACE], "it may try again");
   host.disks.release(resourceId("vm:100"));
   assert.deepEqual(host.find(host.start("vm:101", () => isKilled)), [PLACE]);
@@ -124,7 +124,7 @@ Deno.test("a disk that is also a resource stays with that, and its guest cannot 
   const spec = { id: resourceId("vm:100"), timeoutMs: 1000 };
   assert.equal(ends((done) => host.disks.promote(spec, [shared], done)), null);
   assert.deepEqual(host.ran, []);
-  assert.match(host.disks.migrationFault(["data"]) ?? "", /^disk:data is also a resource/);
+  assert.match(host.disks.migrationFault(["data"]) ?? "", /^disk:data is also a separate resource/);
 });
 
 Deno.test("only two current copies that are connected let a guest leave", () => {
@@ -151,7 +151,7 @@ Deno.test("a definition names a replicated disk like any other, and QEMU gets it
   assert.match(words, / file=\/dev\/vg\/own,if=none,id=drive-virtio0,/);
   for (
     const [line, why] of [
-      ["scsi0: disk:data,format=qcow2", /a replicated disk has the format raw/],
+      ["scsi0: disk:data,format=qcow2", /a replicated disk must use the raw format/],
       ["scsi0: disk:data\nscsi1: disk:data", /disk:data is used twice/],
       [Array.from({ length: 17 }, (_, at) => `scsi${at}: disk:d${at}`).join("\n"), /more than 16/],
       ["scsi0: disk:100/vm-100-disk-0.raw", /is a volume of a Proxmox VE storage/],

@@ -45,7 +45,7 @@ Deno.test("without a definition, or with a stranger's, it waits and says for wha
   assert.equal(foreign.state, "stopped");
   assert.match(
     foreign.why,
-    /"nodes\/stranger\/qemu-server\/100\.conf" is not in the directory of a member/,
+    /"nodes\/stranger\/qemu-server\/100\.conf" is not in any member's directory/,
   );
 });
 

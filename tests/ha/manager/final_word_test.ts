@@ -201,7 +201,7 @@ Deno.test("a resource that is renamed in the file starts only after it was stopp
   assert.equal(b.stopping.size, 1, "it is being stopped");
   assert.equal(places(), 0);
   const shown = desk.node(0).core.view().resources.find(({ id }) => id === renamed);
-  assert.match(shown?.reason ?? "", /does the same as exec:web, which was removed/);
+  assert.match(shown?.reason ?? "", /duplicates exec:web, which was removed/);
   const other = desk.nodes.filter((node) => node.running.has(resourceId("exec:db"))).length;
   assert.equal(other, 1, "nothing else waits");
   b.holdStops = false;
@@ -221,7 +221,7 @@ Deno.test("a renamed resource waits for its first name, also if the manager rest
   const all = () => desk.nodes.flatMap((node) => [...node.running]);
   assert.deepEqual(all(), [WEB]);
   const shown = desk.node(0).core.view().resources.find(({ id }) => id === "exec:wbe");
-  assert.match(shown?.reason ?? "", /may do the same as exec:web, which was removed/);
+  assert.match(shown?.reason ?? "", /may duplicate exec:web, which was removed/);
   b.holdStops = false;
   desk.endStops(b);
   desk.run(2000);

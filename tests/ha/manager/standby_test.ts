@@ -79,5 +79,5 @@ Deno.test("a node that says nothing, as an older version, gets no container", ()
   desk.write("ha/crm_commands", `maintenance ${home} on\n`);
   desk.run(LOOK_WAIT_MS);
   assert.deepEqual([where(desk), desk.broken], [[second.name], []]);
-  assert.match(shown(desk).standby ?? "", new RegExp(`${old.name} has not said yet whether`));
+  assert.match(shown(desk).standby ?? "", new RegExp(`${old.name} has not yet reported whether`));
 });

@@ -111,7 +111,10 @@ for (const way of ["holdLooks", "blind"] as const) {
     desk.run(LOOK_WAIT_MS + 10_000);
     assert.deepEqual([where(desk), desk.broken], [["nodeC"], []]);
     const [shown] = desk.node(0).core.view().resources;
-    assert.match(shown?.reason ?? "", /"nodeC" does not report whether it is already running/);
+    assert.match(
+      shown?.reason ?? "",
+      /"nodeC" has not reported whether the resource is already running/,
+    );
     const looks = c.take().filter(({ kind }) => kind === "look").length;
     assert.ok(looks <= 1 + (LOOK_WAIT_MS + 10_000) / TIMING.haRoundMs, "once in each round");
     c[way] = false;
@@ -214,7 +217,7 @@ Deno.test("what another cluster manager ran is taken over once that one has ende
   desk.run(LOOK_WAIT_MS + 10_000);
   const shown = () => desk.node(0).core.view().resources[0];
   assert.notEqual(shown()?.state, "started");
-  assert.match(shown()?.reason ?? "", /keepalived may still run on "nodeB"/);
+  assert.match(shown()?.reason ?? "", /keepalived may still be running on "nodeB"/);
   desk.node(1).blind = false;
   desk.run(20_000);
   assert.equal(shown()?.state, "started");

@@ -72,7 +72,7 @@ function leave(members: string): GroupEdit {
 }
 
 const REFUSED: readonly (readonly [string, GroupEdit, RegExp])[] = [
-  ["nobody", add("x", ""), /^ha.bad-group: .* at least two members; name them/],
+  ["nobody", add("x", ""), /^ha.bad-group: .* at least two members; list them/],
   ["one member", add("x", "d"), /^ha.bad-group: .* at least two members/],
   ["a name that is taken", add("shop", "d,e"), /^ha.exists: /],
   ["an odd name", add("x y", "d,e"), /^ha.bad-group: "x y" is not/],
@@ -85,8 +85,8 @@ const REFUSED: readonly (readonly [string, GroupEdit, RegExp])[] = [
     /"exec:b" is already in group:shop; .* pentad ha set group:shop --remove-members exec:b/,
   ],
   ["what does not exist", add("x", "d,z"), /no resource is called "exec:z"; add it first/],
-  ["what is no ID", { edit: "add", name: "x", members: ["d"] }, /"d" is not kind:name/],
-  ["one twice", add("x", "d,e,d"), /"exec:d" is named twice/],
+  ["what is no ID", { edit: "add", name: "x", members: ["d"] }, /"d" is not of the form kind:name/],
+  ["one twice", add("x", "d,e,d"), /"exec:d" is listed twice/],
   [
     "an unknown group",
     { edit: "dissolve", name: "x" },
@@ -171,11 +171,11 @@ Deno.test("what somebody breaks by hand is reported with its line and a way to r
   const none = told(SHOP.replaceAll("exec:b", "exec:z"));
   assert.match(
     none.join(),
-    /^1: group:shop: no resource is called "exec:z"; to take it out: pentad/,
+    /^1: group:shop: no resource is called "exec:z"; to remove it, run pentad/,
   );
   assert.equal(none.length, 1, "once, and not for each rule");
   const both = SHOP + SHOP.replaceAll("shop", "web").replaceAll("exec:a,exec:b", "exec:d,exec:e");
-  assert.match(told(both).join(), /^8: group:web: exec:c is also in group:shop; to take it out/);
+  assert.match(told(both).join(), /^8: group:web: exec:c is also in group:shop; to remove it from/);
   const named = `${SHOP}ordering: x\n\tresources group:shop,exec:d\n`;
   assert.match(
     told(named).join(),

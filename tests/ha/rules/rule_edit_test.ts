@@ -54,7 +54,7 @@ const REFUSED: readonly (readonly [string, RuleEdit, RegExp, string?])[] = [
   ["a conflict, with the pair", near("x", "exec:a,exec:b"), /^ha.rule-conflict: "x" and "apart": /],
   ["a conflict by a change", {
     ...{ edit: "set", id: "apart", properties: { resources: "exec:a,exec:b,exec:c" } },
-  }, /^ha.rule-conflict: "apart": 3 separate resources/],
+  }, /^ha.rule-conflict: "apart": 3 resources must run on separate nodes/],
   [
     "a conflict that others have by it",
     near("x", "exec:b,exec:c"),

@@ -41,9 +41,9 @@ Deno.test("readRules() reads each kind as Proxmox VE writes it", () => {
 });
 
 const FAULTS: readonly (readonly [string, RegExp])[] = [
-  ["node-affinity 1st resources=exec:a nodes=nodeA", /not a rule's name/],
+  ["node-affinity 1st resources=exec:a nodes=nodeA", /not a valid rule name/],
   ["node-affinity r nodes=nodeA", /contains no resources/],
-  ["node-affinity r resources=web nodes=nodeA", /"web" is not kind:name/],
+  ["node-affinity r resources=web nodes=nodeA", /"web" is not of the form kind:name/],
   ["node-affinity r resources=exec:a,exec:a nodes=nodeA", /a resource twice/],
   ["node-affinity r resources=exec:a", /"nodes" is empty/],
   ["node-affinity r resources=exec:a nodes=no_de", /not node\[:priority\]/],

@@ -283,7 +283,7 @@ Deno.test("DatabaseView refuses what it cannot trust, in words", async () => {
       database.close();
       return () => open(copy);
     };
-    assert.throws(damage("PRAGMA user_version = 9"), /has format 9, and this version reads/);
+    assert.throws(damage("PRAGMA user_version = 9"), /has format 9, but this version reads/);
     assert.throws(damage("DELETE FROM meta"), /contains no state/);
     assert.throws(damage("UPDATE meta SET term = 99"), /fails its CRC-32/);
     assert.throws(damage("UPDATE tree SET data = x'00'"), /tree row .* fails its CRC-32/);

@@ -139,7 +139,7 @@ Deno.test("readBackup() refuses what is damaged, no backup, or of another form",
     const bad = (why: RegExp) => refusedWith("config.bad-backup", why);
     assert.throws(
       changed("UPDATE backup SET format = 2"),
-      bad(/has format 2, and this version reads 1/),
+      bad(/has format 2, but this version reads 1/),
     );
     assert.throws(changed("PRAGMA user_version = 9"), bad(/has format 9/));
     assert.throws(changed("DROP TABLE backup"), bad(/is a database, but not a backup/));

@@ -58,7 +58,7 @@ Deno.test("staleness() knows an older copy, and lets pass what is newer than the
   assert.equal(staleness(closed, FOUND), null);
   assert.match(
     staleness(closed, { ...FOUND, last: 43 }) ?? "",
-    /ends at 43, and the seal file says 44/,
+    /ends at 43, but the seal file records 44/,
   );
   assert.equal(staleness(closed, { ...FOUND, opens: 4, last: 43 }), null, "opened since then");
 });
@@ -97,7 +97,7 @@ Deno.test("a copy made while it was open and put back after it was closed in ord
     for (const suffix of ["", "-wal"]) Deno.renameSync(`${path}.kept${suffix}`, path + suffix);
     const loss = lossOf(path);
     assert.equal(loss.kind, "older");
-    assert.match(loss.damaged, /index 3 is applied, and the seal file says 4/);
+    assert.match(loss.damaged, /index 3 is applied, but the seal file records 4/);
   });
 });
 
@@ -400,7 +400,7 @@ Deno.test("a damaged newest transaction is told from an unfinished one where the
     file.commit({ ...applied(2), hardState: { term: 4, vote: 2, diverged: false } });
     const loss = lossOf(loseNewest(path, folder));
     assert.equal(loss.kind, "older");
-    assert.match(loss.damaged, /its term is 0, and the seal file says 4/);
+    assert.match(loss.damaged, /its term is 0, but the seal file records 4/);
     assert.deepEqual([loss.rescued.term, loss.rescued.vote, loss.rescued.known], [4, 2, true]);
     file.close();
   });

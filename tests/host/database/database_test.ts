@@ -197,7 +197,7 @@ Deno.test("every kind of damage is told at start, with the row that is hurt", as
     ["UPDATE tree SET data = x'ff' WHERE ino = 7", /tree row 7 \("a"\) fails its CRC-32/],
     ["UPDATE request SET problem = 'x' WHERE idx = 2", /request 2 fails its CRC-32/],
     ["UPDATE locks SET body = x'00' WHERE key = 9", /lock row 9 fails its CRC-32/],
-    ["PRAGMA user_version = 7", /has format 7, and this version reads 1 to 6/],
+    ["PRAGMA user_version = 7", /has format 7, but this version reads 1 to 6/],
     ["UPDATE meta SET content = content + 1", /term and the vote fails its CRC-32/],
     ["DELETE FROM tree WHERE ino = 7", /differ from those that were written/],
     ["DELETE FROM locks WHERE key = 9", /differ from those that were written/],

@@ -148,7 +148,7 @@ test(
     await server.kill("SIGSTOP");
     const { failure, detail } = failureOf(await mount(world, files));
     assert.equal(failure, "hung");
-    assert.match(detail, /does not answer/);
+    assert.match(detail, /is not responding/);
     await server.kill("SIGKILL");
     mounted(await mount(world, files));
     await unmount(world, files);

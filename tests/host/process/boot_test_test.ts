@@ -40,7 +40,7 @@ Deno.test({
   ignore: MISSING !== null,
   fn: async () => {
     const { said, isSame } = await boot("writes", "", 3000);
-    assert.match(said, /^starts, and still runs after 3 s/);
+    assert.match(said, /^started, and was still running after 3 s/);
     assert.ok(isSame);
   },
 });
@@ -51,7 +51,7 @@ Deno.test({
   fn: async () => {
     assert.match(
       (await boot("deaf", "cpu: nonsense\n", 1000)).said,
-      /^failed: QEMU has ended: .*nonsense/,
+      /^failed: QEMU exited: .*nonsense/,
     );
   },
 });

@@ -207,7 +207,7 @@ Deno.test("a client that an older version started is taken for one that nobody c
     node.boot();
     assert.deepEqual(await node.list(), [ID]);
     const health = await node.health(ID, app);
-    assert.ok(health.state === "running" && /restart it once/.test(health.why ?? ""));
+    assert.ok(health.state === "running" && /to restart it, run/.test(health.why ?? ""));
     assert.deepEqual(node.held(), [ID]);
     assert.match((await node.killAll()).failure ?? "", /is not cleaned up/);
     forget();

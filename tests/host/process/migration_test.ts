@@ -155,7 +155,7 @@ test("without the key of this very migration nothing goes over, and the guest ru
   // A key from another boot is refused as well.
   assert.match(
     await pair.handOver(arrival, "b1") ?? "it went over",
-    /^QEMU gave up the migration: /,
+    /^QEMU aborted the migration: /,
   );
   assert.deepEqual(await pair.from.health(VM, action), { state: "running", why: "" });
   await speaks(pair.from);
@@ -191,7 +191,7 @@ test("a source whose daemon dies while it sends is found to have sent", async (p
   pair.from.boot();
   // The restarted daemon asks QEMU, and sends the memory only if that was never begun.
   const failure = await pair.handOver(arrival);
-  assert.ok(failure === null || failure.startsWith("QEMU gave up the migration"), failure ?? "");
+  assert.ok(failure === null || failure.startsWith("QEMU aborted the migration"), failure ?? "");
   if (failure === null) {
     assert.equal((await pair.from.stop(VM)).failure, null);
     assert.equal(await pair.resume(action), null);

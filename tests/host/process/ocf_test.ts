@@ -277,7 +277,7 @@ for (
       "node",
     ],
     ["endless meta-data", "#!/bin/sh\nexec yes\n", /printed more than/, "node"],
-    ["a role more", HEAD.replace('name="meta-data"', 'name="promote"'), /promoted/, "everywhere"],
+    ["a role more", HEAD.replace('name="meta-data"', 'name="promote"'), /promotable/, "everywhere"],
   ] as const
 ) {
   Deno.test(`an agent with ${what} is not started`, async () => {
@@ -309,7 +309,7 @@ const PICKY = `[ "$1$OCF_RESKEY_count" != validate-allmany ] || {
 Deno.test("where parameters contradict its meta-data, the agent itself has the last word", async () => {
   await withAgent(PICKY + PLAIN, async (node, action) => {
     const refused = await node.start(ID, action({ count: "many" }));
-    assert.match(refused.failure ?? "", /expects a whole number as "count".*: many is no count/);
+    assert.match(refused.failure ?? "", /expects a whole number for "count".*: many is no count/);
     assert.equal(refused.scope, "everywhere");
     const odd = { ...action({ count: "some" }), checkLevel: 7 };
     assert.equal((await node.start(ID, odd)).failure, null);

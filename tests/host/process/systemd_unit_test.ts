@@ -73,7 +73,10 @@ Deno.test("a unit is started, watched and stopped through systemctl", async () =
     set("offline", "");
     const { state, why = "" } = await node.health(ID, ACTION) as { state: string; why?: string };
     assert.equal(state, "running", "a systemd that does not answer says nothing of the unit");
-    assert.match(why, /^it runs, but its check has no result: systemd does not answer here: /);
+    assert.match(
+      why,
+      /^it runs, but its check has no result: systemd is not responding on this node: /,
+    );
     set("offline", null);
     set("active", "failed\n");
     assert.equal((await node.health(ID, ACTION)).state, "failed");
@@ -98,7 +101,11 @@ for (
       ["wanted", "WantedBy=multi-user.target\n"],
       /multi-user.target starts "web.service" at boot, on this node too/,
     ],
-    ["cannot be asked about", ["offline", ""], /systemd does not answer here: Failed to connect/],
+    [
+      "cannot be asked about",
+      ["offline", ""],
+      /systemd is not responding on this node: Failed to connect/,
+    ],
   ] as const
 ) {
   Deno.test(`a unit that ${what} is started on no node like this one`, async () => {

@@ -16,7 +16,7 @@ Deno.readTextFileSync = (path) => {
 };
 assert.equal(records.read(held.id), "damaged");
 assert.deepEqual(records.ids(), [held.id]);
-assert.throws(() => records.write(held), /The id of this boot cannot be read/);
+assert.throws(() => records.write(held), /The kernel's boot id cannot be read/);
 Deno.readTextFileSync = readTextFileSync;
 assert.deepEqual(records.read(held.id), held);
 console.log("kept");

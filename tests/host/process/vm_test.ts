@@ -81,7 +81,7 @@ test("a machine starts, is seen to run and to be paused, and ends as its guest e
   assert.deepEqual(await node.health(VM, spoilt), {
     state: "running",
     why: "it runs, but would not start again: its definition: " +
-      `line 10: "memory" is already in line 2; remove one of the two lines; ${numa}`,
+      `line 10: "memory" is already set on line 2; remove one of the two lines; ${numa}`,
   });
   const changed = (line: string): VmAction => {
     return { ...action, file: { node: "nodeA", text: `${action.file?.text}${line}\n` } };

@@ -143,8 +143,8 @@ Deno.test("powerCause() tells a power cut from a reset", () => {
   const silence = 100_000;
   const drives = (cycles: Record<string, number>) =>
     powerCause(BEFORE, { cycles, board: null }, silence);
-  assert.match(drives({ a: 8, b: 10 }) ?? "", /^the host lost its power or was switched off/);
-  assert.match(drives({ a: 7, b: 9 }) ?? "", /^the host was reset, .* had power all the time/);
+  assert.match(drives({ a: 8, b: 10 }) ?? "", /^the host lost power or was switched off/);
+  assert.match(drives({ a: 7, b: 9 }) ?? "", /^the host was reset, .* never lost power/);
   assert.equal(drives({ a: 8, b: 9 }), null, "somebody may have moved a drive");
   assert.equal(drives({ c: 1 }), null);
   assert.equal(powerCause(null, { cycles: { a: 8 }, board: null }, silence), null);
@@ -153,9 +153,9 @@ Deno.test("powerCause() tells a power cut from a reset", () => {
     const told = events.map(([event, ageSeconds]) => ({ event, ageSeconds }));
     return powerCause(BEFORE, { cycles: { a: 8 }, board: { last: 9, events: told } }, silence);
   };
-  assert.match(board(["switched-off", 90], ["overheated", 95]) ?? "", /^the host was too hot/);
-  assert.match(board(["no-power", null]) ?? "", /^the host lost its power \(from the log/);
-  assert.match(board(["watchdog", 4000]) ?? "", /drives count/, "that was long before");
+  assert.match(board(["switched-off", 90], ["overheated", 95]) ?? "", /^the host overheated/);
+  assert.match(board(["no-power", null]) ?? "", /^the host lost power \(from the log/);
+  assert.match(board(["watchdog", 4000]) ?? "", /drives recorded/, "that was long before");
 });
 
 Deno.test("what is noted for the next start outlasts a drive that does not answer", async () => {

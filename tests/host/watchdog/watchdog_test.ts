@@ -202,7 +202,7 @@ Deno.test("where softdog cannot be loaded is known without trying it", async () 
   assert.equal(await refusal({ "proc/self/ns/pid": "-> pid:[4026531836]" }), null);
   assert.match(
     await refusal({ "proc/sys/kernel/modules_disabled": "1" }) ?? "",
-    /no further modules/,
+    /any more modules/,
   );
-  assert.match(await refusal({ "proc/sys/kernel/osrelease": "6.2" }) ?? "", /no module softdog/);
+  assert.match(await refusal({ "proc/sys/kernel/osrelease": "6.2" }) ?? "", /no softdog module/);
 });

@@ -136,8 +136,8 @@ test("is refused where it was put back to an older copy", async (server) => {
 test("names what is wrong with the home", async (server) => {
   const { home } = server;
   const wrong: [BucketHome, RegExp][] = [
-    [{ ...home, region: "us-east-1" }, /is in the region "eu-central-1"/],
-    [{ ...home, secretAccessKey: "x" }, /refuses the access key: 403 SignatureDoesNotMatch/],
+    [{ ...home, region: "us-east-1" }, /is in region "eu-central-1"/],
+    [{ ...home, secretAccessKey: "x" }, /rejected the access key: 403 SignatureDoesNotMatch/],
     [{ ...home, endpoint: "nonsense" }, /is not a URL/],
   ];
   for (const [each, expected] of wrong) {
@@ -186,7 +186,7 @@ Deno.test("judge() knows the answers of S3", () => {
   assert.match(judged(501, "NotImplemented"), /does not support conditional writes/);
   assert.match(judged(403, "AccessDenied"), /It needs s3:PutObject/);
   const moved = { "x-amz-bucket-region": "us-west-2" };
-  assert.match(judged(301, "PermanentRedirect", moved), /is in the region "us-west-2"/);
+  assert.match(judged(301, "PermanentRedirect", moved), /is in region "us-west-2"/);
   const location = { location: "https://votes.example/" };
   assert.match(judged(307, "TemporaryRedirect", location), /endpoint: https:\/\/votes.example\//);
 });

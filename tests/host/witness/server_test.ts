@@ -243,11 +243,11 @@ Deno.test("a node says why it has no witness", async () => {
     const wrong = { ...home, secret: "00".repeat(32) };
     assert.match(
       detailOf(await openHome(wrong)),
-      /does not know this volume, or has another secret/,
+      /does not know this volume, or has a different secret/,
     );
     const hand = opened(await openHome(home));
     world.files.change(home.id, () => null);
-    assert.match((await drained(hand))?.detail ?? "", /somebody may have removed the volume/);
+    assert.match((await drained(hand))?.detail ?? "", /the volume may have been removed/);
     hand.disk.close();
     await world.server.close();
     assert.match(detailOf(await openHome(home)), /no witness server is running there/);

@@ -64,7 +64,7 @@ Deno.test("a node without permission to take over says how old its copy is", () 
   assert.ok(late?.step === "answer");
   assert.match(
     late.refusal ?? "",
-    /copy of b is 40 m 0 s old, and a loss of 30 m 0 s is permitted/,
+    /copy on b is 40 m 0 s old, but the maximum data loss is 30 m 0 s/,
   );
   const changed = nextStep(COPY, scene({ ...asked, now: 999_999 }));
   assert.ok(changed?.step === "answer");

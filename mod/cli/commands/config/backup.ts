@@ -60,21 +60,22 @@ export function restoreCommand(cli: Cli): CommandUnknownOpts {
   return new Command("restore")
     .description("create a new cluster from a backup, with this host as its only member")
     .argument("<file>", "backup file on the node's host")
-    .option("--yes", "confirm that all other members of the old cluster are off for good")
-    .option("--disarmed", "start no resources: for a test while the old cluster is still running")
+    .option("--yes", "confirm that all other members of the old cluster are permanently off")
+    .option("--disarmed", "start no resources; for testing while the old cluster is still running")
     .action(async (file, { yes = false, disarmed = false }) => {
       const answer = await cli.client.change<RestoreReport>("POST", "/v1/restore", {
         json: { file: absolute(file), alone: yes, disarmed },
         limitMs: cli.waitMs,
       });
       if (cli.print.format === "json") return cli.print.json(answer);
-      cli.print.note(`cluster "${answer.cluster}" is restored, as of ${answer.at}`);
+      cli.print.note(`cluster "${answer.cluster}" was restored to its state as of ${answer.at}`);
       cli.print.note(
         disarmed
           ? "HA is disarmed: its resources do not start until you run pentad ha arm"
-          : "its resources start on this node now (for a test that starts none, use --disarmed)",
+          : "its resources start on this node now (to test a restore without starting them, " +
+            "use --disarmed)",
       );
-      cli.print.note("next: pentad status; to let other nodes join: pentad join ticket new");
+      cli.print.note("next: pentad status; to let other nodes join, run pentad join ticket new");
     });
 }
 

@@ -78,7 +78,7 @@ export async function writeExport(
       else made.set(entry.path, entry);
     }
   }
-  if (head === null || !whole) throw broken("the data ends too early");
+  if (head === null || !whole) throw broken("the data is truncated");
   if (files + made.size !== head.entries) {
     throw broken(`the data has ${files + made.size} entries instead of ${head.entries}`);
   }
@@ -105,11 +105,11 @@ function prepare(root: string, sudoer: Account | null): number {
   let mode = ROOT_MODE;
   try {
     const found = lookAt(root);
-    // Modes and groups are set by path. So if anybody could replace a file with a link, the mode
-    // and group of another file would be changed.
+    // Modes and groups are set by path. So if another user could replace a file with a link, the
+    // mode and group of another file would be changed.
     const place = found === null ? folderOf(root) : root;
     const fault = found?.isDirectory === false ? null : exchangeFault(place, sudoer);
-    if (fault !== null) throw refuse(`is not a safe place: ${fault}`);
+    if (fault !== null) throw refuse(`is not a safe location: ${fault}`);
     if (found === null) Deno.mkdirSync(root, { mode: PRIVATE_MODE });
     else {
       if (!found.isDirectory) throw refuse("is not a directory (links are not accepted)");

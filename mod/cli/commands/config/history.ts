@@ -27,7 +27,7 @@ const POINTS = "a transaction, a time (2026-11-22, 2026-11-22T09:04, RFC 3339) o
 
 export function historyCommand(cli: Cli): CommandUnknownOpts {
   return new Command("history").description(
-    "list the changes of the tree with author, time and reason, newest first",
+    "list the changes to the tree with author, time and reason, newest first",
   )
     .argument("[path]", "only this path and everything below it")
     .option("--limit <n>", "number of changes", wholeNumber(1, LIMIT_MAX), LIMIT_DEFAULT)
@@ -53,7 +53,7 @@ export function historyCommand(cli: Cli): CommandUnknownOpts {
         ]),
       );
       if (answer.next !== null) {
-        cli.print.note(`for older changes: --after ${txnText(answer.next)}`);
+        cli.print.note(`for older changes, use --after ${txnText(answer.next)}`);
       } else if (answer.since > 0 && answer.oldest !== null) {
         cli.print.note(`this node keeps no changes before ${txnText(answer.oldest)}`);
       }
@@ -114,7 +114,7 @@ export function undoCommand(cli: Cli): CommandUnknownOpts {
   return new Command("undo").description("undo a transaction with a new one")
     .argument("<txn>", "number of the transaction, such as 0x7f3e or 32574", txnSegment)
     .option("--dry-run", "only show what would change; exit code 10 if something would")
-    .option("--reason <text>", "reason, for the history", reason)
+    .option("--reason <text>", "reason to record in the history", reason)
     .option("--request <id>", REQUEST_HELP, requestId)
     .action(async (txn, { dryRun = false, reason: why, request }) => {
       const id = request ?? toHex(crypto.getRandomValues(new Uint8Array(8)));
@@ -149,7 +149,7 @@ async function undo(
     const open = ["config.unknown-outcome", "node.timeout", "node.unreachable"];
     // After any of these errors, the undo may still have been applied.
     if (!dryRun && error instanceof ProblemError && open.includes(error.problem.code)) {
-      cli.io.err(`to repeat this request without applying it twice: --request ${id}\n`);
+      cli.io.err(`to retry this request without applying it twice, add --request ${id}\n`);
     }
     throw error;
   }

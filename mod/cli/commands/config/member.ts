@@ -42,11 +42,13 @@ function listCommand(cli: Cli): CommandUnknownOpts {
 
 function addCommand(cli: Cli): CommandUnknownOpts {
   return withMinutes(
-    new Command("add").description("make a ticket for a new member"),
+    new Command("add").description("create a ticket for a new member"),
   ).action(async ({ minutes }) => {
     await newTicket(cli, minutes);
     if (cli.print.format === "json") return;
-    cli.print.note("the new member gets its vote once it has caught up: pentad config member list");
+    cli.print.note(
+      "the new member gets its vote once it has caught up; check with pentad config member list",
+    );
   });
 }
 
@@ -68,14 +70,14 @@ function removeCommand(cli: Cli): CommandUnknownOpts {
         `"${node}" is no longer a member; if it comes back, log in to it and run pentad leave`,
       );
       cli.print.note(
-        "that node still knows the cluster key; to renew the key: pentad join renew-key",
+        "that node still knows the cluster key; to renew the key, run pentad join renew-key",
       );
     });
 }
 
 export function transferCommand(cli: Cli): CommandUnknownOpts {
   return new Command("transfer").description(
-    "transfer the leadership to another voter at once",
+    "transfer the leadership to another voter immediately",
   )
     .argument("[node]", "the new leader; default: the voter that is most up to date")
     .action(async (node) => {
@@ -90,14 +92,14 @@ export function transferCommand(cli: Cli): CommandUnknownOpts {
 
 export function forceCommand(cli: Cli): CommandUnknownOpts {
   return new Command("force-single")
-    .description("continue with this node alone after all others are lost for good")
+    .description("continue with this node alone after all others are permanently lost")
     .addOption(
       new Option(
         "--accept-risk <risk>",
         "accept the losses; without this option, the command only lists them",
       ).choices(["data-loss"]),
     )
-    .option("--reason <text>", "reason, for the history", "")
+    .option("--reason <text>", "reason to record in the history", "")
     .action(async ({ acceptRisk, reason }) => {
       const answer = await cli.client.change<ForceAnswer>("POST", "/v1/config-force-single", {
         json: { accept_risk: acceptRisk ?? null, reason },

@@ -106,7 +106,7 @@ function setCommand(cli: Cli): CommandUnknownOpts {
       "write only if the file has this version (0: must not exist)",
       version,
     )
-    .option("--reason <text>", "reason, for the history")
+    .option("--reason <text>", "reason to record in the history")
     .option("--request <id>", REQUEST_HELP, requestId)
     .action(async (path, value, { file, expect, reason, request }) => {
       const body = await content(cli, value, file);
@@ -118,7 +118,7 @@ function rmCommand(cli: Cli): CommandUnknownOpts {
   return new Command("rm").description("remove a file or an empty directory")
     .argument("<path>")
     .option("--expect <version>", "remove only if it has this version", version)
-    .option("--reason <text>", "reason, for the history")
+    .option("--reason <text>", "reason to record in the history")
     .option("--request <id>", REQUEST_HELP, requestId)
     .action(async (named, { expect, reason, request }) => {
       const path = folderPath(named);
@@ -137,9 +137,9 @@ function rmCommand(cli: Cli): CommandUnknownOpts {
 }
 
 function mkdirCommand(cli: Cli): CommandUnknownOpts {
-  return new Command("mkdir").description("make a directory")
+  return new Command("mkdir").description("create a directory")
     .argument("<path>")
-    .option("--reason <text>", "reason, for the history")
+    .option("--reason <text>", "reason to record in the history")
     .option("--request <id>", REQUEST_HELP, requestId)
     .action(async (path, { reason, request }) => {
       const query = "?type=directory";
@@ -165,7 +165,7 @@ async function content(
   }
   if (value !== undefined && value !== "-") return new TextEncoder().encode(value);
   if (value === undefined && cli.io.inputTerminal) {
-    throw new ProblemError("cli.usage", "there is no content: give a value, --file or -");
+    throw new ProblemError("cli.usage", "no content was specified: give a value, --file or -");
   }
   return withinBound(await cli.io.stdin(CONTENT_BYTES_MAX));
 }

@@ -1,4 +1,4 @@
-/** `pentad config watch`: shows changes of the tree as they are applied. @module */
+/** `pentad config watch`: shows changes to the tree as they are applied. @module */
 import { txnText } from "../../../base/id.ts";
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { Cli } from "../../cli.ts";
@@ -22,7 +22,7 @@ interface Told {
 export function watchCommand(cli: Cli): CommandUnknownOpts {
   return new Command("watch")
     .description(
-      "print changes of the tree as they happen, until Ctrl-C; with --json, one object per line",
+      "print changes to the tree as they happen, until Ctrl-C; with --json, one object per line",
     )
     .argument("<path...>", "paths to watch, with everything below them; / for the whole tree")
     .option(
@@ -41,7 +41,9 @@ export function watchCommand(cli: Cli): CommandUnknownOpts {
         last: after ?? null,
         print: (event) => printEvent(cli, event),
         why: (last) =>
-          `the daemon ended the stream${last === null ? "" : `; to continue: --after ${last}`}`,
+          `the daemon closed the stream${
+            last === null ? "" : `; to continue, use --after ${last}`
+          }`,
       });
     });
 }

@@ -4,7 +4,9 @@ import type { Cli } from "../../cli.ts";
 
 export function databaseCommand(cli: Cli): CommandUnknownOpts {
   const add = new Command("add")
-    .description("let one node write to a database, and others follow; the resource is ocf:NAME")
+    .description(
+      "add a database with one writer and one or more followers; the resource is ocf:NAME",
+    )
     .argument("<name>")
     .requiredOption(
       "--agent <provider:type>",
@@ -18,31 +20,37 @@ export function databaseCommand(cli: Cli): CommandUnknownOpts {
       await (await import("../../database/add.ts")).addDatabase(cli, name, options)
     );
   const list = new Command("list").alias("ls")
-    .description("list the databases: who writes, and who has every confirmed transaction")
+    .description(
+      "list the databases, their writers, and the nodes that have every confirmed transaction",
+    )
     .action(async () => await (await import("../../database/list.ts")).listDatabases(cli));
   const use = new Command("use")
-    .description("let an old instance write, if the node with the newer one will not come back")
+    .description(
+      "make an old instance the writer, if the node with the newer instance will not come back",
+    )
     .argument("<name>")
     .requiredOption("--on <node>", "the node with the old instance")
-    .option("--accept-loss", "do without what only other nodes have")
+    .option("--accept-loss", "accept the loss of data that only other nodes have")
     .action(async (name, { on, acceptLoss = false }) =>
       await (await import("../../database/use.ts")).useInstance(cli, name, { on, acceptLoss })
     );
   const overwrite = new Command("overwrite")
-    .description("give up what an instance has that was kept apart, and let it follow the writer")
+    .description(
+      "discard the data of an instance that was kept apart, and make it follow the writer",
+    )
     .argument("<name>")
     .requiredOption("--on <node>", "the node whose instance is overwritten")
     .action(async (name, { on }) =>
       await (await import("../../database/use.ts")).overwriteInstance(cli, name, on)
     );
   const remove = new Command("remove")
-    .description("manage a stopped database no longer; all nodes keep their data")
+    .description("stop managing a stopped database; all nodes keep their data")
     .argument("<name>")
     .action(async (name) =>
       await (await import("../../database/remove.ts")).removeDatabase(cli, name)
     );
   const command = new Command("database")
-    .description("run a database of which one node writes, and the others follow");
+    .description("manage replicated databases: one node writes, and the others follow");
   for (const each of [add, list, use, overwrite, remove]) command.addCommand(each);
   return command;
 }

@@ -1,4 +1,4 @@
-/** `pentad drill …`: tries out on the real cluster what one fears. @module */
+/** `pentad drill …`: tests failure scenarios on the real cluster. @module */
 import { Argument, Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import { DRILL_SECONDS, type DrillKind } from "../../../base/cluster/drill.ts";
 import type { Cli } from "../../cli.ts";
@@ -6,13 +6,13 @@ import { wholeNumber } from "../../options.ts";
 
 export function drillCommand(cli: Cli): CommandUnknownOpts {
   return new Command("drill")
-    .description("let a node fail on purpose, and report how long the takeover takes")
+    .description("deliberately make a node fail, and report how long the takeover takes")
     .addCommand(
-      failureCommand(cli, "kill", "let a node die, as by a power cut")
-        .option("--keep-host", "end only pentad and its resources there, and not the whole host"),
+      failureCommand(cli, "kill", "kill a node, as if it had lost power")
+        .option("--keep-host", "kill only pentad and its resources, not the whole host"),
     )
     .addCommand(failureCommand(cli, "cut", "cut a node off, as if its cables were pulled"))
-    .addCommand(failureCommand(cli, "hang", "let a node hang, until its watchdog resets it"))
+    .addCommand(failureCommand(cli, "hang", "make a node hang until its watchdog resets it"))
     .addCommand(bootCommand(cli))
     .addCommand(rehearseCommand(cli))
     .addCommand(scheduleCommand(cli));
@@ -21,10 +21,10 @@ export function drillCommand(cli: Cli): CommandUnknownOpts {
 function bootCommand(cli: Cli): CommandUnknownOpts {
   return new Command("boot")
     .description(
-      "boot another node's copy of a virtual machine, without a network, and throw it away; " +
+      "boot another node's copy of a virtual machine, without a network, and then discard it; " +
         "exit code 0: it starts, 3: it does not",
     )
-    .argument("[machine]", "a machine that runs: vm:100; without it, show the newest results")
+    .argument("[machine]", "a running machine, such as vm:100; if omitted, show the latest results")
     .option("--nightly <time>", "test every copy each night at this time: 03:00, or off")
     .action(async (machine, { nightly }) => {
       await (await import("../../drill/boot.ts")).testBoots(cli, { machine, nightly });
@@ -34,12 +34,12 @@ function bootCommand(cli: Cli): CommandUnknownOpts {
 function rehearseCommand(cli: Cli): CommandUnknownOpts {
   return new Command("rehearse")
     .description(
-      "check whether a takeover would work, without letting anything fail; exit code 0: yes, 3: no",
+      "check whether a takeover would work, without causing a failure; exit code 0: yes, 3: no",
     )
-    .argument("[node]", "the node whose death is rehearsed; default: the one whose turn it is")
+    .argument("[node]", "the node whose failure is rehearsed; default: the next node in rotation")
     .option(
       "--record",
-      "store the result as that of the scheduled rehearsal, for all nodes' events",
+      "record the result as a scheduled rehearsal, so that it appears in every node's events",
     )
     .action(async (node, { record = false }) => {
       await (await import("../../drill/rehearse.ts")).rehearseDrill(cli, node, record);
@@ -49,10 +49,10 @@ function rehearseCommand(cli: Cli): CommandUnknownOpts {
 function scheduleCommand(cli: Cli): CommandUnknownOpts {
   return new Command("schedule")
     .description(
-      "rehearse a takeover regularly, and write one line about it into the events of all nodes",
+      "rehearse a takeover regularly, and log the result as an event on every node",
     )
     .addArgument(
-      new Argument("[when]", "default: monthly, or as it is set")
+      new Argument("[when]", "default: the current setting, or monthly")
         .choices(["monthly", "weekly", "off", "show"] as const),
     )
     .option(
@@ -69,21 +69,23 @@ function scheduleCommand(cli: Cli): CommandUnknownOpts {
 function failureCommand(cli: Cli, kind: DrillKind, what: string) {
   const { min, max } = DRILL_SECONDS;
   return new Command(kind)
-    .description(`${what}; it returns by itself`)
-    .argument("<node>", "any node but the one that runs the command")
+    .description(`${what}; it comes back automatically`)
+    .argument("<node>", "any node except the one that runs this command")
     .option(
       "--for <seconds>",
-      `how long the node is away, from ${min} to ${max} (default: until its resources run elsewhere)`,
+      `how long the node stays down, from ${min} to ${max} (default: until its resources run ` +
+        `elsewhere)`,
       wholeNumber(min, max),
     )
     .option(
       "--check <command>",
-      "a command on this host that succeeds while the service answers: shows when it answers again",
+      "a command on this host that succeeds while the service responds; used to report when " +
+        "the service is back",
     )
-    .option("--yes", "begin; without it, the command only says what will happen")
-    .option("--dry-run", "only say what will happen")
+    .option("--yes", "start the drill; without this option, only show what will happen")
+    .option("--dry-run", "only show what will happen")
     .addOption(
-      new Option("--accept-risk <risk>", "begin although status shows warnings")
+      new Option("--accept-risk <risk>", "start even if status shows warnings")
         .choices(["warnings"]),
     )
     .action(async (node, options) => {

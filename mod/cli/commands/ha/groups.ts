@@ -48,7 +48,8 @@ export async function addGroup(cli: Cli, id: string, options: Options, dry: bool
   if (dry) return await rehearse(cli, { edit: "add", name, members });
   await send(cli, "POST", { path: GROUPS, json: { name, members } });
   cli.print.note(
-    `"${id}" is added: its members run on one node, and start in this order: ${members.join(", ")}`,
+    `"${id}" was added: its members run on one node, and start in this order: ` +
+      `${members.join(", ")}`,
   );
   if (cli.waits) await untilSettled(cli, addressOf(id));
   else await noteDisarmed(cli);
@@ -71,7 +72,10 @@ export async function setGroup(cli: Cli, id: string, options: Options, dry: bool
   }
   if (dry) {
     if (state !== undefined) {
-      throw new ProblemError("cli.usage", "--dry-run shows this for pentad ha start and stop");
+      throw new ProblemError(
+        "cli.usage",
+        "to preview a state change, use --dry-run with pentad ha start or stop",
+      );
     }
     const edit = members === undefined
       ? { edit: "change", name, add: add ?? [], remove: remove ?? [] }
@@ -80,7 +84,9 @@ export async function setGroup(cli: Cli, id: string, options: Options, dry: bool
   }
   await send(cli, "PATCH", { path: addressOf(id), json });
   const group = await cli.client.get<Group>(addressOf(id));
-  cli.print.note(`"${id}" is changed; its members: ${group.members.map((each) => each.id).join()}`);
+  cli.print.note(
+    `"${id}" was changed; its members: ${group.members.map((each) => each.id).join()}`,
+  );
   if (cli.waits) await untilSettled(cli, addressOf(id));
 }
 
@@ -97,7 +103,7 @@ export async function showGroup(cli: Cli, id: string): Promise<void> {
     ["reason", safeText(reason)],
     ...(detail === "" ? [] : [["its node says", safeText(detail)]]),
   ]);
-  cli.print.line("\nmembers, in the order in which they start:");
+  cli.print.line("\nmembers, in start order:");
   cli.print.table(RESOURCE_HEAD, members.map((each) => resourceRow(cli.print, each)));
 }
 
@@ -120,14 +126,16 @@ export async function removeGroup(
   }
   if (keeps) {
     await send(cli, "DELETE", { path: `${path}?keep_members=true` });
-    return cli.print.note(`"${id}" is dissolved; these resources stay: ${names.join(", ")}`);
+    return cli.print.note(`"${id}" was dissolved; these resources remain: ${names.join(", ")}`);
   }
   await tellDependents(cli, names, "is removed");
-  cli.print.note(`stopping the members of "${id}", which are then removed: ${names.join(", ")}`);
+  cli.print.note(
+    `stopping the members of "${id}", which will then be removed: ${names.join(", ")}`,
+  );
   await cli.client.change("PATCH", path, { json: { state: "stopped" }, limitMs: cli.waitMs });
   await untilSettled(cli, path, false, STOP_MS);
   await send(cli, "DELETE", { path });
-  cli.print.note(`"${id}" and its members are removed`);
+  cli.print.note(`"${id}" and its members were removed`);
 }
 
 /** Throws if an option is used that groups do not have. */
@@ -138,7 +146,7 @@ function mustBeForGroup(id: string, others: Options, more: readonly string[]): v
   throw new ProblemError(
     "cli.usage",
     `${option} has no effect on "${id}", which has only ${["--members", ...more].join(", ")}; to ` +
-      `change one of its resources: pentad ha set ID ${option}`,
+      `change one of its resources, run pentad ha set ID ${option}`,
   );
 }
 

@@ -54,7 +54,7 @@ async function printStory(cli: Cli, id: string, { lines, here, more, since }: St
   );
   if (cli.print.format !== "plain") printChain(cli, lines);
   printHere(cli, here);
-  if (more) cli.print.note(`for older decisions: pentad ha log ${id} --limit 1000`);
+  if (more) cli.print.note(`for older decisions, run pentad ha log ${id} --limit 1000`);
   if (since > 0) cli.print.note(`this node has no history before ${txnText(since)}`);
   await noteOtherNode(cli, id);
 }

@@ -68,7 +68,7 @@ interface Output {
 const WANTED = ["started", "stopped", "disabled", "ignored"] as const;
 /**
  * Properties that define how a resource runs. They are read at each start; a resource that is
- * already running will still be stopped with the values with which it was started.
+ * already running will still be stopped using the values that it was started with.
  */
 const AT_START: ReadonlySet<string> = new Set([
   ...[
@@ -178,7 +178,7 @@ function showCommand(cli: Cli): CommandUnknownOpts {
       showResource(cli, resource);
       if (resource.state === "fence") await tellSilent(cli);
       if (resource.state === "started" && resource.detail.includes(OUTDATED)) {
-        cli.print.note(`to apply its new definition: ${restartOf(id)}`);
+        cli.print.note(`to apply its new definition, run ${restartOf(id)}`);
       }
       const { node } = resource;
       if (output !== "") cli.print.line(`\noutput on ${here}:`);
@@ -244,7 +244,7 @@ function addCommand(cli: Cli): CommandUnknownOpts {
         }]);
       }
       await send(cli, "POST", { path: RESOURCES, json });
-      cli.print.note(`"${id}" is added; next: pentad ha list`);
+      cli.print.note(`"${id}" was added; next: pentad ha list`);
       if (cli.waits) await untilSettled(cli, addressOf(id));
       else await noteDisarmed(cli);
     });
@@ -256,8 +256,8 @@ function setCommand(cli: Cli): CommandUnknownOpts {
   ))
     .argument("<id>")
     .option(...MEMBERS)
-    .option("--add-members <ids>", "group: resources that join it, and start last")
-    .option("--remove-members <ids>", "group: resources that leave it, and keep running")
+    .option("--add-members <ids>", "group: resources to add; they start last")
+    .option("--remove-members <ids>", "group: resources to remove; they keep running")
     .option("--dry-run", DRY_RUN)
     .action(async (id, { dryRun: dry, members, addMembers, removeMembers, ...given }) => {
       const ofGroup = { members, addMembers, removeMembers };
@@ -291,18 +291,18 @@ function setCommand(cli: Cli): CommandUnknownOpts {
       await send(cli, "PATCH", { path: addressOf(id), json });
       const later = Object.keys(json).some((key) => AT_START.has(key));
       if (later && failed && await isTriedAnew(cli, id)) {
-        cli.print.note(`"${id}" is changed, and is starting again`);
+        cli.print.note(`"${id}" was changed, and is starting again`);
         if (!cli.waits) return;
         await untilTried(cli, id);
         return await untilSettled(cli, addressOf(id));
       }
       cli.print.note(
-        `"${id}" is changed` +
+        `"${id}" was changed` +
           (later
-            ? `; this takes effect at its next start: ${restartOf(id)}`
+            ? `; this takes effect at its next start: run ${restartOf(id)}`
             : json.monitor === undefined
             ? ""
-            : "; the new check counts once it has succeeded"),
+            : "; the new check takes effect once it has succeeded"),
       );
       if (cli.waits) await untilSettled(cli, addressOf(id));
     });
@@ -325,7 +325,7 @@ async function isTriedAnew(cli: Cli, id: string): Promise<boolean> {
 function removeCommand(cli: Cli): CommandUnknownOpts {
   return new Command("remove")
     .description(
-      "stop a resource and remove it; to keep it running without pentad: pentad ha set ID " +
+      "stop a resource and remove it; to keep it running without pentad, run pentad ha set ID " +
         "--state ignored",
     )
     .argument("<id>")
@@ -337,14 +337,14 @@ function removeCommand(cli: Cli): CommandUnknownOpts {
       }
       if (/^(vm|ct):/.test(id)) {
         cli.print.note(
-          `this shuts "${id}" down; to keep it running without pentad: pentad ha set ${id} ` +
+          `this shuts "${id}" down; to keep it running without pentad, run pentad ha set ${id} ` +
             `--state ignored`,
         );
       }
       await tellDependents(cli, [checkedId(id)], "is removed");
       if (dry === true) return await dryRun(cli, [{ event: "remove", id: checkedId(id) }]);
       await send(cli, "DELETE", { path: addressOf(id) });
-      cli.print.note(`requested: "${id}" stops, and pentad does not start it again`);
+      cli.print.note(`requested: "${id}" will stop, and pentad will not start it again`);
       if (cli.waits) await gone(cli, id);
       else await noteDisarmed(cli);
     });
@@ -373,7 +373,7 @@ function withKindProperties(command: Command) {
     .option("--cidr <bits>", "ip: prefix length in bits", wholeNumber(1, 128))
     .option(
       "--interface <name>",
-      "ip: network interface; default: the one that is in the same network",
+      "ip: network interface; default: the interface on the same network",
     )
     .option("--agent <provider:type>", "ocf: agent, such as heartbeat:Filesystem")
     .option(
@@ -389,12 +389,18 @@ function withKindProperties(command: Command) {
     .option("--image <name>", "container: its image, such as docker.io/library/nginx:1.27")
     .option(
       "--compose <file>",
-      "container: a compose file, the same on each node, instead of an image",
+      "container: a compose file, identical on every node, to use instead of an image",
     )
-    .option("--volume <host:container...>", "container: directories of the host, as for docker run")
-    .option("--publish <host:container...>", "container: ports of the host, as for docker run")
+    .option(
+      "--volume <host:container...>",
+      "container: host directories to mount, as for docker run",
+    )
+    .option("--publish <host:container...>", "container: host ports to publish, as for docker run")
     .option("--env <name=value...>", "container: environment variables")
-    .option("--options <text>", "container: further options of docker run, such as '--memory 1g'");
+    .option(
+      "--options <text>",
+      "container: additional options for docker run, such as '--memory 1g'",
+    );
 }
 
 function withProperties(command: Command) {
@@ -414,7 +420,7 @@ function withProperties(command: Command) {
     )
     .option(
       "--failback <0|1>",
-      "1 (default): return automatically to the node that it was moved away from, or that a rule " +
+      "1 (default): return automatically to the previous node, or to one that a rule " +
         "prefers; 0: stay",
       wholeNumber(0, 1),
     )
@@ -433,14 +439,14 @@ function withProperties(command: Command) {
     )
     .option(
       "--cleanup <text>",
-      "exec: command that stops everything that another service runs for the resource, such as a container",
+      "exec: command that stops what another service runs for the resource, such as a container",
     )
-    .option("--monitor-interval <s>", "seconds between two checks", seconds)
+    .option("--monitor-interval <s>", "seconds between checks", seconds)
     .option("--monitor-timeout <s>", "time limit for a check, in seconds", seconds)
     .option(
       "--failure-threshold <n>",
-      "failed checks in a row before the resource counts as failed; after the first, checks are " +
-        "more frequent",
+      "consecutive failed checks before the resource counts as failed; after the first, " +
+        "checks are more frequent",
       wholeNumber(1, TRIES_MAX),
     )
     .option("--start-timeout <s>", "time limit for a start, in seconds", seconds)
@@ -460,7 +466,8 @@ function withProperties(command: Command) {
     .option("--cores <n>", "processor cores that it needs, such as 2 or 0.5", coresOf)
     .option(
       "--auto-rebalance <0|1>",
-      "1: rebalancing may move it, even by a restart; 0: never; default: only while it keeps running",
+      "1: rebalancing may move it, even if that requires a restart; 0: never; default: only " +
+        "by live migration",
       wholeNumber(0, 1),
     )
     .option("--comment <text>", "free text");
@@ -474,7 +481,7 @@ function coresOf(text: string): number {
   throw new InvalidArgumentError(`It must be a number up to ${CORES_MAX}, such as 2 or 0.5.`);
 }
 
-/** A simulation looks up nothing, so the image keeps its name. */
+/** A simulation does not look up digests, so the image keeps its plain name. */
 function forSimulation({ image, ...others }: Record<string, string>): Record<string, string> {
   return image === undefined ? others : { ...others, image: provisionalImage(image) };
 }

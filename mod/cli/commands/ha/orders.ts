@@ -52,7 +52,7 @@ export function wantCommand(cli: Cli, state: "started" | "stopped"): CommandUnkn
       }
       await send(cli, "PATCH", { path: addressOf(id), json: { state } });
       cli.print.note(
-        `wanted state of "${id}" is now ${state}; for the result: pentad ha log ${id}`,
+        `wanted state of "${id}" is now ${state}; check the result with pentad ha log ${id}`,
       );
       if (!cli.waits) return await noteDisarmed(cli);
       if (runs && now.state === "error") await untilTried(cli, id, all.map((each) => each.id));
@@ -112,9 +112,8 @@ export async function moveResource(
   const since = cli.waits ? (await cli.client.get<StatusDocument>("/v1/status")).config.index : 0;
   await send(cli, "POST", { path, json });
   cli.print.note(
-    there ? `"${id}" is already on "${node}": nothing moves` : `requested: "${id}" moves to ` +
-      `"${node}"${runs ? "" : ", and stays stopped"}; for the ` +
-      `result: pentad ha log ${id}`,
+    there ? `"${id}" is already on "${node}": nothing moves` : `requested: "${id}" will move to ` +
+      `"${node}"${runs ? "" : ", and stay stopped"}; check the result with pentad ha log ${id}`,
   );
   if (!cli.waits) return;
   await untilDone(cli, () => lookAtMove(cli, { id, ids, node, since, runs }));
@@ -162,19 +161,19 @@ async function lookAtMove(
   if (answer !== undefined) return { failed: safeText(answer.reason) };
   if (seen.state !== "started") return look;
   return {
-    failed: `the manager has carried out the command, but ${look.now}; to see why: pentad ha log ` +
-      `${id}`,
+    failed: `the manager has carried out the command, but ${look.now}; to see why, run ` +
+      `pentad ha log ${id}`,
   };
 }
 
-/** `disarm` begins the maintenance of the whole cluster, and `arm` ends it. */
+/** `disarm` puts the whole cluster into maintenance, and `arm` takes it out again. */
 export function modeCommand(cli: Cli, verb: "arm" | "disarm"): CommandUnknownOpts {
   const disarms = verb === "disarm";
   return new Command(verb)
     .description(
       disarms
         ? "put the whole cluster into maintenance: nothing is started, moved, fenced or restarted"
-        : "end the maintenance that disarm began",
+        : "end the maintenance started by disarm",
     )
     .option("--dry-run", "only explain what would change")
     .action(async ({ dryRun: dry }) => {
@@ -186,12 +185,10 @@ export function modeCommand(cli: Cli, verb: "arm" | "disarm"): CommandUnknownOpt
       ];
       const means = disarms
         ? `${goes === 1 ? "1 resource keeps" : `${goes} resources keep`} running without a lease ` +
-          "and a watchdog; if a node dies, its resources do not start elsewhere"
+          "or a watchdog; if a node dies, its resources do not start elsewhere"
         : dead.length === 0
         ? "every node renews its lease and uses its watchdog again"
-        : `resources of ${
-          dead.join(", ")
-        } start elsewhere only after the death of their node is confirmed`;
+        : `resources of ${dead.join(", ")} start elsewhere only after their node is confirmed dead`;
       if (dry === true) {
         if (cli.print.format === "json") cli.print.json({ schema: "pentad.plan/1", wanted, means });
         else cli.print.line(means);
@@ -232,7 +229,10 @@ export function checkedId(id: string): ResourceId {
   throw new ProblemError("ha.no-such-resource", resourceIdFault(id));
 }
 
-/** If HA is disarmed, says that the change has no effect yet. A command that waits reports it. */
+/**
+ * If HA is disarmed, prints that the change has no effect yet. A command that waits reports this
+ * itself.
+ */
 export async function noteDisarmed(cli: Cli): Promise<void> {
   const { ha } = await cli.client.get<StatusDocument>("/v1/status");
   if (ha.mode === "disarmed") {

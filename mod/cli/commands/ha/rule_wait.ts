@@ -1,5 +1,5 @@
 /**
- * Checks whether all resources are running where a rule requires it, for `--wait` of `ha rules`.
+ * Checks whether all resources are running where a rule requires, for `--wait` of `ha rules`.
  *
  * @module
  */

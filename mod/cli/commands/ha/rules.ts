@@ -37,7 +37,7 @@ interface Given {
 
 export function haRulesCommand(cli: Cli): CommandUnknownOpts {
   return new Command("rules").description(
-    "manage rules: on which nodes, with which others, and in which order resources run",
+    "manage rules: where resources run, which run together or apart, and their start order",
   )
     .addCommand(listCommand(cli))
     .addCommand(addCommand(cli))
@@ -72,7 +72,7 @@ function listCommand(cli: Cli): CommandUnknownOpts {
 
 function addCommand(cli: Cli): CommandUnknownOpts {
   return withProperties(new Command("add").description("add a rule, unless it contradicts another"))
-    .addArgument(new Argument("<kind>", "kind of the rule").choices(RULE_KINDS))
+    .addArgument(new Argument("<kind>", "kind of rule").choices(RULE_KINDS))
     .argument("<name>", "name of the new rule")
     .option("--dry-run", DRY_RUN)
     .action(async (kind, id, { dryRun: dry, ...options }) => {
@@ -80,7 +80,7 @@ function addCommand(cli: Cli): CommandUnknownOpts {
       const properties = bodyOf(options);
       if (dry === true) return await rehearseEdit(cli, { edit: "add", id, kind, properties });
       await send(cli, "POST", { path: RULES, json: { id, kind, ...properties } });
-      cli.print.note(`rule "${id}" is in force; to see what it moves: pentad events -f`);
+      cli.print.note(`rule "${id}" is in force; to see what it moves, run pentad events -f`);
       if (cli.waits) await kept(cli, id);
     });
 }
@@ -111,7 +111,7 @@ function setCommand(cli: Cli): CommandUnknownOpts {
       const path = addressOf(id);
       if (dry === true) return await rehearseEdit(cli, { edit: "set", id, properties: json });
       await send(cli, "PATCH", { path, json });
-      cli.print.note(`rule "${id}" is changed`);
+      cli.print.note(`rule "${id}" was changed`);
       if (cli.waits) await kept(cli, id);
     });
 }
@@ -124,7 +124,7 @@ function removeCommand(cli: Cli): CommandUnknownOpts {
       const path = addressOf(id);
       if (dry === true) return await rehearseEdit(cli, { edit: "remove", id });
       await send(cli, "DELETE", { path });
-      cli.print.note(`rule "${id}" is removed`);
+      cli.print.note(`rule "${id}" was removed`);
     });
 }
 
@@ -140,7 +140,7 @@ async function rehearseEdit(cli: Cli, edit: Readonly<Record<string, unknown>>): 
   await dryRun(cli, [{ event: "rules", text }]);
 }
 
-/** Waits until all resources are running where the rule requires it. */
+/** Waits until all resources are running where the rule requires. */
 async function kept(cli: Cli, id: string): Promise<void> {
   await untilDone(cli, async () => {
     const { rules } = await cli.client.get<RulesAnswer>(RULES);
@@ -159,7 +159,7 @@ function checkCommand(cli: Cli): CommandUnknownOpts {
       const [first] = answer.faults;
       if (first !== undefined) throw new ProblemError("ha.bad-rule", told(first));
       cli.print.note(
-        "no errors; to see whether each rule is satisfied: pentad ha rules list",
+        "no errors; to see whether each rule is satisfied, run pentad ha rules list",
       );
     });
 }
@@ -174,8 +174,8 @@ function withProperties(command: Command) {
   return command
     .option(
       "--resources <ids>",
-      "resources of the rule, separated by commas; ordering: the first one starts first and " +
-        "stops last",
+      "resources that the rule applies to, separated by commas; ordering: the first one " +
+        "starts first and stops last",
     )
     .option(
       "--nodes <nodes>",

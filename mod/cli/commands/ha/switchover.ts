@@ -9,7 +9,7 @@ import type { ResourceStatus } from "../../../node/view.ts";
 
 export function switchoverCommand(cli: Cli): CommandUnknownOpts {
   return new Command("switchover")
-    .description("let another node write to a database, once it has every transaction")
+    .description("make another node the writer of a database, once it has every transaction")
     .argument("<id>")
     .argument("[node]", "default: the follower that has every transaction")
     .action(async (id, wanted) => {
@@ -20,7 +20,7 @@ export function switchoverCommand(cli: Cli): CommandUnknownOpts {
       const [node = wanted] = wanted === undefined ? ready : [wanted];
       if (node === undefined || (node !== writer && !ready.includes(node))) {
         const why =
-          `${node ?? "every follower"} lacks transactions; pentad database list shows when ` +
+          `${node ?? "every follower"} is missing transactions; pentad database list shows when ` +
           "it has caught up";
         throw new ProblemError("ha.cannot-move", why);
       }

@@ -37,8 +37,8 @@ export function heartbeatCommand(cli: Cli): CommandUnknownOpts {
     });
   const timing = new Command("timing")
     .description("show every timeout with its formula, and how long a takeover takes")
-    .option("--proven", "show which profiles would have had no false alarm in the recorded time")
-    .option("--last <time>", "like --proven, but only for this time, such as 7d", LAST)
+    .option("--proven", "show which profiles would have had no false alarm in the recorded period")
+    .option("--last <time>", "like --proven, but only for this recent period, such as 7d", LAST)
     .action(async ({ proven, last }) => {
       if (proven === true || last !== undefined) return printProven(cli, await provenOf(cli, last));
       const answer = await cli.client.get<TimingAnswer>("/v1/heartbeat/timing");

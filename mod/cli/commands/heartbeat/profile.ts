@@ -16,12 +16,12 @@ const QUIET_RECORD_MS = 24 * 3_600_000;
 
 export function profileCommand(cli: Cli): CommandUnknownOpts {
   return new Command("profile")
-    .description("change how soon a silent node counts as dead; HA is disarmed for that moment")
+    .description("change how soon a silent node counts as dead; HA is briefly disarmed")
     .addArgument(new Argument("<name>", "the new timing profile").choices(PROFILE_NAMES))
     .addOption(
       new Option(
         "--accept-risk <risk>",
-        "proceed although the recorded heartbeats do not support it",
+        "proceed even if the recorded heartbeats do not support this profile",
       )
         .choices([RISK]),
     )
@@ -39,10 +39,10 @@ export function profileCommand(cli: Cli): CommandUnknownOpts {
 
 function meaningOf(profile: ProfileName): string {
   const { deadMs, fenceWaitMs } = timingOf(profile);
-  return `with the profile ${profile}, a silent node counts as DOWN after ${
+  return `with the ${profile} profile, a silent node counts as DOWN after ${
     formatMillis(deadMs)
   }, ` +
-    `and waiting proves its death after ${formatMillis(deadMs + fenceWaitMs)}`;
+    `and is proven dead by timeout after ${formatMillis(deadMs + fenceWaitMs)}`;
 }
 
 function tell({ print }: Cli, wanted: ProfileName, means: string): void {
@@ -66,14 +66,14 @@ async function mustBeProven(cli: Cli, profile: ProfileName, now: ProfileName): P
   if (worst === null || profiles.find((each) => each.profile === profile)?.close_calls === 0) {
     return;
   }
-  const why = `heartbeats of the last week were too late for ${profile}: ${worstText(worst)}`;
+  const why = `heartbeats in the last week were too late for ${profile}: ${worstText(worst)}`;
   throw new ProblemError("heartbeat.profile-unproven", why);
 }
 
 async function change(cli: Cli, profile: ProfileName, { ha }: StatusDocument): Promise<void> {
   const ask = (method: string, path: string, json = {}) =>
     cli.client.change(method, path, { json, limitMs: cli.waitMs });
-  // HA that a person has disarmed stays so.
+  // If an administrator has disarmed HA, it stays disarmed.
   const isOurs = ha.mode !== "disarmed";
   if (isOurs) await ask("POST", "/v1/ha/disarm");
   try {
@@ -82,7 +82,7 @@ async function change(cli: Cli, profile: ProfileName, { ha }: StatusDocument): P
   } finally {
     if (isOurs) {
       await ask("POST", "/v1/ha/arm").catch((error) => {
-        cli.print.note("HA is still disarmed; to arm it: pentad ha arm");
+        cli.print.note("HA is still disarmed; to arm it, run pentad ha arm");
         throw error;
       });
     }

@@ -3,10 +3,10 @@ import { formatMillis, type Millis } from "../../../base/time.ts";
 import { CONFIDENCE, type ProfileVerdict, type ProvenTiming } from "../../../explain/mod.ts";
 import type { Cli } from "../../cli.ts";
 
-/** A week has every hour in which backups and other regular work disturb a host. */
+/** A full week covers all the times at which backups and other scheduled jobs load a host. */
 export const WEEK_MS: Millis = 7 * 24 * 3_600_000;
 
-/** What the heartbeats of the last `lastMs` prove; without it, all that are on record. */
+/** Evaluates the heartbeats of the last `lastMs`, or all recorded heartbeats if it is omitted. */
 export async function provenOf(cli: Cli, lastMs?: Millis): Promise<ProvenTiming> {
   const from = new Date(lastMs === undefined ? 0 : Date.now() - lastMs).toISOString();
   return await cli.client.get<ProvenTiming>(`/v1/heartbeat/proven?from=${from}`);
@@ -15,7 +15,7 @@ export async function provenOf(cli: Cli, lastMs?: Millis): Promise<ProvenTiming>
 export function printProven({ print }: Cli, proven: ProvenTiming): void {
   if (print.format === "json") return print.json(proven);
   const { recorded_ms: recordedMs, worst, profiles, fastest } = proven;
-  if (worst === null) return print.line("no heartbeats of other nodes are on record yet");
+  if (worst === null) return print.line("no heartbeats from other nodes have been recorded yet");
   print.line(`${formatMillis(recordedMs)} of heartbeats are on record; ${worstText(worst)}`);
   print.line("");
   print.table(
@@ -31,12 +31,13 @@ export function printProven({ print }: Cli, proven: ProvenTiming): void {
   print.line(
     fastest === null
       ? "every profile had a close call; pentad explain --list shows what happened"
-      : `the fastest profile without a close call is ${fastest}: pentad heartbeat profile ${fastest}`,
+      : `the fastest profile without a close call is ${fastest}: run pentad heartbeat ` +
+        `profile ${fastest}`,
   );
-  if (recordedMs < WEEK_MS) print.note("less than a week may not include the busiest hours");
+  if (recordedMs < WEEK_MS) print.note("a record shorter than a week may miss the busiest hours");
 }
 
-/** Describes the heartbeat that was most late. */
+/** Describes the most delayed heartbeat. */
 export function worstText({ node, late_ms, at }: NonNullable<ProvenTiming["worst"]>): string {
   return `the worst one was ${formatMillis(late_ms)} late, between this node and ${node}, at ${at}`;
 }

@@ -7,13 +7,14 @@ import type { Previewed } from "../../import/adopt.ts";
 export function adoptCommand(cli: Cli): CommandUnknownOpts {
   return new Command("adopt")
     .description(
-      "take over what another cluster manager runs, where it runs, without a restart; says how to " +
-        "end the old cluster manager, and waits until it has ended on all nodes",
+      "take over the services of another cluster manager in place, without a restart; " +
+        "explains how to stop the old cluster manager, and waits until it has stopped on all nodes",
     )
     .argument("<path...>", "its configuration, as for pentad import")
     .option(
       "--dry-run",
-      "only show what would happen, and what you would have to do; exit code 10 if something would",
+      "only show what would happen, and what you would have to do; exit code 10 if anything " +
+        "would change",
     )
     .action(async (paths, { dryRun }) => {
       const { readImport } = await import("../../import/read.ts");

@@ -14,8 +14,8 @@ const GRADES: Readonly<Record<Outcome, Grade>> = {
 export function importCommand(cli: Cli): CommandUnknownOpts {
   return new Command("import")
     .description(
-      "show what the configuration of Proxmox VE, corosync, Pacemaker or keepalived becomes here, " +
-        "part by part, and what has no counterpart",
+      "show how each part of a Proxmox VE, corosync, Pacemaker or keepalived configuration " +
+        "translates to pentad, and which parts have no equivalent",
     )
     .argument(
       "<path...>",
@@ -25,7 +25,8 @@ export function importCommand(cli: Cli): CommandUnknownOpts {
     .option("--disks-by-path", "name disks by their paths, for hosts without Proxmox VE's qm")
     .option(
       "--apply",
-      "write it into the running cluster, all or nothing; HA stays disarmed until pentad ha arm",
+      "apply the result to the running cluster, all or nothing; HA stays disarmed until you " +
+        "run pentad ha arm",
     )
     .option("--simulation", "print the cluster as a file for pentad simulate")
     .action(async (paths, { disksByPath: byPath = false, simulation, apply }) => {
@@ -39,8 +40,8 @@ export function importCommand(cli: Cli): CommandUnknownOpts {
       const { applyImport } = await import("../../import/apply.ts");
       print(cli, plan, await applyImport(cli, plan));
       cli.print.note(
-        "HA is disarmed, and nothing was started. End the old cluster manager on all nodes, then: " +
-          "pentad ha arm",
+        "HA is disarmed, and nothing was started. Stop the old cluster manager on all nodes, " +
+          "then run pentad ha arm",
       );
     });
 }
@@ -65,6 +66,7 @@ function print(cli: Cli, plan: Plan, txn: string | null): void {
   cli.print.note(
     plan.origin === "corosync"
       ? "nothing was changed"
-      : "nothing was changed; to take over what runs, without a restart: pentad adopt",
+      : "nothing was changed; to take over the running services without a restart, run " +
+        "pentad adopt",
   );
 }

@@ -1,4 +1,4 @@
-/** `pentad shadow`: what pentad would have done beside another cluster manager. @module */
+/** `pentad shadow`: what pentad would have done in place of another cluster manager. @module */
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import type { Millis } from "../../../base/time.ts";
 import type { Cli } from "../../cli.ts";
@@ -12,12 +12,15 @@ const GRADES = { same: "good", differs: "warn", beyond: "none" } as const;
 export function shadowCommand(cli: Cli): CommandUnknownOpts {
   return new Command("shadow")
     .description(
-      "watch Pacemaker, keepalived or Proxmox VE on this host until Ctrl-C, without any effect, and " +
-        "write a journal for pentad shadow report",
+      "watch Pacemaker, keepalived or Proxmox VE on this host until Ctrl-C, without changing " +
+        "anything, and write a journal for pentad shadow report",
     )
     .argument("[path]", "its configuration; default: that of the cluster manager on this host")
-    .option("--node <name>", "the name of this node; default: as the cluster manager knows it")
-    .option("--journal <file>", "where to write; an existing journal is continued")
+    .option(
+      "--node <name>",
+      "the name of this node; default: the name that the cluster manager uses",
+    )
+    .option("--journal <file>", "journal to write; an existing journal is appended to")
     .action(async (path, { node, journal }) => {
       const { sourceOf } = await import("../../shadow/source.ts");
       const { shadow } = await import("../../shadow/run.ts");
@@ -32,10 +35,10 @@ function reportCommand(cli: Cli): CommandUnknownOpts {
     .description("compare what happened with what pentad would have done")
     .argument("<journal...>", "the journals of all hosts")
     .addOption(
-      new Option("--profile <name>", "the profile that pentad would have")
+      new Option("--profile <name>", "the timing profile to assume for pentad")
         .choices(["standard", "fast"] as const).default("standard" as const),
     )
-    .option("--no-witness", "a pair without the third vote that it needs for a takeover")
+    .option("--no-witness", "assume that a pair has no third vote, which it needs for a takeover")
     .action(async (paths, setup) => {
       const { readJournals } = await import("../../shadow/journal.ts");
       const { shadowReport } = await import("../../shadow/report.ts");
@@ -46,7 +49,9 @@ function reportCommand(cli: Cli): CommandUnknownOpts {
       }
       await print(cli, report);
       if (report.nodes.length === 2 && setup.witness) {
-        cli.print.note("pentad: with a third vote, which a pair needs (docs/witness.md)");
+        cli.print.note(
+          "the results for pentad assume a third vote, which a pair needs (docs/witness.md)",
+        );
       }
     });
 }
@@ -72,7 +77,7 @@ async function print(cli: Cli, report: ShadowReport): Promise<void> {
     `${origin} on ${nodes.join(", ")}, ${localDate(from)} to ${localDate(until)}: ` +
       `${incidents.length} incident${incidents.length === 1 ? "" : "s"}`,
   );
-  if (unwatched.length > 0) cli.print.note(`without the journals of ${unwatched.join(", ")}`);
+  if (unwatched.length > 0) cli.print.note(`journals are missing for ${unwatched.join(", ")}`);
   for (const { node, at } of ended) {
     cli.print.note(
       `the journal of ${node} ends at ${localDate(at)}; if that host has restarted since, start ` +
@@ -81,7 +86,7 @@ async function print(cli: Cli, report: ShadowReport): Promise<void> {
   }
 }
 
-/** Local date and time, such as `2026-12-24 12:00:01`: Sweden writes them like that. */
+/** Local date and time, such as `2026-12-24 12:00:01`: the Swedish locale uses this format. */
 function localDate(at: Millis): string {
   return new Date(at).toLocaleString("sv-SE");
 }

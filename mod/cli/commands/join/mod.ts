@@ -20,7 +20,7 @@ export function joinCommand(cli: Cli): CommandUnknownOpts {
     .option("--disk <path>", "shared disk of the cluster, by its path on this host")
     .option(
       "--fingerprint <sha256>",
-      "fingerprint of HOST's SSH key, as ssh-keygen -l prints it there",
+      "fingerprint of HOST's SSH key, as printed by ssh-keygen -l on HOST",
     )
     .option("--remote-pentad <command>", "command that runs pentad on HOST", "pentad")
     .option("--dry-run", "run the checks and list the other steps, without changing anything")
@@ -37,7 +37,7 @@ export function joinCommand(cli: Cli): CommandUnknownOpts {
         if (ticket !== undefined) {
           throw new ProblemError(
             "cli.usage",
-            "a ticket already says where to join: omit HOST",
+            "a ticket already identifies the cluster: omit HOST",
           );
         }
         const order = {
@@ -49,7 +49,8 @@ export function joinCommand(cli: Cli): CommandUnknownOpts {
         return undo ? await undoJoin(cli, order) : await joinOverSsh(cli, order, dryRun);
       }
       if (ticket === undefined) {
-        const why = "give a member to join over SSH, or a ticket: pentad join --ticket -";
+        const why =
+          "specify a member to join over SSH, or use a ticket with pentad join --ticket -";
         throw new ProblemError("cli.usage", why);
       }
       mustObey(options, "join --ticket");
@@ -68,7 +69,10 @@ export function joinCommand(cli: Cli): CommandUnknownOpts {
   return join;
 }
 
-/** Throws if an option was given that `command` would ignore, and so change what it must not. */
+/**
+ * Throws if an option was given that `command` would ignore, which could lead to unintended
+ * changes.
+ */
 function mustObey(
   { dryRun, undo }: { readonly dryRun?: true | undefined; readonly undo?: true | undefined },
   command: string,

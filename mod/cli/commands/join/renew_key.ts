@@ -10,18 +10,18 @@ const LOOK_MS = 200;
 
 const STAGES: Readonly<Record<RenewKeyAnswer["stage"], string>> = {
   offer: "all members are receiving the new key",
-  use: "all members are changing to the new key",
+  use: "all members are switching to the new key",
   done: "no member accepts the old key any longer",
 };
 
-/** Creates the command, which can safely be repeated on any member. */
+/** Creates the command, which can safely be run again on any member. */
 export function renewKeyCommand(cli: Cli): CommandUnknownOpts {
   return new Command("renew-key")
     .description("renew the cluster key on all members, while everything keeps running")
     .option("--cancel", "cancel the renewal, if no member uses the new key yet")
     .option(
       "--ssh",
-      "instead, renew the SSH key with which this host's root logs in to the other nodes",
+      "instead, renew the SSH key that root on this host uses to log in to the other nodes",
     )
     .action(async ({ cancel = false, ssh = false }) => {
       if (ssh && cancel) throw new ProblemError("cli.usage", "--cancel cannot be used with --ssh");
@@ -33,7 +33,7 @@ export function renewKeyCommand(cli: Cli): CommandUnknownOpts {
         });
       const answer = cancel ? await ask("cancel") : await renew(cli, ask);
       if (cli.print.format === "json") return cli.print.json(answer);
-      if (cancel) return cli.print.note(`the renewal is cancelled; key ${answer.id} stays in use`);
+      if (cancel) return cli.print.note(`the renewal was cancelled; key ${answer.id} stays in use`);
       cli.print.note(`the cluster key is now ${answer.id}; the old one is no longer accepted`);
       cli.print.note("older backups contain the old key");
       cli.print.note("older tickets are no longer valid");

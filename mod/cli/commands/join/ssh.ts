@@ -35,7 +35,7 @@ export function sshTarget(text: string): SshTarget {
 /** The commands that a join runs on a member; administrators may also use them. */
 export function farCommands(cli: Cli): readonly CommandUnknownOpts[] {
   const describe = new Command("describe")
-    .description("print what the other host of a join over SSH needs to know")
+    .description("print the details that the other host needs for a join over SSH")
     .action(async () => {
       const description = await cli.client.get<Description>("/v1/join/describe");
       if (cli.print.format === "json") return cli.print.json(description);
@@ -47,7 +47,7 @@ export function farCommands(cli: Cli): readonly CommandUnknownOpts[] {
       }
     });
   const trusting = new Command("trust")
-    .description("allow root of another host to log in, with the keys read from standard input")
+    .description("allow root on another host to log in, with the keys read from standard input")
     .option(
       "--members",
       "instead, exchange SSH keys with the other members, if this node joined with a ticket",
@@ -57,7 +57,7 @@ export function farCommands(cli: Cli): readonly CommandUnknownOpts[] {
       const theirs = members ? null : readTrusted(await jsonInput(cli));
       const here = await cli.client.get<Description>("/v1/join/describe");
       if (members && here.cluster === null) {
-        throw new ProblemError("join.not-a-member", `"${here.node}" has no cluster`);
+        throw new ProblemError("join.not-a-member", `"${here.node}" is not a member of a cluster`);
       }
       const { home } = cli;
       const own = await ownTrust(home, here.node, ownAddresses(here));
@@ -80,7 +80,7 @@ export function farCommands(cli: Cli): readonly CommandUnknownOpts[] {
       if (cli.print.format === "json") {
         return cli.print.json({ schema: "pentad.done/1", done: true });
       }
-      cli.print.note(`the SSH keys of ${node} are removed`);
+      cli.print.note(`the SSH keys of ${node} were removed`);
     });
   return [describe, trusting, distrusting];
 }

@@ -17,16 +17,16 @@ interface Shown {
 
 /** The subcommands of `pentad join ticket`. */
 export function ticketCommand(cli: Cli): CommandUnknownOpts {
-  const fresh = withMinutes(new Command("new").description("make a ticket for one join"))
+  const fresh = withMinutes(new Command("new").description("create a one-time join ticket"))
     .action(({ minutes }) => newTicket(cli, minutes));
-  const list = new Command("list").description("list the valid tickets that this node made")
+  const list = new Command("list").description("list the valid tickets created by this node")
     .action(async () => {
       const answer = await cli.client.get<{ tickets: readonly Shown[] }>("/v1/join/tickets");
       if (cli.print.format === "json") return cli.print.json(answer);
       cli.print.table(["TICKET", "STATE", "NODE", "LEFT"], answer.tickets.map(row));
     });
   const revoke = new Command("revoke").description("revoke a ticket before it expires")
-    .argument("<id>", "id of the ticket, as list shows it: at least 8 hex digits")
+    .argument("<id>", "id of the ticket, as shown by list: at least 8 hex digits")
     .action(async (id) => {
       if (!/^[0-9a-f]{8,32}$/.test(id)) {
         throw new ProblemError(
@@ -41,17 +41,17 @@ export function ticketCommand(cli: Cli): CommandUnknownOpts {
       );
       if (cli.print.format === "json") return cli.print.json(answer);
       const { state, node } = answer.ticket;
-      cli.print.note(`ticket ${answer.ticket.id} is revoked`);
+      cli.print.note(`ticket ${answer.ticket.id} was revoked`);
       if (state === "used") {
         cli.print.note(
-          `"${node}" has already joined with it, and stays a member; to remove it: pentad ` +
+          `"${node}" has already joined with it, and stays a member; to remove it, run pentad ` +
             `config member remove ${node}`,
         );
       }
       if (state === "pending") {
         cli.print.note(
           `"${node}" was joining with it, and did not receive the cluster key; if pentad ` +
-            `config member list shows that node: pentad config member remove ${node}`,
+            `config member list shows that node, run pentad config member remove ${node}`,
         );
       }
     });
@@ -68,7 +68,7 @@ function row({ id, state, node, left_s }: Shown): string[] {
 export function withMinutes(command: Command) {
   return command.option(
     "--minutes <n>",
-    "minutes for which the ticket is valid",
+    "how long the ticket is valid, in minutes",
     wholeNumber(1, MINUTES_MAX),
     MINUTES_DEFAULT,
   );
@@ -92,5 +92,5 @@ export async function newTicket(cli: Cli, minutes: number): Promise<void> {
   );
   cli.print.note("  pentad join --ticket -");
   cli.print.note(`valid for one join within ${minutes} minutes; anyone who has it can join`);
-  cli.print.note(`to revoke it: pentad join ticket revoke ${answer.id}`);
+  cli.print.note(`to revoke it, run pentad join ticket revoke ${answer.id}`);
 }

@@ -48,12 +48,12 @@ export function drainCommand(cli: Cli, order: Order): CommandUnknownOpts {
     .action(async (nodes, { reboot, all, acceptRisk, dryRun: dry }) => {
       const names = all === true ? (await statusOf(cli)).nodes.map(({ name }) => name) : nodes;
       const [node] = names;
-      if (node === undefined) throw new ProblemError("cli.usage", "name a node, or use --all");
+      if (node === undefined) throw new ProblemError("cli.usage", "specify a node, or use --all");
       if (reboot !== true && (names.length > 1 || all === true)) {
         throw new ProblemError("cli.usage", "several nodes can be given only with --reboot");
       }
-      // Announce which resources restart only for a single node. For several nodes, the list would
-      // be outdated, because each node is back before the next one is emptied.
+      // List the resources that will restart only if a single node is drained. For several nodes,
+      // the list would be outdated, because each node is back before the next one is emptied.
       if (names.length === 1) await tellEmptied(cli, node);
       if (dry === true) {
         // Each node is back before the next one is emptied, so it is enough to simulate one node:
@@ -83,7 +83,7 @@ export async function untilMaintained(cli: Cli, node: string, on: boolean): Prom
     const how = state === "maintenance" ? "" : `: it is ${state}`;
     return { done: on ? `"${node}" no longer accepts resources${how}` : `"${node}" is ${state}` };
   });
-  const then = `; to use it again: pentad node maintenance ${node} off`;
+  const then = `; to use it again, run pentad node maintenance ${node} off`;
   if (on) await untilEmpty(cli, node, then);
 }
 
@@ -165,18 +165,19 @@ async function rebootOne(
   const boot = nodeOf(before, name).boot;
   if (!risk) await mustBeOkToStop(cli, name);
   await order(name, "reboot", {});
-  cli.print.note(`requested: "${name}" is emptied and rebooted; see pentad events -f`);
+  cli.print.note(`requested: "${name}" will be drained and rebooted; see pentad events -f`);
   if (isLast) return;
   const look = async () => backAgain(await statusOf(cli), { name, boot, before });
   await untilDone(cli, look, REBOOT_MS);
 }
 
-/** States of a node that works; a restart does not end its maintenance. */
+/** States of a working node; a restart does not end its maintenance. */
 const BACK: readonly string[] = ["online", "maintenance"];
 
 /**
- * Checks whether a node has restarted and is in touch with the same nodes as before, and whether
- * everything that ran before is running again, except what somebody has stopped in the meantime.
+ * Checks whether a node has restarted and is in contact with the same nodes as before, and whether
+ * everything that ran before is running again, except for resources that were stopped in the
+ * meantime.
  */
 export function backAgain(
   now: StatusDocument,
@@ -189,11 +190,11 @@ export function backAgain(
   const node = nodeOf(now, name);
   if (node.boot === boot) return { now: `"${name}" is ${node.state}, and has not restarted yet` };
   if (!BACK.includes(node.state)) return { now: `"${name}" is ${node.state}` };
-  // Until the others hear the node, they cannot count on its vote while the next one is away.
+  // Until the others hear from the node, they cannot count on its vote while the next one is away.
   const apartBefore = outOfTouch(before, name);
   const apart = outOfTouch(now, name).filter((other) => !apartBefore.includes(other));
   if (apart.length > 0) {
-    return { now: `"${name}" is back, but not in touch with ${apart.join(", ")} yet` };
+    return { now: `"${name}" is back, but not in contact with ${apart.join(", ")} yet` };
   }
   const well = before.resources.filter(({ state }) => state === "started").map(({ id }) => id);
   const ill = now.resources.filter(({ id, state, wanted }) =>

@@ -39,7 +39,7 @@ export function fenceDeviceCommand(cli: Cli): CommandUnknownOpts {
 
 function showCommand(cli: Cli): CommandUnknownOpts {
   return new Command("show").description(
-    "list all fence devices, and whether they answer this node",
+    "list all fence devices, and whether they respond to this node",
   )
     .argument("[node]")
     .action(async (node) => {
@@ -72,7 +72,7 @@ function addCommand(cli: Cli): CommandUnknownOpts {
       const device = await cli.client.change<Device>("POST", DEVICES, { json, limitMs: CHECK_MS });
       if (cli.print.format === "json") return cli.print.json(device);
       cli.print.note(
-        `fence device "${name}" of "${node}" is added; see pentad node fence-device show`,
+        `fence device "${name}" of "${node}" was added; see pentad node fence-device show`,
       );
     });
 }
@@ -83,7 +83,7 @@ function setCommand(cli: Cli): CommandUnknownOpts {
   )
     .argument("<device>")
     .argument("[parameters...]", "parameters to change as NAME=VALUE; NAME= removes one")
-    .option("--agent <program>", "another fence agent")
+    .option("--agent <program>", "new fence agent")
     .action(async (name, words, { agent, ...options }) => {
       const given = { ...parametersIn(words), ...await secretsOf(cli, options.secrets) };
       const parameters = Object.fromEntries(
@@ -95,7 +95,7 @@ function setCommand(cli: Cli): CommandUnknownOpts {
         limitMs: CHECK_MS,
       });
       if (cli.print.format === "json") return cli.print.json(answer);
-      cli.print.note(`fence device "${name}" is changed`);
+      cli.print.note(`fence device "${name}" was changed`);
     });
 }
 
@@ -105,7 +105,7 @@ function removeCommand(cli: Cli): CommandUnknownOpts {
     .action(async (name) => {
       const answer = await cli.client.change("DELETE", addressOf(name), { limitMs: cli.waitMs });
       if (cli.print.format === "json") return cli.print.json(answer);
-      cli.print.note(`fence device "${name}" is removed`);
+      cli.print.note(`fence device "${name}" was removed`);
     });
 }
 
@@ -113,8 +113,8 @@ function withOptions(command: Command) {
   return command
     .option(
       "--level <n>",
-      "order of use, from 1 to 9: the next level is used if one fails; devices of one level are " +
-        "used together",
+      "order of use, from 1 to 9: the next level is used if one fails; devices at the same " +
+        "level are used together",
       wholeNumber(1, 9),
     )
     .option(
@@ -122,8 +122,8 @@ function withOptions(command: Command) {
       "time limit for one run of the agent, in seconds (default 20)",
       wholeNumber(1, 300),
     )
-    .option("--secrets", "read more NAME=VALUE lines from stdin, where no other user sees them")
-    .option("--unchecked", "save the device even if it gives a wrong answer, or none");
+    .option("--secrets", "read more NAME=VALUE lines from stdin, which hides them from other users")
+    .option("--unchecked", "save the device even if it responds incorrectly or not at all");
 }
 
 interface Options {
@@ -143,5 +143,5 @@ function about({ level, timeout, unchecked }: Options) {
 function addressOf(name: string): string {
   // Accept only valid names: `.` or `..` would change the path of the URL.
   if (/^[A-Za-z0-9][\w.-]*$/.test(name)) return `${DEVICES}/${name}`;
-  throw new ProblemError("ha.no-such-fence-device", `"${name}" is not the name of a device`);
+  throw new ProblemError("ha.no-such-fence-device", `"${name}" is not a valid device name`);
 }

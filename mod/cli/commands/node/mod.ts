@@ -29,7 +29,7 @@ export function nodeCommand(cli: Cli): CommandUnknownOpts {
     .description("move all resources away from a node, and keep it empty until maintenance is off")
     .argument("<node>")
     .addArgument(
-      new Argument("[on|off]", "off: the resources that were moved away return at once")
+      new Argument("[on|off]", "off: the resources that were moved away return immediately")
         .choices(["on", "off"]).default("on"),
     )
     .option("--stay", "with off: do not move resources back to this node")
@@ -84,14 +84,14 @@ function confirmCommand(cli: Cli): CommandUnknownOpts {
         await tellSilent(cli);
         const why =
           "a node that is alive and only cut off may still be running its services, which " +
-          `would then run twice; make sure that "${node}" is off, then repeat the command with ` +
+          `would then run twice; make sure that "${node}" is off, then rerun the command with ` +
           "--yes";
         throw new ProblemError("ha.not-dead", why);
       }
       await post(cli, node, { verb: "confirm-dead", json: {} });
       const status = await cli.client.get<StatusDocument>("/v1/status");
       cli.print.note(
-        `requested: "${node}" counts as dead once its lease has expired: ` +
+        `requested: "${node}" will count as dead once its lease has expired: ` +
           leaseText(status, node),
       );
       if (cli.waits) await untilEmpty(cli, node);

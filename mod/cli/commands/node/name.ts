@@ -20,11 +20,11 @@ export function nameCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .action((node, name) => renameNode(cli, node, name));
   const readdress = new Command("readdress")
     .description(
-      "tell the cluster the new addresses of a node; without NODE, those in this node's settings",
+      "update the addresses of a node; without NODE, use those in this node's settings",
     )
     .argument(
       "[node]",
-      "a node that restarted with new addresses, and that the others no longer hear",
+      "a node that restarted with new addresses, and that the others no longer hear from",
     )
     .option(
       "--link <address...>",
@@ -36,7 +36,7 @@ export function nameCommands(cli: Cli): readonly CommandUnknownOpts[] {
     )
     .option(
       "--accept-risk <risk>",
-      "cut-off: do this even though the node is still heard at its old addresses; it is then " +
+      "cut-off: do this even though the node is still reachable at its old addresses; it is then " +
         "cut off until it restarts with the new ones",
     )
     .action((node, { link = [], peer, acceptRisk }) => {
@@ -69,7 +69,10 @@ async function renameNode(cli: Cli, node: string, name: string): Promise<void> {
     throw new ProblemError("ha.no-such-node", `"${node}" is not a valid node name`);
   }
   if (!isNodeName(name)) {
-    throw new ProblemError("cli.usage", `"${name}" cannot be a node's name: it is not a DNS label`);
+    throw new ProblemError(
+      "cli.usage",
+      `"${name}" is not a valid node name: it is not a DNS label`,
+    );
   }
   const answer = await cli.client.change(
     "POST",

@@ -107,7 +107,7 @@ function tell(cli: Cli, { first, second, name, model, verdict, steps }: Checked)
   );
   cli.print.line(`verdict: ${verdict}`);
   if (second === null) {
-    cli.print.note("for the remaining tests, name another path to the disk with --second");
+    cli.print.note("for the remaining tests, specify another path to the disk with --second");
   }
 }
 

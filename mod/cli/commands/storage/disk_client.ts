@@ -1,7 +1,7 @@
 /**
- * Gives commands access to a disk of this host. Every call ends within a time limit, even if the
- * disk does not answer. Such a disk is reported as hung; only the kernel can end the process that
- * waits for it.
+ * Gives commands access to a disk of this host. Every call returns within a time limit, even if the
+ * disk does not respond. Such a disk is reported as hung; only the kernel can terminate the process
+ * that waits for it.
  *
  * @module
  */
@@ -78,7 +78,7 @@ function within<T>(
   start: (done: (value: T | DiskFailure) => void) => void,
 ): Promise<T | DiskFailure> {
   return new Promise((resolve) => {
-    const hung: DiskFailure = { failure: "hung", detail: `no answer within ${limitMs / 1000} s` };
+    const hung: DiskFailure = { failure: "hung", detail: `no response within ${limitMs / 1000} s` };
     const timer = setTimeout(() => resolve(hung), limitMs);
     start((value) => {
       clearTimeout(timer);

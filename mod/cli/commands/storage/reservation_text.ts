@@ -6,7 +6,7 @@
  */
 import type { DiskReport, ReservationCommand, ReservationType } from "../../../host/ports.ts";
 
-/** The reservation types in the words of sg_persist. */
+/** The reservation types as sg_persist names them. */
 export const TYPE_WORDS: Readonly<Record<ReservationType, string>> = {
   1: "Write Exclusive",
   3: "Exclusive Access",
@@ -93,13 +93,15 @@ export function consequenceOf(
           `${[1, 3].includes(command.type) ? "its holder" : "registered"}`,
       };
     case "release": {
-      const now = held ? `the reservation (${TYPE_WORDS[type]}) ends` : "there is no reservation";
+      const now = held
+        ? `the reservation (${TYPE_WORDS[type]}) is released`
+        : "there is no reservation";
       return { risk: "unprotect", would: `${now}; every host can then write to the disk` };
     }
     case "clear":
       return {
         risk: "unprotect",
-        would: `${keys.length} registrations${held ? " and the reservation" : ""} end; ` +
+        would: `${keys.length} registrations${held ? " and the reservation" : ""} are removed; ` +
           "every host can then write to the disk",
       };
     case "preempt": {

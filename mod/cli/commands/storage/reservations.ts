@@ -56,7 +56,7 @@ function showCommand(cli: Cli): CommandUnknownOpts {
       hand.close();
       if (cli.print.format === "json") return cli.print.json(reportJson(device, report));
       const { name, model, paths, through } = report;
-      cli.print.line(safeText(`${device}: ${model} (${name ?? "without a name"})`));
+      cli.print.line(safeText(`${device}: ${model} (${name ?? "unnamed"})`));
       for (const line of stateLines(report)) cli.print.line(line);
       cli.print.line(`  ${capabilityLine(report)}`);
       cli.print.line(safeText(`  through ${through}, paths: ${paths.join(" ")}`));

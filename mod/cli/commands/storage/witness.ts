@@ -29,7 +29,7 @@ export function witnessCommand(cli: Cli): CommandUnknownOpts {
       }
       if (answer.disk === null && answer.place === null) cli.print.line("no witness");
       else if (answer.disk === null) {
-        cli.print.note("its vote counts once both nodes reach it: pentad storage show");
+        cli.print.note("its vote counts once both nodes reach it; check with pentad storage show");
       } else {
         cli.print.table(
           ["DISK", "UUID", "STATE", "SEEN", "TEST"],
@@ -42,12 +42,12 @@ export function witnessCommand(cli: Cli): CommandUnknownOpts {
       cli.print.note(answer.verdict);
     });
   const set = new Command("set")
-    .description("set the witness: another host, a folder, a bucket or shared disks")
+    .description("set the witness: another host, a directory, a bucket or shared disks")
     .argument(
       "<place...>",
-      "a ticket from pentad witness ticket (-: read it from standard input, where no other user " +
-        "sees it); a folder that both nodes mount; s3://BUCKET/OBJECT; or a shared disk by path " +
-        "or uuid (several, if they were labelled together)",
+      "a ticket from pentad witness ticket (-: read it from standard input, which hides it " +
+        "from other users); a directory that both nodes mount; s3://BUCKET/OBJECT; or a shared " +
+        "disk by path or uuid (several, if they were labelled together)",
     )
     .option("--endpoint <url>", "address of the object store; default: Amazon S3 in the region")
     .option("--region <name>", "region of the bucket", "us-east-1")
@@ -90,7 +90,7 @@ async function settle(
   }
   cli.exit = EXIT.timeout;
   cli.print.note(
-    "the witness does not count yet, because a node does not reach it: see pentad storage show " +
+    "the witness does not count yet, because a node cannot reach it: see pentad storage show " +
       "on both nodes; it counts automatically once both reach it",
   );
 }

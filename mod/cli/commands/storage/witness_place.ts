@@ -40,7 +40,7 @@ export async function placeOf(
     return { kind: "ticket", ticket: text.replace(/\s+/g, "") };
   }
   if (word.startsWith(TICKET)) {
-    // Join the arguments to one ticket, because mail programs and terminals break long words.
+    // Join the arguments into one ticket, because mail programs and terminals break long words.
     return { kind: "ticket", ticket: words.join("") };
   }
   if (more !== undefined) return null;

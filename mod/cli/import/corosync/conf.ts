@@ -32,11 +32,13 @@ export function parseCorosync(file: string, text: string): Block {
   const open: Draft[] = [root];
   for (const [at, raw] of linesOf(text).entries()) {
     const line = at + 1;
-    // People also write a whole block in one line, which corosync itself would not read.
+    // Users sometimes write a whole block on one line, which corosync itself would not read.
     for (const piece of piecesOf(raw)) {
       const inner = open.at(-1) ?? root;
       if (piece === "}") {
-        if (open.length === 1) throw unreadableAt({ file, line }, '"}" closes no block');
+        if (open.length === 1) {
+          throw unreadableAt({ file, line }, '"}" has no matching opening brace');
+        }
         open.pop();
       } else if (piece.endsWith("{")) {
         const block = draftOf(piece.slice(0, -1).trim(), line);
@@ -63,7 +65,7 @@ function draftOf(name: string, line: number): Draft {
   return { name, line, entries: [], blocks: [] };
 }
 
-/** Splits a line behind `{` and around `}`, and removes comments. */
+/** Splits a line after `{` and around `}`, and removes comments. */
 function piecesOf(raw: string): string[] {
   const line = raw.replace(/(^|\s)#.*$/, "").trim();
   const [, head, rest = ""] = /^([\w.-]*\s*\{)(.*)$/.exec(line) ?? [];

@@ -1,4 +1,4 @@
-/** Says what the settings of corosync become. @module */
+/** Maps corosync settings to their pentad equivalents. @module */
 import { isNodeName } from "../../../base/id.ts";
 import { parseIp } from "../../../base/ip.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
@@ -8,13 +8,19 @@ import { unreadableAt } from "../text.ts";
 
 type Fate = readonly [outcome: Exclude<Outcome, "written">, here: string];
 
-const TIMES: Fate = ["built in", "the cluster's profile sets all times: pentad init --profile"];
+const TIMES: Fate = [
+  "built in",
+  "the cluster's profile sets all timeouts: see pentad init --profile",
+];
 const NO_MULTICAST: Fate = ["none", "pentad sends to the address of each node, not to a group"];
-const LOG: Fate = ["built in", "pentad writes to the journal: journalctl -u pentad, pentad events"];
-const ENCRYPTED: Fate = ["built in", "pentad always encrypts, with a key that it makes itself"];
+const LOG: Fate = [
+  "built in",
+  "pentad writes to the journal: see journalctl -u pentad and pentad events",
+];
+const ENCRYPTED: Fate = ["built in", "pentad always encrypts, with a key that it generates itself"];
 const MAJORITY: Fate = [
   "none",
-  "pentad needs more than half of all votes, whatever happened before",
+  "pentad needs more than half of all votes, regardless of earlier membership",
 ];
 const PAIR: Fate = ["by hand", THIRD_VOTE];
 
@@ -23,7 +29,10 @@ const FATES: readonly (readonly [pattern: RegExp, fate: Fate | ((value: string) 
   [/^totem\.config_version$/, ["built in", "every change of the configuration has a version"]],
   [/^totem\.version$/, ["built in", "the nodes agree on the version of their messages"]],
   [/^totem\.(secauth|crypto_\w+|keyfile|key)$/, ENCRYPTED],
-  [/^totem\.(transport|ip_version)$/, ["built in", "UDP for heartbeats and TCP for all else"]],
+  [/^totem\.(transport|ip_version)$/, [
+    "built in",
+    "UDP for heartbeats and TCP for everything else",
+  ]],
   [/^totem\.(link_mode|rrp_\w+)$/, ["built in", "heartbeats go over all links at the same time"]],
   [/^totem\.(token|consensus|join|hold|merge|downcheck|send_join|max_\w+|window_size)/, TIMES],
   [/^totem\.(miss_count|fail_recv|seqno|heartbeat_failures|knet_(ping|pong))/, TIMES],
@@ -41,10 +50,10 @@ const FATES: readonly (readonly [pattern: RegExp, fate: Fate | ((value: string) 
   [/^quorum\.(wait_for_all|last_man_standing|auto_tie_breaker|allow_downscale)/, MAJORITY],
   [/^quorum\.device\b/, [
     "by hand",
-    "pentad witness install on that host, then pentad storage witness set -",
+    "run pentad witness install on that host, then pentad storage witness set -",
   ]],
   [/^logging\b/, LOG],
-  [/^(system|uidgid|qb)\b/, ["none", "it is about corosync's own process"]],
+  [/^(system|uidgid|qb)\b/, ["none", "it applies only to corosync's own process"]],
 ];
 
 /** The lines of a node that are reported together. */
@@ -65,7 +74,7 @@ export function importCorosync(writer: PlanWriter, file: string, text: string): 
   const nodes = (list?.blocks ?? []).filter(({ name }) => name === "node").map(nameOf);
   const twice = nodes.find((name, at) => nodes.indexOf(name) !== at);
   if (twice !== undefined) {
-    throw unreadableAt({ file, line: list?.line ?? 1 }, `two nodes are called "${twice}"`);
+    throw unreadableAt({ file, line: list?.line ?? 1 }, `two nodes are named "${twice}"`);
   }
   for (const { path, entry } of entriesIn(root, "")) tell(writer, { file, path, entry });
   for (const [at, node] of (list?.blocks ?? []).entries()) {
@@ -144,7 +153,7 @@ function tellNode(
   );
 }
 
-/** A node's name, or one made from its first address or its number. */
+/** A node's name, or one derived from its first address or its number. */
 function nameOf({ entries }: Block, at: number): string {
   const value = (wanted: string) => entries.find(({ name }) => name === wanted)?.value;
   const address = value("ring0_addr") ?? "";

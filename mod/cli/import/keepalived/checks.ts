@@ -1,6 +1,7 @@
 /**
  * Imports the checks of keepalived. The program that they check runs on every host, and only its
- * address moves. So a check becomes a resource that does nothing but fail with it, next to the address.
+ * address moves. So each check becomes a dummy resource that runs on the same node as the address
+ * and fails when the check fails.
  *
  * @module
  */
@@ -51,7 +52,7 @@ export function checksOf(
         ...(timeout !== undefined && { monitor_timeout: wholeSeconds(timeout) }),
         failure_threshold: value("fall")?.[1] ?? "1",
       },
-    }, "the address moves if it fails");
+    }, "the address moves if the check fails");
     return isWritten ? [id] : [];
   });
 }
@@ -76,7 +77,7 @@ function wholeSeconds(text: string): string {
 /** What becomes of the settings of a check that are not part of the resource. */
 const OTHERS: Readonly<Record<string, readonly ["built in" | "none", string]>> = {
   weight: ["built in", "a failed check always moves the address"],
-  rise: ["built in", "after one successful check, all is well"],
+  rise: ["built in", "one successful check counts as recovery"],
   user: ["none", "checks run as root"],
   quorum: ["none", "one process is enough"],
 };
@@ -92,8 +93,9 @@ export function tellChecks(writer: PlanWriter, statements: readonly Statement[])
   for (const { place, words: [kind = "", name = ""], children } of statements) {
     if (!Object.values(DEFINITIONS).includes(kind)) continue;
     const found = `${kind} ${name}`;
-    if (tracked.has(name)) writer.tell(place, found, "built in", "it is part of what tracks it");
-    else writer.tell(place, found, "none", "nothing tracks it");
+    if (tracked.has(name)) {
+      writer.tell(place, found, "built in", "included in the instances that track it");
+    } else writer.tell(place, found, "none", "nothing tracks it");
     for (const { place: at, words: [key = "", ...values] } of children) {
       if (USED.includes(key)) continue;
       const [outcome, here] = OTHERS[key] ?? ["none", "pentad has no such setting"] as const;

@@ -20,7 +20,7 @@ interface Draft extends Statement {
   readonly children: Draft[];
 }
 
-/** Parses all lines. Throws with the place that cannot be read. */
+/** Parses all lines. Throws an error with the location of any syntax error. */
 export function parseKeepalived(lines: readonly ConfigLine[]): readonly Statement[] {
   const root: Draft = { place: { file: "", line: 1 }, words: [], children: [] };
   const open = [root];
@@ -34,14 +34,14 @@ export function parseKeepalived(lines: readonly ConfigLine[]): readonly Statemen
     if (/^\s*@\^?\w/.test(text)) {
       const why = `"${
         oneLine(text.trim(), 60)
-      }" counts on one host only; write a file for each host`;
+      }" is host-specific; write a separate file for each host`;
       throw unreadableAt(place, why);
     }
     let last: Draft | undefined;
     for (const word of wordsOf(place, filled(place, text, names))) {
       const inner = open.at(-1) ?? root;
       if (word.text === "}" && !word.isQuoted) {
-        if (open.length === 1) throw unreadableAt(place, '"}" closes no block');
+        if (open.length === 1) throw unreadableAt(place, '"}" has no matching opening brace');
         open.pop();
         last = undefined;
       } else if (word.text === "{" && !word.isQuoted) {
@@ -63,7 +63,7 @@ export function parseKeepalived(lines: readonly ConfigLine[]): readonly Statemen
 /** Replaces `$NAME` and `${NAME}` by their definitions. */
 function filled(place: Place, text: string, names: ReadonlyMap<string, string>): string {
   if (/~(SEQ|LST)\(/.test(text)) {
-    throw unreadableAt(place, "the line stands for several; write them out");
+    throw unreadableAt(place, "the line expands to several lines; write them out in full");
   }
   return text.replace(/\$(?:\{(\w+)\}|([A-Za-z_]\w*))/g, (whole, braced, bare) => {
     return names.get(braced ?? bare) ?? whole;

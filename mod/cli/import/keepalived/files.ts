@@ -13,12 +13,13 @@ export interface ConfigLine {
 const HOME = "/etc/keepalived/";
 const DEPTH_MAX = 16;
 const FILES_MAX = 1000;
-/** `include`, and its variants, which check more. */
+/** `include`, and its variants, which do stricter checking. */
 const INCLUDE = /^\s*include[amrwb]?\s+(["']?)([^"'#!]+?)\1\s*([#!].*)?$/;
 
 /**
  * Replaces each `include` by the lines of the files that it names. `folder` is the directory of the
- * file; null if the text is from standard input. A pattern that matches no file leaves its line.
+ * file; null if the text is from standard input. If a pattern matches no file, its `include` line
+ * is kept.
  */
 export async function withIncludes(
   file: string,
@@ -45,13 +46,13 @@ export async function withIncludes(
       if (base === null) {
         throw unreadableAt(
           place,
-          "name the file instead of standard input, to find what it includes",
+          "includes cannot be resolved from standard input; specify the file's path",
         );
       }
       // deno-lint-ignore no-await-in-loop -- the order of the lines matters
       const paths = await matching(pattern, { base, home: folder ?? base, place });
       if (depth >= DEPTH_MAX || (count += paths.length) > FILES_MAX) {
-        throw unreadableAt(place, "the files include each other, or too many");
+        throw unreadableAt(place, "the files include each other, or there are too many includes");
       }
       if (paths.length === 0) lines.push({ place, text: line });
       for (const path of paths) {

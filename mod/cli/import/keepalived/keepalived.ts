@@ -1,6 +1,6 @@
 /**
- * Says what the configuration of keepalived becomes. Each host has its own file, and only all files
- * together say which host is preferred.
+ * Maps a keepalived configuration to its pentad equivalent. Each host has its own file, and all of
+ * the files are needed to determine the preferred host.
  *
  * @module
  */
@@ -17,7 +17,10 @@ import { unreadableAt } from "../text.ts";
 /** The configuration of one host. */
 export interface HostConfig {
   readonly path: string;
-  /** The name of the host; if it is missing, the configurations of all hosts together show it. */
+  /**
+   * The name of the host; if it is missing, it is derived by comparing the configurations of all
+   * hosts.
+   */
   readonly name?: string;
   readonly lines: readonly ConfigLine[];
 }
@@ -34,7 +37,7 @@ interface Instance {
   readonly priority: number;
 }
 
-/** The priorities of hosts whose files state none: with `state MASTER`, the higher one. */
+/** Default priorities for hosts that set none; the higher one applies with `state MASTER`. */
 const [PRIORITY, OWNER] = [100, 255];
 const ADDRESSES: readonly string[] = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
 /** Settings that are part of the resources and rules. */
@@ -132,7 +135,7 @@ function importInstance(
   const members = [...addresses, ...checks, ...units.ids];
   for (const each of all) tellSettings(writer, each, units.used);
   if (members.length > 1) {
-    writer.rule(statement.place, `vrrp_instance ${name}: one host has all of it`, {
+    writer.rule(statement.place, `vrrp_instance ${name}: everything on the same host`, {
       ...{ id: ruleName(name), kind: "resource-affinity" },
       properties: { resources: members.join(), affinity: "positive" },
     });
@@ -146,7 +149,8 @@ function importInstance(
   const place = statement.children.find(({ words }) => words[0] === "priority")?.place ??
     statement.place;
   if (hosts.length === 1) {
-    const here = "name the files of all hosts at once, or: pentad ha rules add node-affinity " +
+    const here =
+      "import the files of all hosts together, or run pentad ha rules add node-affinity " +
       `${ruleName(name)}-node --resources ${members.join()} --nodes NODE:${first.priority},NODE`;
     writer.tell(place, `${name}: priority ${first.priority}`, "by hand", here);
     return members;
@@ -255,7 +259,7 @@ function importSyncGroups(
       continue;
     }
     seen.add(name);
-    // Old files name the instances without the block `group`.
+    // Old files name the instances without a `group` block.
     const group = children.find((each) => each.words[0] === "group")?.children ??
       children.filter(({ words: [option = ""] }) => members.has(option));
     const resources = group.flatMap((each) => each.words).flatMap((each) =>

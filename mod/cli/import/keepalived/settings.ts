@@ -1,4 +1,4 @@
-/** What becomes of the settings of keepalived that need no look at others. @module */
+/** Maps the keepalived settings that do not depend on other settings. @module */
 import type { Outcome } from "../plan.ts";
 
 /** What becomes of a setting. */
@@ -6,19 +6,29 @@ export type Fate = readonly [outcome: Exclude<Outcome, "written">, here: string]
 
 type Fates = readonly (readonly [pattern: RegExp, fate: Fate])[];
 
-const TIMES: Fate = ["built in", "the cluster's profile sets all times: pentad init --profile"];
-const ANNOUNCED: Fate = ["built in", "pentad announces an address several times, and every minute"];
-const MESSAGES: Fate = ["by hand", "for messages: pentad notify set NAME mail to=ADDRESS"];
+const TIMES: Fate = [
+  "built in",
+  "the cluster's profile sets all timeouts: see pentad init --profile",
+];
+const ANNOUNCED: Fate = [
+  "built in",
+  "pentad announces an address several times, then once a minute",
+];
+const MESSAGES: Fate = ["by hand", "for notifications, run pentad notify set NAME mail to=ADDRESS"];
 const SCRIPTS: Fate = [
   "by hand",
-  "for messages: pentad notify set; what shall run where the address is: pentad ha add, and a rule",
+  "for notifications, use pentad notify set; for services that follow the address, use " +
+  "pentad ha add and a rule",
 ];
-const OWN: Fate = ["none", "it is about keepalived's own process"];
-const ENCRYPTED: Fate = ["built in", "pentad always encrypts, with a key that it makes itself"];
+const OWN: Fate = ["none", "it applies only to keepalived's own process"];
+const ENCRYPTED: Fate = ["built in", "pentad always encrypts, with a key that it generates itself"];
 
 /** The settings of `vrrp_instance`; the first match counts. */
 const INSTANCE: Fates = [
-  [/^state$/, ["built in", "the priorities decide, and then who has the address already"]],
+  [/^state$/, [
+    "built in",
+    "the priorities decide, and the node that already has the address wins a tie",
+  ]],
   [/^virtual_router_id$/, ["built in", "a resource has a name instead"]],
   [/^(advert_int|down_timer_adverts|preempt_delay)$/, TIMES],
   [/^authentication$/, ENCRYPTED],
@@ -37,16 +47,16 @@ const INSTANCE: Fates = [
   ]],
   [/^virtual_(routes|rules)$/, [
     "by hand",
-    "pentad ha add ocf:NAME --agent heartbeat:Route, and a rule",
+    "run pentad ha add ocf:NAME --agent heartbeat:Route, and add a rule",
   ]],
-  [/^track_(file|bfd)$/, ["none", "pentad tracks programs, not files and BFD"]],
+  [/^track_(file|bfd)$/, ["none", "pentad tracks programs, not files or BFD"]],
   [/^notify/, SCRIPTS],
   [/^smtp_alert$/, MESSAGES],
-  [/^accept$/, ["built in", "an address of pentad is an ordinary address of its host"]],
+  [/^accept$/, ["built in", "an address managed by pentad is an ordinary host address"]],
   [/^promote_secondaries$/, ["built in", "pentad does that before it removes an address"]],
 ];
 
-/** What is outside the instances. */
+/** The top-level statements, outside the instances. */
 const TOP: Fates = [
   [/^(static_\w+|interface_up_down_delays|net_namespace\w*|linkbeat_interfaces)$/, [
     "none",

@@ -1,7 +1,7 @@
 /**
  * Imports the systemd units that keepalived runs only where it has the address: `notify_master` starts
- * them, and another command stops them. What a script does cannot be known, so only commands of
- * `systemctl` are read.
+ * them, and another command stops them. What a script does cannot be known, so only `systemctl`
+ * commands are recognized.
  *
  * @module
  */

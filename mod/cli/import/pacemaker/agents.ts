@@ -1,4 +1,4 @@
-/** Finds the kind of resource that does the same as an agent of Pacemaker. @module */
+/** Finds the resource kind that is equivalent to a Pacemaker agent. @module */
 import { formatIp, isHostAddress, parseIp } from "../../../base/ip.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import type { CibValue } from "./values.ts";
@@ -12,7 +12,7 @@ export interface CibAgent {
   readonly parameters: ReadonlyMap<string, CibValue>;
 }
 
-/** What runs instead of an agent, or why nothing does. */
+/** The pentad equivalent of an agent, or the reason why there is none. */
 export type Counterpart =
   | {
     readonly outcome: "written";
@@ -22,7 +22,7 @@ export type Counterpart =
   }
   | { readonly outcome: "by hand" | "none"; readonly here: string };
 
-/** Parameters of IPaddr2 that the kind `ip` has, too. */
+/** IPaddr2 parameters that `ip` resources also support. */
 const ADDRESS: readonly string[] = ["ip", "cidr_netmask", "nic"];
 /** Parameters that are for Pacemaker's fencer, not for the agent. */
 const FOR_FENCER = /^(pcmk_|action$|priority$|delay$|pcmk$|stonith-timeout$)/;
@@ -35,13 +35,13 @@ const RENAMED: Readonly<Record<string, string>> = {
 };
 const SECRET = /^pass/;
 
-/** Returns what runs instead of an agent. */
+/** Returns the pentad equivalent of an agent. */
 export function counterpartOf(agent: CibAgent): Counterpart {
   const { standard, provider, type } = agent;
   switch (standard) {
     case "ocf":
       if (provider === "pacemaker" && type === "remote") {
-        return { outcome: "none", here: "every node of pentad runs the same daemon: pentad join" };
+        return { outcome: "none", here: "every pentad node runs the same daemon: use pentad join" };
       }
       return /^IPaddr2?$/.test(type) ? addressOf(agent) : ofAgent(agent);
     case "systemd":
@@ -50,7 +50,8 @@ export function counterpartOf(agent: CibAgent): Counterpart {
     case "lsb":
       return {
         ...{ outcome: "written", kind: "systemd", properties: { unit: type } },
-        ...(standard === "lsb" && { remark: "systemd makes a unit of the script in /etc/init.d" }),
+        ...(standard === "lsb" &&
+          { remark: "systemd generates a unit from the script in /etc/init.d" }),
       };
     case "stonith":
       return fenceDevice(agent);
@@ -62,7 +63,7 @@ export function counterpartOf(agent: CibAgent): Counterpart {
 function ofAgent({ provider, type, parameters }: CibAgent): Counterpart {
   const odd = [...parameters.keys()].find((name) => !/^(?!__)[A-Za-z_]\w{0,63}$/.test(name));
   if (odd !== undefined) {
-    return { outcome: "none", here: `"${odd}" cannot be the name of a parameter` };
+    return { outcome: "none", here: `"${odd}" is not a valid parameter name` };
   }
   const words = [...parameters.values()].map(({ name, value }) => `${name}=${shellWord(value)}`);
   const isContainer = ["docker", "podman"].includes(type);
@@ -72,11 +73,11 @@ function ofAgent({ provider, type, parameters }: CibAgent): Counterpart {
       agent: `${provider}:${type}`,
       ...(words.length > 0 && { params: words.join(" ") }),
     },
-    ...(isContainer && { remark: "the kind container also fetches the image on every node" }),
+    ...(isContainer && { remark: "a container resource also pulls the image on every node" }),
   };
 }
 
-/** An address of the kind `ip` is removed even if the daemon has crashed; so prefer that kind. */
+/** Prefers an `ip` resource, because its address is removed even if the daemon has crashed. */
 function addressOf(agent: CibAgent): Counterpart {
   const value = (name: string) => agent.parameters.get(name)?.value;
   const bytes = parseIp(value("ip") ?? "");
@@ -102,15 +103,17 @@ function prefixOf(mask: string): string {
 
 function fenceDevice({ type, parameters }: CibAgent): Counterpart {
   if (/sbd$/.test(type)) {
-    const here = "a shared disk as the witness also fences: pentad storage witness set PLACE";
+    const here =
+      "a shared witness disk also provides fencing: run pentad storage witness set PLACE";
     return { outcome: "by hand", here };
   }
   if (/^fence_(scsi|mpath)$/.test(type)) {
-    const here = 'pentad registers itself on the shared disks in "disks" in the settings';
+    const here = 'pentad registers itself on the shared disks listed under "disks" in the settings';
     return { outcome: "by hand", here };
   }
   if (!type.startsWith("fence_")) {
-    const here = `use the fence agent for the same device: man -k fence_, then pentad node ` +
+    const here =
+      `use the fence agent for the same device: find it with man -k fence_, then run pentad node ` +
       "fence-device add";
     return { outcome: "by hand", here };
   }

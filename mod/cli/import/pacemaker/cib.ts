@@ -1,4 +1,4 @@
-/** Says what a CIB becomes, the configuration of Pacemaker. @module */
+/** Maps a CIB (Pacemaker's configuration) to its pentad equivalent. @module */
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { importConstraint } from "./constraints.ts";
 import type { CibContext, Target, Targets } from "./context.ts";
@@ -11,10 +11,13 @@ import { unreadableAt } from "../text.ts";
 
 type Fate = readonly [outcome: Exclude<Outcome, "written">, here: string];
 
-const MADE: Fate = ["built in", "Pacemaker writes it itself"];
-const TIMES: Fate = ["built in", "the cluster's profile sets all times: pentad init --profile"];
+const MADE: Fate = ["built in", "Pacemaker sets this automatically"];
+const TIMES: Fate = [
+  "built in",
+  "the cluster's profile sets all timeouts: see pentad init --profile",
+];
 
-const HISTORY: Fate = ["built in", "pentad ha log and pentad config history show the past"];
+const HISTORY: Fate = ["built in", "pentad ha log and pentad config history show past events"];
 
 /** What becomes of the options of the cluster. */
 const OPTIONS: Readonly<Record<string, Fate | ((value: string) => Fate)>> = {
@@ -22,26 +25,32 @@ const OPTIONS: Readonly<Record<string, Fate | ((value: string) => Fate)>> = {
   // Version 3 renamed the options about fencing.
   "stonith-enabled": fencing,
   "fencing-enabled": fencing,
-  "startup-fencing": ["built in", "a node that was never heard must be proven dead, too"],
+  "startup-fencing": ["built in", "a node that was never heard from must also be proven dead"],
   "concurrent-fencing": ["built in", "several nodes are fenced at the same time"],
   "start-failure-is-fatal": ["none", "max_restart counts failed starts, too"],
-  "batch-limit": ["by hand", "max_workers: NUMBER in datacenter.cfg"],
-  "enable-acl": ["none", "pentad has no accounts: root uses the socket, others a token"],
+  "batch-limit": ["by hand", "set max_workers: NUMBER in datacenter.cfg"],
+  "enable-acl": [
+    "none",
+    "pentad has no accounts: root uses the socket, and other users use a token",
+  ],
   "shutdown-escalation": TIMES,
   "cluster-delay": TIMES,
   "fencing-timeout": TIMES,
   "no-quorum-policy": (value) =>
     value === "stop"
-      ? ["built in", "without a majority, resources stop when the lease ends"]
-      : ["none", "without a majority, resources always stop when the lease ends"],
+      ? ["built in", "without a majority, resources stop when the lease expires"]
+      : ["none", "without a majority, resources always stop when the lease expires"],
   "maintenance-mode": (value) =>
     isTrue(value) ? ["by hand", "pentad ha disarm"] : ["built in", "the default"],
-  "symmetric-cluster": ["built in", "it is part of the rules about nodes"],
+  "symmetric-cluster": ["built in", "it is part of the node-affinity rules"],
   "stop-all-resources": (value) =>
     isTrue(value) ? ["by hand", "pentad ha disarm"] : ["built in", "the default"],
-  "have-watchdog": ["built in", "pentad finds the watchdog"],
-  "default-resource-stickiness": ["none", "set resource-stickiness of the resources instead"],
-  "placement-strategy": ["built in", "pentad looks at load and memory: pentad ha set --memory"],
+  "have-watchdog": ["built in", "pentad detects the watchdog"],
+  "default-resource-stickiness": ["none", "set resource-stickiness on the resources instead"],
+  "placement-strategy": [
+    "built in",
+    "pentad considers load and memory: see pentad ha set --memory",
+  ],
   "dc-version": MADE,
   "cluster-infrastructure": MADE,
   "last-lrm-refresh": MADE,
@@ -52,14 +61,17 @@ const OPTIONS: Readonly<Record<string, Fate | ((value: string) => Fate)>> = {
 
 function fencing(value: string): Fate {
   return isTrue(value)
-    ? ["built in", "the watchdog always fences, and fence devices if you add them"]
-    : ["none", "pentad always waits for the proof that a node is dead; its watchdog gives one"];
+    ? ["built in", "the watchdog always provides fencing, and you can add fence devices"]
+    : [
+      "none",
+      "pentad always waits for proof that a node is dead; the node's watchdog provides it",
+    ];
 }
 
 /** Why other parts have no counterpart. */
 const PARTS: Readonly<Record<string, Fate>> = {
   "fencing-topology": ["by hand", "pentad node fence-device add --level"],
-  acls: ["none", "pentad has no accounts: root uses the socket, others a token"],
+  acls: ["none", "pentad has no accounts: root uses the socket, and other users use a token"],
   alerts: ["by hand", "pentad notify set NAME script command=PROGRAM"],
   tags: ["built in", "they are part of the rules that use them"],
 };
@@ -69,7 +81,7 @@ export function importCib(file: string, text: string): Plan {
   const root = parseCib(file, text);
   const configuration = root.children.find(({ name }) => name === "configuration");
   if (root.name !== "cib" || configuration === undefined) {
-    throw unreadableAt({ file, line: root.line }, `<${root.name}> is not a whole CIB`);
+    throw unreadableAt({ file, line: root.line }, `<${root.name}> is not a complete CIB`);
   }
   const part = (name: string) => configuration.children.find((each) => each.name === name);
   const writer = new PlanWriter();
@@ -144,7 +156,7 @@ function tellOptions(
   return new Map([...values.values()].map(({ name, value }) => [name, value]));
 }
 
-/** Values that count for every resource, or every operation, that has none of its own. */
+/** Default values for resources or operations that do not set their own. */
 function defaultsOf(
   writer: PlanWriter,
   { file, element, index }: Source,
@@ -167,7 +179,7 @@ function tellNodes(
     const { uname = "", type } = node.attributes;
     const place = { file, line: node.line };
     if (type === "remote") {
-      const here = "every node of pentad runs the same daemon: pentad join --ticket -";
+      const here = "every pentad node runs the same daemon: run pentad join --ticket -";
       writer.tell(place, `remote node ${uname}`, "by hand", here);
       continue;
     }

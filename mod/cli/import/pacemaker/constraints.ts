@@ -1,4 +1,4 @@
-/** Imports the constraints of a CIB about resources that run together, apart or in an order. @module */
+/** Imports the colocation and ordering constraints of a CIB. @module */
 import type { CibContext, Targets } from "./context.ts";
 import { scoreOf } from "./values.ts";
 import type { CibElement } from "./xml.ts";
@@ -8,7 +8,10 @@ const WEIGHT_MAX = 1000;
 const PROMOTION = "pentad does not promote resources";
 const WITHOUT_PROMOTION = /^(started|)$/i;
 
-/** Adds the rule that has the same effect as a constraint, or a line that says why there is none. */
+/**
+ * Adds the rule that has the same effect as a constraint, or a line that explains why there is
+ * none.
+ */
 export function importConstraint(
   context: CibContext,
   constraint: CibElement,
@@ -30,7 +33,7 @@ export function importConstraint(
     const why = importOrder(context, constraint, { about, targets });
     if (why !== null) refuse(why);
   } else if (constraint.name === "rsc_ticket") {
-    refuse("pentad has no tickets between sites; a cluster may have a witness at a third one");
+    refuse("pentad has no tickets between sites; a cluster may have a witness at a third site");
   } else refuse("pentad has no such rule");
 }
 
@@ -45,7 +48,7 @@ interface Given {
   readonly targets: Targets;
 }
 
-/** One of several resources that run together, or must not run together, as one name stands for. */
+/** One side of a colocation constraint: the ID that it refers to, and the role. */
 interface Side {
   readonly id: string;
   readonly role: string;
@@ -73,7 +76,7 @@ function importColocation(
   if (score === 0) return "without a score it has no effect";
   const isImported = ({ id }: Side) => targets.get(id)?.members.some((each) => writer.has(each));
   const lost = sides.filter((side) => !isImported(side)).map(({ id }) => id);
-  if (lost.length > 0) return `it is about ${lost.join(", ")}, which is not imported`;
+  if (lost.length > 0) return `it refers to ${lost.join(", ")}, which is not imported`;
   if (sides.some(({ role }) => !WITHOUT_PROMOTION.test(role))) return PROMOTION;
   // The members of a group are together anyway, so one of them is enough.
   const members = sides.map(({ id }) => {
@@ -114,9 +117,11 @@ function importOrder(
   const sets = children.filter(({ name }) => name === "resource_set");
   const actions = [attributes["first-action"], attributes["then-action"]]
     .concat(sets.map((set) => set.attributes.action));
-  if (kind === "Serialize") return "pentad starts several resources at the same time: max_workers";
+  if (kind === "Serialize") {
+    return "pentad starts several resources at the same time: see max_workers";
+  }
   if (actions.some((action) => action !== undefined && action !== "start")) {
-    return "an order of pentad is about starting, and in reverse about stopping";
+    return "pentad's ordering rules cover only starting, and stopping in reverse order";
   }
   const steps = sets.length > 0
     ? sets.map((set) => ({
@@ -136,7 +141,7 @@ function importOrder(
   const isStrict = kind === undefined
     ? score === undefined || scoreOf(score) !== 0
     : kind === "Mandatory";
-  const remark = symmetrical === "false" ? "in reverse when they stop, too" : "";
+  const remark = symmetrical === "false" ? "they also stop in reverse order" : "";
   for (const [at, chain] of chains.entries()) {
     const name = chains.length === 1 ? about.id : `${about.id}-${at + 1}`;
     writer.rule(about.place, about.found, {
@@ -153,7 +158,7 @@ interface Step {
   readonly ids: readonly string[];
 }
 
-/** Returns the orders of single resources that together have the same effect as the steps. */
+/** Returns the chains of individual resources that together have the same effect as the steps. */
 export function chainsOf(steps: readonly Step[]): readonly (readonly string[])[] {
   if (steps.every(({ isSequence }) => isSequence)) return [steps.flatMap(({ ids }) => ids)];
   const within = steps.filter(({ isSequence, ids }) => isSequence && ids.length > 1)

@@ -1,8 +1,8 @@
-/** What the import of the parts of a CIB has in common. @module */
+/** Types shared by the modules that import a CIB. @module */
 import type { CibIndex, CibValue } from "./values.ts";
 import type { PlanWriter } from "../plan.ts";
 
-/** What the import of all parts of a CIB needs. */
+/** The context needed to import any part of a CIB. */
 export interface CibContext {
   readonly writer: PlanWriter;
   readonly file: string;

@@ -1,6 +1,7 @@
 /**
- * Imports the location constraints of a CIB. Pacemaker adds up the scores of all constraints about a
- * resource; pentad has one rule about the nodes of a resource. So the scores are added up here.
+ * Imports the location constraints of a CIB. Pacemaker adds up the scores of all constraints on a
+ * resource, whereas pentad has one node-affinity rule per resource. So the scores are added up
+ * here.
  *
  * @module
  */
@@ -15,7 +16,7 @@ export interface CibNode {
   readonly attributes: ReadonlyMap<string, string>;
 }
 
-/** The scores of one resource or group, and the constraints that they are from. */
+/** The scores of one resource or group, and the constraints that they come from. */
 interface Scores {
   readonly byNode: Map<string, number>;
   readonly found: Found[];
@@ -87,7 +88,7 @@ function foundIn({ file }: CibContext, { attributes, name, line }: CibElement): 
   const words = Object.entries(others).map(([key, value]) => `${key}=${value}`);
   const isMove = /^cli-(ban|prefer)-/.test(id);
   const remark = isMove
-    ? "left over from a move by hand; if it is no longer wanted, leave it out"
+    ? "left over from a manual move; if it is no longer wanted, leave it out"
     : "";
   return { id, place: { file, line }, text: `${name} ${id}: ${words.join(" ")}`, remark };
 }
@@ -167,7 +168,7 @@ function sum(a: number, b: number): number {
 
 /**
  * Returns the rule with the same effect as the scores, and whether a resource stays where it is when
- * a better node returns; null if there need not be any rule.
+ * a better node returns; null if no rule is needed.
  */
 export function ruleOf(
   scores: ReadonlyMap<string, number>,
@@ -198,7 +199,7 @@ export function ruleOf(
   };
 }
 
-/** Reads the nodes of a CIB; an attribute of a node that is set permanently never changes by itself. */
+/** Reads the nodes of a CIB; permanent node attributes never change automatically. */
 export function nodesIn(
   { index }: CibContext,
   elements: readonly CibElement[],

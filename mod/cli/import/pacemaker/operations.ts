@@ -3,11 +3,11 @@ import type { CibContext } from "./context.ts";
 import { isTrue, resolved, secondsOf, valuesIn } from "./values.ts";
 import type { CibElement } from "./xml.ts";
 
-/** Operations with limits of their own in pentad. */
+/** Operations that have their own timeouts in pentad. */
 const KNOWN: readonly string[] = ["start", "stop", "monitor"];
 const FAILED: Readonly<Record<string, string>> = {
-  start: "pentad tries again, then elsewhere",
-  monitor: "pentad restarts the resource, then tries elsewhere",
+  start: "pentad retries, then tries another node",
+  monitor: "pentad restarts the resource, then tries another node",
   stop: "pentad fences the node; the alternative is on_stop_failure=block",
 };
 
@@ -69,7 +69,7 @@ export function operationsOf(
   return properties;
 }
 
-/** The operations of an element; their options may be attributes, or values of their own. */
+/** The operations of an element; their options may be attributes, or nested name-value pairs. */
 function operationsIn({ index }: CibContext, element: CibElement): readonly Operation[] {
   const lists = element.children.filter(({ name }) => name === "operations")
     .map((each) => resolved(each, index));

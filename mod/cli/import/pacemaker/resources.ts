@@ -7,14 +7,14 @@ import { operationsOf } from "./operations.ts";
 import { type CibIndex, type CibValue, isTrue, resolved, scoreOf, valuesIn } from "./values.ts";
 import type { CibElement } from "./xml.ts";
 
-/** Options whose effect pentad has always, or never. */
+/** Options for which pentad's behaviour is fixed. */
 const OTHER_OPTIONS: Readonly<Record<string, readonly ["built in" | "none", string]>> = {
-  "failure-timeout": ["built in", "pentad tries a failed resource again after five minutes"],
+  "failure-timeout": ["built in", "pentad retries a failed resource after five minutes"],
   "multiple-active": ["built in", "a resource never runs twice"],
-  requires: ["built in", "a start always needs a quorum, and a proof that the old node is dead"],
-  "allow-migrate": ["none", "only resources of the kind vm move while they run"],
+  requires: ["built in", "a start always needs a quorum and proof that the old node is dead"],
+  "allow-migrate": ["none", "only vm resources can be migrated live"],
 };
-/** A rule's name has at most 64 characters, with `group-` and `-order`. */
+/** A rule's name has at most 64 characters, including `group-` and `-order`. */
 const GROUP_NAME_MAX = 52;
 const RESTARTS_MAX = 999_999;
 
@@ -30,7 +30,7 @@ export function importResources(context: CibContext, resources: CibElement): Tar
     const { template } = element.attributes;
     const alike = template === undefined ? undefined : targets.get(template);
     if (template !== undefined) {
-      // A constraint about a template is about everything that uses it.
+      // A constraint on a template applies to everything that uses it.
       const others = alike?.members.filter((each) => each !== template) ?? [];
       targets.set(template, {
         members: [...others, ...found.members],
@@ -67,17 +67,22 @@ function importResource(context: CibContext, element: CibElement): Target {
     case "bundle": {
       const engine = element.children.find(({ attributes }) => attributes.image !== undefined);
       const image = shellWord(engine?.attributes.image ?? "IMAGE");
-      const here = `${EVERYWHERE}: pentad ha add container:${id} --image ${image}`;
+      const here = `${EVERYWHERE}: use pentad ha add container:${id} --image ${image}`;
       writer.tell(place, `bundle ${id}`, "by hand", here);
       for (const { line, attributes } of primitivesIn(element)) {
         const found = `${attributes.id}, in the containers of ${id}`;
-        writer.tell({ file, line }, found, "none", "the image must start it by itself");
+        writer.tell({ file, line }, found, "none", "the image must start it automatically");
       }
       return nobody;
     }
     case "template": {
       const { type = "" } = agentOf(element, index);
-      writer.tell(place, `template ${id} (${type})`, "built in", "it is part of what uses it");
+      writer.tell(
+        place,
+        `template ${id} (${type})`,
+        "built in",
+        "included in the resources that use it",
+      );
       return nobody;
     }
     default:
@@ -158,14 +163,14 @@ function importPrimitive(
   tellOptions(context, { id, element, own });
   const size = element.children.find((each) => each.name === "utilization");
   if (size !== undefined) {
-    const here = `state its size, if it matters: pentad ha set ${name} --memory 8G --cores 2`;
+    const here = `if its size matters, run pentad ha set ${name} --memory 8G --cores 2`;
     writer.tell({ file, line: size.line }, `${id}: utilization`, "by hand", here);
   }
   const stickiness = scoreOf(options.get("resource-stickiness")?.value ?? "0");
   return { members: [isWritten ? name : id], stickiness, isBound: true };
 }
 
-/** The options of a resource that pentad has, too. */
+/** Converts the resource options that pentad also supports. */
 function propertiesOf(options: ReadonlyMap<string, CibValue>): Record<string, string> {
   const value = (name: string) => options.get(name)?.value;
   const isLeftAlone = isTrue(value("maintenance")) ||
@@ -210,7 +215,7 @@ function tellOptions(
   }
 }
 
-/** Tells what becomes of a resource that runs on several nodes. */
+/** Reports what becomes of a resource that runs on several nodes. */
 function tellClone({ writer, file, index }: CibContext, element: CibElement): void {
   const { id = "" } = element.attributes;
   const options = valuesIn(element, "meta_attributes", index).values;
@@ -239,7 +244,10 @@ function insteadOfClone(
 ): readonly ["by hand" | "none", string] {
   if (type === "drbd") {
     const disk = parameters.get("drbd_resource")?.value ?? "NAME";
-    return ["by hand", `pentad disk adopt ${disk}, pentad ha add disk:${disk}, then rules for it`];
+    return [
+      "by hand",
+      `run pentad disk adopt ${disk} and pentad ha add disk:${disk}, then add rules for it`,
+    ];
   }
   if (isPromotable && ["redis", "pgsqlms", "mariadb"].includes(type)) {
     const words = [...parameters.values()]
@@ -251,13 +259,16 @@ function insteadOfClone(
     ];
   }
   if (isPromotable) {
-    return ["none", "pentad promotes only databases with the agents redis, pgsqlms and mariadb"];
+    return ["none", "pentad promotes only databases that use the redis, pgsqlms or mariadb agent"];
   }
   if (["systemd", "lsb", "service"].includes(standard)) {
-    return ["by hand", `${EVERYWHERE}; let systemd do it: systemctl enable --now ${type}, on each`];
+    return [
+      "by hand",
+      `${EVERYWHERE}; use systemd instead: run systemctl enable --now ${type} on each node`,
+    ];
   }
   if (type === "ping" || type === "pingd" || type === "ethmonitor") {
-    return ["none", "pentad looks at its own links, not at other hosts"];
+    return ["none", "pentad monitors its own links, not other hosts"];
   }
   return ["none", EVERYWHERE];
 }

@@ -10,7 +10,7 @@ export interface CibValue {
 
 /** The attributes of an element, of one kind: `meta_attributes` or `instance_attributes`. */
 export interface CibValues {
-  /** The values that always apply; of two with the same name, the first one counts. */
+  /** The values that always apply; if two have the same name, the first takes precedence. */
   readonly values: ReadonlyMap<string, CibValue>;
   /** The sets that apply only at certain times or on certain nodes. */
   readonly conditional: readonly CibElement[];
@@ -46,7 +46,7 @@ export function valuesIn(element: CibElement, kind: string, index: CibIndex): Ci
   const isConditional = (set: CibElement) => set.children.some(({ name }) => name === "rule");
   const values = new Map<string, CibValue>();
   for (const set of sets.filter((each) => !isConditional(each))) {
-    // Old versions put the values into an element of their own.
+    // Old versions put the values in a nested element.
     const inner = set.children.flatMap((each) =>
       each.name === "attributes" ? each.children : [each]
     );
@@ -59,7 +59,7 @@ export function valuesIn(element: CibElement, kind: string, index: CibIndex): Ci
   return { values, conditional: sets.filter(isConditional) };
 }
 
-/** Reads a score; `INFINITY` is infinite. Text that is no score counts as 0, as in Pacemaker. */
+/** Reads a score; `INFINITY` is infinite. Text that is not a score counts as 0, as in Pacemaker. */
 export function scoreOf(text: string): number {
   const [, sign = "", digits, name] =
     /^\s*([+-]?)(?:(\d+)(?:\.\d*)?|(INFINITY|infinity))\s*$/.exec(text) ??
@@ -73,7 +73,9 @@ const UNITS: Readonly<Record<string, number>> = {
   ...{ m: 60, min: 60, h: 3600, hr: 3600 },
 };
 
-/** Reads a time such as `30`, `30s`, `500ms` or `PT1M30S`, in whole seconds; null if it is none. */
+/**
+ * Reads a time such as `30`, `30s`, `500ms` or `PT1M30S`, in whole seconds; null if it is invalid.
+ */
 export function secondsOf(text: string): number | null {
   const [, count = "", unit = ""] = /^\s*(\d+)\s*([a-z]*)\s*$/i.exec(text) ?? [];
   const factor = UNITS[unit.toLowerCase()];

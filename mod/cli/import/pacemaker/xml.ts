@@ -2,7 +2,7 @@
 import { DOMParser, type Element } from "@xmldom/xmldom";
 import { unreadableAt } from "../text.ts";
 
-/** An XML element with its place. */
+/** An XML element with its location. */
 export interface CibElement {
   readonly name: string;
   readonly line: number;
@@ -15,7 +15,7 @@ const ELEMENT = 1;
 /** The part with the results of past operations: most of a large CIB, and nothing to import. */
 const STATUS = "status";
 
-/** Parses the text. Throws with the line at which it is no well-formed XML. */
+/** Parses the text. Throws an error with the line number if it is not well-formed XML. */
 export function parseCib(file: string, text: string): CibElement {
   const refuse = (_: string, message: string, at?: { locator?: { lineNumber?: number } }) => {
     throw unreadableAt({ file, line: at?.locator?.lineNumber || 1 }, firstLine(message));
@@ -27,7 +27,7 @@ export function parseCib(file: string, text: string): CibElement {
 
 function elementOf(element: Element): CibElement {
   const children: CibElement[] = [];
-  // A list by index would be searched from its beginning for each element.
+  // Follow the sibling links: indexed access would rescan the list for each element.
   for (let child = element.firstChild; child !== null; child = child.nextSibling) {
     if (child.nodeType !== ELEMENT || element.nodeName === STATUS) continue;
     children.push(elementOf(child as Element));

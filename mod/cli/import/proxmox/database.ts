@@ -1,6 +1,6 @@
 /**
- * Reads the files that `/etc/pve` shows out of the database behind it,
- * `/var/lib/pve-cluster/config.db`, also out of a copy.
+ * Reads the files of `/etc/pve` from its backing database, `/var/lib/pve-cluster/config.db`, or
+ * from a copy of that database.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import type { Folder } from "../folder.ts";
 
 /** How every SQLite database begins. */
 const MAGIC = "SQLite format 3\0";
-/** Attempts to copy a database that another program writes at the same time. */
+/** Maximum number of attempts to copy a database while another program is writing to it. */
 const COPIES_MAX = 5;
 /** Types of entries, as readdir(3) numbers them. */
 const [DIRECTORY, FILE] = [4, 8];
@@ -44,7 +44,7 @@ function refuse(path: string, why: string): ProblemError {
   return new ProblemError("import.unreadable", `"${path}": ${why}`);
 }
 
-/** Copies the database and its log at a moment when nobody writes them. */
+/** Copies the database and its log at a moment when nothing is writing to them. */
 async function copied(
   path: string,
   to: string,
@@ -70,7 +70,7 @@ async function copied(
     file.readSync(header);
     return { header, hasLog };
   }
-  throw refuse(path, "another program is writing it; name /etc/pve instead");
+  throw refuse(path, "another program is writing to it; specify /etc/pve instead");
 }
 
 /** Throws if the end of the file is missing. SQLite itself notices only what it happens to read. */
@@ -81,7 +81,7 @@ function mustBeWhole(path: string, header: Uint8Array, size: number, hasLog: boo
   const whole = pageSize * view.getUint32(28);
   // With a log, the newest pages may be in that file only.
   if (hasLog || size >= whole) return;
-  throw refuse(path, `the copy is incomplete: ${size} of ${whole} bytes are there`);
+  throw refuse(path, `the copy is incomplete: ${size} of ${whole} bytes are present`);
 }
 
 interface Row {
@@ -102,7 +102,7 @@ function filesIn(path: string, copy: string): Folder {
     if (state !== "ok") throw refuse(path, `the database is damaged: ${state}`);
     const columns = database.prepare("PRAGMA table_info(tree)").all().map(({ name }) => name);
     if (!["inode", "parent", "writer", "data"].every((name) => columns.includes(name))) {
-      throw refuse(path, "it is an SQLite database, but not that of Proxmox VE");
+      throw refuse(path, "it is an SQLite database, but not a Proxmox VE one");
     }
     const rows = database.prepare("SELECT inode, parent, version, type, name, data FROM tree")
       .all();
@@ -123,7 +123,7 @@ function treeOf(path: string, rows: readonly Row[]): Folder {
   if (late !== undefined) {
     throw refuse(
       path,
-      `"${late.name}" is newer than the database, so the copy is not of one moment`,
+      `"${late.name}" is newer than the database, so the copy is not a consistent snapshot`,
     );
   }
   const pathOf = (row: Row, depth = 0): string => {

@@ -26,7 +26,7 @@ export interface GuestOptions {
   readonly byPath: boolean;
 }
 
-/** Adds a definition, if the path is one. Returns false if it is not. */
+/** Adds a definition, if the path is that of a guest definition; returns false otherwise. */
 export function importDefinition(
   writer: PlanWriter,
   { path, bytes }: { readonly path: string; readonly bytes: Uint8Array },
@@ -62,7 +62,7 @@ export function importDefinition(
   return true;
 }
 
-/** Says what a guest without HA needs. */
+/** Returns a remark on how to start a guest that HA does not manage. */
 function idle(writer: PlanWriter, id: string): readonly string[] {
   return writer.has(id) ? [] : [`nothing starts it until you run pentad ha add ${id}`];
 }

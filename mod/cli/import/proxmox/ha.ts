@@ -15,7 +15,7 @@ import { unreadableAt } from "../text.ts";
 /** The kinds of guests, with the directory of their definitions. */
 const GUESTS: Readonly<Record<string, string>> = { vm: "qemu-server", ct: "lxc" };
 
-/** The HA files; a missing file is an empty text. */
+/** The HA files; a missing file is an empty string. */
 export interface HaTexts {
   readonly resources: string;
   readonly groups: string;
@@ -26,7 +26,10 @@ export interface HaTexts {
 export interface Guests {
   /** The node of each guest, by its number. */
   readonly nodeOf: ReadonlyMap<string, string>;
-  /** False if the configuration contains no definitions at all, so that a missing one says nothing. */
+  /**
+   * False if the configuration contains no definitions at all, so that a missing one proves
+   * nothing.
+   */
   readonly areKnown: boolean;
 }
 
@@ -104,7 +107,9 @@ function importResource(
   const group = name === undefined ? undefined : groups.get(name);
   group?.members.push(id);
   const folder = GUESTS[section.type];
-  if (folder === undefined) return writer.tell(place, found, "none", "pentad has no such kind");
+  if (folder === undefined) {
+    return writer.tell(place, found, "none", "pentad has no such resource kind");
+  }
   const node = guests.nodeOf.get(section.id) ?? null;
   if (node === null && guests.areKnown) {
     const why = `no node has its definition, ${folder}/${section.id}.conf`;

@@ -1,4 +1,4 @@
-/** Says what the files in `/etc/pve` become. @module */
+/** Maps the files in `/etc/pve` to their pentad equivalents. @module */
 import { isNodeName } from "../../../base/id.ts";
 import { type ClusterFacts, importCorosync } from "../corosync/corosync.ts";
 import type { Folder } from "../folder.ts";
@@ -20,27 +20,33 @@ const STATE = "the state of Proxmox VE's own HA manager";
 /** Why other files have no counterpart; the first match counts. */
 const OTHERS: readonly (readonly [pattern: RegExp, why: string])[] = [
   [/^(ha\/(manager_status|crm_commands)|nodes\/[^/]+\/lrm_status)/, STATE],
-  [/^ha\/fence\.cfg$/, "name fence devices again: pentad node fence-device add"],
-  [/(^|\/)priv$/, "passwords, keys and locks are not read; pentad makes its own keys"],
-  [/\/openvz\/\d+\.conf$/, "Proxmox VE itself has no such containers any more"],
-  [/\.(pem|key|pub|crt|srl)$|authkey|known_hosts/, "pentad has keys and certificates of its own"],
-  [/^(user|domains|tfa)\.cfg$/, "pentad has no accounts: root uses the socket, others a token"],
+  [/^ha\/fence\.cfg$/, "add the fence devices again with pentad node fence-device add"],
+  [/(^|\/)priv$/, "passwords, keys and locks are not read; pentad generates its own keys"],
+  [/\/openvz\/\d+\.conf$/, "Proxmox VE itself no longer supports such containers"],
+  [/\.(pem|key|pub|crt|srl)$|authkey|known_hosts/, "pentad has its own keys and certificates"],
+  [
+    /^(user|domains|tfa)\.cfg$/,
+    "pentad has no accounts: root uses the socket, and other users use a token",
+  ],
   [/^(vzdump\.cron|jobs\.cfg)$/, "pentad does not back up guests; keep the backups where they are"],
-  [/^replication\.cfg$/, "for copies on another node: pentad disk add --every"],
-  [/^(firewall|sdn)\/|\.fw$/, "pentad does not configure networks and firewalls"],
-  [/^(notifications|status)\.cfg$/, "for messages: pentad notify set; for metrics: pentad metrics"],
-  [/^ceph\.conf$/, "Ceph is a service of its own, and stays as it is"],
+  [/^replication\.cfg$/, "for copies on another node, use pentad disk add --every"],
+  [/^(firewall|sdn)\/|\.fw$/, "pentad does not configure networks or firewalls"],
+  [
+    /^(notifications|status)\.cfg$/,
+    "for notifications, use pentad notify set; for metrics, use pentad metrics",
+  ],
+  [/^ceph\.conf$/, "Ceph is a separate service and is left unchanged"],
   [/^(mapping|virtual-guest)\//, "only a host with qm can use it"],
 ];
 const UNKNOWN =
-  "pentad does not use it; if another program does: pentad config set PATH --file FILE";
+  "pentad does not use it; if another program does, run pentad config set PATH --file FILE";
 
-/** Settings of `datacenter.cfg` that pentad has, too. */
+/** Settings of `datacenter.cfg` that pentad also supports. */
 const SHARED: readonly string[] = ["ha", "crs", "migration", "max_workers"];
 const OTHER_SETTINGS: Readonly<Record<string, string>> = {
-  email_from: "for messages: pentad notify set",
-  notify: "for messages: pentad notify set",
-  fencing: "the watchdog always fences; for more: pentad node fence-device add",
+  email_from: "for notifications, use pentad notify set",
+  notify: "for notifications, use pentad notify set",
+  fencing: "the watchdog always provides fencing; add devices with pentad node fence-device add",
 };
 
 /** How `/etc/pve` is imported. */
@@ -67,7 +73,7 @@ export function importProxmox(files: Folder, { byPath }: ProxmoxOptions): Plan {
   }
   const storages = sectionsOf(STORAGE, text(STORAGE));
   for (const { type, id, at } of storages) {
-    const why = "pentad has no storages: a virtual machine names its disks by path";
+    const why = "pentad has no storage definitions: a virtual machine refers to its disks by path";
     writer.tell({ file: STORAGE, line: at }, `${type}: ${id}`, "none", why);
   }
   for (const [path, bytes] of files) {
@@ -80,7 +86,9 @@ export function importProxmox(files: Folder, { byPath }: ProxmoxOptions): Plan {
   return writer.finish({ origin: "Proxmox VE", ...facts });
 }
 
-/** The nodes are those of corosync; a single host has none, but a directory. */
+/**
+ * Takes the nodes from corosync.conf; a standalone host has no such file, only its node directory.
+ */
 function factsOf(writer: PlanWriter, files: Folder, corosync: string): ClusterFacts {
   if (corosync.trim() !== "") return importCorosync(writer, COROSYNC, corosync);
   const names = [...files.keys()].map((path) => /^nodes\/([^/]+)\//.exec(path)?.[1] ?? "");
@@ -100,7 +108,7 @@ function importDatacenter(writer: PlanWriter, text: string): void {
       kept.push(line.trim());
       places.push({ place, found });
     } else {
-      const why = OTHER_SETTINGS[name] ?? "it is about the web interface or qm of Proxmox VE";
+      const why = OTHER_SETTINGS[name] ?? "it applies only to Proxmox VE's web interface or qm";
       writer.tell(place, found, "none", why);
     }
   }

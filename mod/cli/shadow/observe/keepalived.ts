@@ -2,7 +2,7 @@
 import { parseIp } from "../../../base/ip.ts";
 import type { Observer } from "./observer.ts";
 
-/** Where keepalived has its process ID while it runs. */
+/** Where keepalived stores its process ID while it runs. */
 const PID_FILES: readonly string[] = ["/run/keepalived.pid", "/run/keepalived/keepalived.pid"];
 
 /** Returns the same text for all notations of an address. */

@@ -1,13 +1,13 @@
 /** What a shadow sees of another cluster manager. @module */
 
 /**
- * The state of a node. `online`: it can run services. `idle`: it is up and may run none, because it is
- * in standby or its cluster manager has ended. `off`: it was shut down in order. `lost`: it died, or
- * nobody hears it.
+ * The state of a node. `online`: it can run services. `idle`: it is up but cannot run services,
+ * because it is in standby or its cluster manager has stopped. `off`: it was shut down cleanly.
+ * `lost`: it failed, or no node hears from it.
  */
 export type NodeState = "online" | "idle" | "off" | "lost";
 
-/** What one look shows. */
+/** The result of one poll. */
 export interface Sight {
   /** The nodes about which this observer knows anything. */
   readonly nodes: Readonly<Record<string, NodeState>>;
@@ -19,7 +19,10 @@ export interface Sight {
 
 /** Watches another cluster manager without changing anything. */
 export interface Observer {
-  /** True if it has to ask programs, which {@link giveUpPowers} then still allows. */
+  /**
+   * True if the observer has to run external programs, which {@link giveUpPowers} then still
+   * allows.
+   */
   readonly needsPrograms: boolean;
   /** Throws if the other cluster manager does not answer. */
   look(): Promise<Sight>;

@@ -1,4 +1,4 @@
-/** Watches Pacemaker, which knows the whole cluster on each node. @module */
+/** Watches Pacemaker, which has a view of the whole cluster on every node. @module */
 import type { CibElement } from "../../import/pacemaker/xml.ts";
 import { parseCib } from "../../import/pacemaker/xml.ts";
 import type { NodeState, Observer, Sight } from "./observer.ts";
@@ -11,7 +11,7 @@ export function pacemakerObserver(node: string): Observer {
   };
 }
 
-/** What `crm_mon` says on this node. */
+/** Parses the output of `crm_mon` on this node. */
 export function sightOf(node: string, { code, text }: Answer): Sight {
   if (code === DISCONNECTED) return { nodes: { [node]: "idle" }, services: {}, isQuorate: false };
   if (code !== 0) throw new Error(text.trim().split("\n").at(-1));
@@ -39,7 +39,7 @@ export function sightOf(node: string, { code, text }: Answer): Sight {
   };
 }
 
-/** Without fencing, only `expected_up` tells a death from a shutdown. */
+/** Without fencing, only `expected_up` distinguishes a node failure from a shutdown. */
 function stateOf(node: CibElement["attributes"]): NodeState {
   if (node.online !== "true") {
     return node.unclean === "true" || node.expected_up === "true" ? "lost" : "off";
@@ -48,7 +48,10 @@ function stateOf(node: CibElement["attributes"]): NodeState {
   return isAway ? "idle" : "online";
 }
 
-/** Resources alone and in groups. What runs on several nodes is not compared. */
+/**
+ * Returns standalone resources and group members. Resources that run on several nodes are not
+ * compared.
+ */
 function resourcesIn(element: CibElement): readonly CibElement[] {
   if (element.name === "resource") return [element];
   return element.name === "group" ? element.children.flatMap(resourcesIn) : [];

@@ -1,4 +1,8 @@
-/** The only programs of another cluster manager that pentad starts. They only read. @module */
+/**
+ * The only programs of another cluster manager that pentad starts. All of them are read-only.
+ *
+ * @module
+ */
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { Millis } from "../../../base/time.ts";
 
@@ -20,13 +24,13 @@ const COMMANDS = {
 export const DISCONNECTED = 102;
 const LIMIT_MS: Millis = 10_000;
 
-/** What a program has answered. */
+/** The exit code and output of a program. */
 export interface Answer {
   readonly code: number;
   readonly text: string;
 }
 
-/** Asks Pacemaker on this host. */
+/** Queries Pacemaker on this host. */
 export async function askPacemaker(what: keyof typeof COMMANDS): Promise<Answer> {
   const [program, ...args] = COMMANDS[what];
   try {

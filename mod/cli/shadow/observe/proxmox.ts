@@ -1,7 +1,7 @@
 /** Watches the HA manager of Proxmox VE through the files in which it keeps its state. @module */
 import type { NodeState, Observer, Sight } from "./observer.ts";
 
-/** The states of nodes in `ha/manager_status` that are not deaths. */
+/** The states of nodes in `ha/manager_status` that do not indicate a failure. */
 const STATES: Readonly<Record<string, NodeState>> = { online: "online", maintenance: "idle" };
 /** The states in which a resource runs on its node. */
 const RUNNING: readonly string[] = ["started", "migrate", "relocate", "request_stop"];
@@ -30,7 +30,7 @@ interface ManagerStatus {
   >;
 }
 
-/** What `.members` and `ha/manager_status` say. */
+/** Parses `.members` and `ha/manager_status`. */
 export function sightOf(
   { cluster, nodelist = {} }: Members,
   { node_status: nodes = {}, service_status: services = {} }: ManagerStatus,

@@ -1,14 +1,14 @@
 /**
  * Decides which nodes' locks the leader releases. A lock session is over if its node is DOWN, had an
  * armed watchdog, and a majority has heard nothing from it for `deadMs + fenceWaitMs`. By then the
- * host was reset, or has killed its resources: this is the same proof as `wait` of the HA core.
- * Other programs of a host that was not reset go on, but their open files have lost the lock and
+ * host was reset, or has killed its resources: this is the same proof as the HA core's `wait`. On a
+ * host that was not reset, other programs keep running, but their open files have lost the lock and
  * fail. A session is also over if an administrator has confirmed the node's death. All other locks
  * stay until the node is back with a new session, or is no longer a member.
  *
  * A node's last report about its watchdog may be older than a command to disarm HA
- * (`pentad ha disarm`). That command is in the replicated tree before any node follows it, and the
- * tree also tells which nodes may still be following it.
+ * (`pentad ha disarm`). That command is in the replicated tree before any node acts on it, and the
+ * tree also records which nodes may still be running without a lease.
  *
  * @module
  */
@@ -91,8 +91,8 @@ export class LockDeaths {
   }
 
   /**
-   * True after `pentad node confirm-dead`, once the node's lease is over. The manager drops the
-   * confirmation if the node is heard again.
+   * True after `pentad node confirm-dead`, once the node's lease has expired. The manager drops the
+   * confirmation if the node is heard from again.
    */
   #isVouchedFor(tree: TreeReader, { node, silentMs }: MemberHealth, timing: Timing): boolean {
     if (silentMs < timing.leaseMs + timing.slackMs) return false;

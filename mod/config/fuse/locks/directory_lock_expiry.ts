@@ -1,5 +1,5 @@
 /**
- * Tells for how long a lock below `priv/lock` has not been renewed, as measured by the leader: only
+ * Measures, on the leader, how long a lock below `priv/lock` has gone without renewal: only
  * the leader's own monotonic clock counts, from the first time that it saw the current version. A
  * new leader starts again at zero. So a holder that could not renew its lock while there was no
  * leader gets the full time again, and no lock is removed early.
@@ -49,8 +49,8 @@ export class LockAges {
   }
 
   /**
-   * Called when a program wants this version of a lock removed. Returns for how long the lock has
-   * not been renewed; null if that is not long enough.
+   * Called when a program wants this version of a lock removed. Returns how long the lock has gone
+   * without renewal; null if that is not long enough.
    */
   expired(path: string, version: number, now: Instant): Millis | null {
     const sight = this.#sights.get(path);

@@ -32,7 +32,7 @@ interface Batch {
   readonly items: readonly Item[];
   /** The locks that the owner of each command held before the command. */
   readonly before: ReadonlyMap<LockCommand, readonly Lock[]>;
-  /** To which leader, in which term and when the entry was last sent; null if it must be sent. */
+  /** The leader, term and time of the last attempt to send the entry; null if it must be sent. */
   sent: { readonly to: number; readonly term: number; readonly at: Instant } | null;
 }
 
@@ -65,7 +65,7 @@ export class LockCourier {
   #batch: Batch | null = null;
   /** True once the lock table has contained this lock session. */
   #known = false;
-  /** Called when the locks of this session have been released without a command of this node. */
+  /** Called when the locks of this session have been released without a command from this node. */
   onLost: () => void = () => {};
 
   constructor(parts: CourierParts) {
@@ -210,8 +210,8 @@ export class LockCourier {
   }
 
   /**
-   * Finds the outcome of a command in the table, because its entry was applied as part of a
-   * snapshot.
+   * Derives the outcome of a command from the lock table, for an entry that was applied as part of
+   * a snapshot.
    */
   #look(command: LockCommand, before: readonly Lock[]): CommandOutcome {
     const { kind } = command;
@@ -275,8 +275,8 @@ export class LockCourier {
   /**
    * Selects the commands for the next entry. After a lock command, the entry contains no further
    * command of the same owner on the same inode. So if the program no longer waits for that lock,
-   * the lock can be undone ahead of the later commands, without undoing locks that these grant to
-   * other processes with the same descriptor.
+   * the lock can be reverted before the later commands run, without affecting the locks that they
+   * grant to other processes sharing the descriptor.
    */
   #take(): readonly Item[] {
     const taken: Item[] = [];

@@ -1,4 +1,4 @@
-/** The FUSE calls about attributes: LOOKUP, GETATTR, SETATTR, ACCESS, READLINK. @module */
+/** The FUSE attribute calls: LOOKUP, GETATTR, SETATTR, ACCESS, READLINK. @module */
 import { type Patch, planOf } from "../../state/patch.ts";
 import { FILE_BYTES_MAX } from "../../wire/messages.ts";
 import type { Files } from "./files.ts";
@@ -20,7 +20,7 @@ const WRITE_MASK = 2;
 /** Permission bits of group and others. The owner is root, who has access anyway. */
 const OTHERS = 0o077;
 
-/** Handles the calls about attributes. */
+/** Handles the attribute calls. */
 export class AttributeCalls {
   readonly #shared: Shared;
   readonly #files: Files;

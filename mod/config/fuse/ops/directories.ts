@@ -12,7 +12,7 @@ import type { DirectoryEntry, RequestOf } from "../protocol/requests.ts";
 import { OK, type Shared } from "../parts.ts";
 import { specialNamed, SPECIALS } from "../virtual/names.ts";
 
-/** Handles the calls about directories. */
+/** Handles the directory calls. */
 export class Directories {
   readonly #shared: Shared;
 
@@ -78,7 +78,7 @@ export class Directories {
   }
 
   /**
-   * The entries from the requested offset on, generated only as they are taken: a program that
+   * The entries from the requested offset on, generated lazily: a program that
    * reads a long directory through a small buffer must not cause a pass over the whole directory
    * each time.
    */

@@ -1,9 +1,9 @@
 /**
- * The FUSE calls about files: OPEN, CREATE, READ, WRITE, FLUSH, FSYNC, RELEASE, FALLOCATE.
+ * The FUSE file calls: OPEN, CREATE, READ, WRITE, FLUSH, FSYNC, RELEASE, FALLOCATE.
  *
  * All of these bypass the kernel's page cache. The cached pages and the size of an inode are shared
- * by all programs that have it open: if one of them emptied the file, it would at once be empty for
- * every program on this host.
+ * by all programs that have it open: if one of them emptied the file, it would immediately appear
+ * empty for every program on this host.
  *
  * @module
  */
@@ -22,7 +22,7 @@ import { hasWalMark, isPlainDatabase } from "../sqlite.ts";
 
 const EMPTY = new Uint8Array(0);
 
-/** Handles the calls about the content of files. */
+/** Handles the calls that access file content. */
 export class Files {
   readonly #shared: Shared;
   readonly #locks: LockCalls;
@@ -245,8 +245,8 @@ export class Files {
   }
 
   /**
-   * Creates a file with O_EXCL. This is exclusive in the whole cluster, so the file is created at
-   * once and not when it is closed.
+   * Creates a file with O_EXCL. This is exclusive across the cluster, so the file is created
+   * immediately rather than when it is closed.
    */
   #createAlone(request: RequestOf<"create">, path: string): void {
     const { parts } = this.#shared;
@@ -346,8 +346,8 @@ export class Files {
 
 /**
  * True if the uncommitted changes certainly come from other processes only, and no write or commit
- * has failed. After a failure, the process that wrote them may have ended without being told, so
- * the next process that closes the file tries again or gets the error.
+ * has failed. After a failure, the process that wrote them may have exited without seeing the
+ * error, so the next process that closes the file tries again or gets the error.
  */
 function isOfOthers({ draft, commit, lost, broken }: OpenFile, owner: bigint): boolean {
   const failed = lost !== null || broken !== null;

@@ -31,11 +31,11 @@ interface Wait {
   readonly file: OpenFile;
   /** Number of the request, in order of arrival. */
   readonly number: number;
-  /** True for SETLKW: the request waits until a conflict is over. */
+  /** True for SETLKW: the request waits until the conflicting lock is released. */
   readonly patient: boolean;
 }
 
-/** The locks of an owner on an inode that will be released when a commit has ended. */
+/** The locks of an owner on an inode that will be released when a commit has finished. */
 interface Leaving {
   /** Number of closes and unlocks that have not released these locks yet. */
   left: number;
@@ -46,7 +46,7 @@ interface Leaving {
 /** Handles the lock calls of this node's programs. */
 export class LockCalls {
   readonly #shared: Shared;
-  /** Requests that met a conflict and wait until a lock is released, in order of arrival. */
+  /** Requests that ran into a conflict and wait until a lock is released, in order of arrival. */
   #parked: Wait[] = [];
   /** Owners whose locks are about to be released, by {@link ownerKey}. */
   readonly #leaving = new Map<string, Leaving>();
@@ -172,8 +172,8 @@ export class LockCalls {
     if (ino === null || !room) return calls.refuse(request, "ENOLCK");
     const call = calls.open(request);
     if (call === null) return;
-    // Set no time limit for a request that is to wait: at the limit it would get EAGAIN, as if it
-    // had not been supposed to wait, and flock(1) would skip the command that it is to run.
+    // A blocking request gets no time limit: on timeout it would fail with EAGAIN like a
+    // non-blocking request, and flock(1) would skip its command.
     if (request.wait) call.deadline = NEVER;
     const command = commandOf({ ...request, ino });
     const leaving = this.#leaving.get(ownerKey(command));
@@ -181,7 +181,7 @@ export class LockCalls {
       leaving.waiting.push(() => calls.resume(call, () => this.setlk(request)));
       return;
     }
-    // The change of an exclusive lock to a shared one is always granted, so a late reply is a
+    // Downgrading an exclusive lock to a shared one is always granted, so the reply on timeout is
     // success. After an error, the program would believe that its lock is still exclusive.
     const { locks } = parts;
     const held = locks.table.held(ino, { ...command, node: locks.self });
@@ -196,7 +196,7 @@ export class LockCalls {
     const withdraw = locks.submit([command], ([outcome]) => {
       if (outcome !== undefined) this.#settle(wait, outcome);
     });
-    // If the lock is granted after all, it is released at once, so the request certainly has no
+    // If the lock is granted after all, it is released immediately, so the request certainly has no
     // effect.
     call.withdraw = () => withdraw() || true;
   }
@@ -231,7 +231,7 @@ export class LockCalls {
   }
 
   /**
-   * Called when a lock has been granted that its program no longer waits for: restores the locks
+   * Called when a lock is granted after its program has stopped waiting for it: restores the locks
    * that the owner held before, unless the new lock has been released since. An interrupted program
    * usually asks again, so these commands go ahead of its newer requests.
    */
@@ -288,7 +288,7 @@ export class LockCalls {
     if (ino === null || !this.owns(request.node, { type: flock ? "flock" : "posix", owner })) {
       return calls.reply(request, OK);
     }
-    // Without quorum the queue of lock commands does not get shorter, so it is limited. Unlocks
+    // Without quorum the queue of lock commands does not drain, so it is limited. Unlocks
     // caused by close(2) are always accepted.
     if (parts.locks.waiting >= LOCK_COMMANDS_MAX) return calls.refuse(request, "ENOLCK");
     const call = calls.open(request);
@@ -310,9 +310,9 @@ export class LockCalls {
   /**
    * Announces that an owner's locks on an inode will be released. Returns a function to call when
    * the release is queued. Until then, lock requests of this owner wait here: they would be granted
-   * immediately, as if to the present holder, and then be released with the old lock. Such a
+   * immediately, as if to the current holder, and then be released with the old lock. Such a
    * request may come from the same program, if a signal ended its call early, or from another
-   * program, because the kernel reuses owner numbers at once.
+   * program, because the kernel reuses owner numbers immediately.
    */
   #leave(owned: Pick<LockCommand, "ino" | "type" | "owner">): () => void {
     const key = ownerKey(owned);
@@ -349,7 +349,7 @@ export class LockCalls {
       (caller.pid === pid && (draft.written || commit !== null))
     );
     let [ready, running] = [false, false];
-    // Thousands of these commits may end immediately, so this is a loop and not a recursion.
+    // Thousands of these commits may finish immediately, so use a loop rather than recursion.
     const next = (): void => {
       ready = true;
       if (running) return;

@@ -142,7 +142,7 @@ export class Names {
   }
 
   /**
-   * The handles through which a file was changed, if that is not committed. A failed write counts
+   * The handles of a file that have uncommitted changes. A failed write counts
    * too: the file is incomplete, and must not replace another one.
    */
   #uncommitted(source: Findable): readonly OpenFile[] {

@@ -149,8 +149,7 @@ export const INIT = {
   autoInvalidateData: 1n << 12n,
   readdirplus: 1n << 13n,
   /**
-   * The kernel sends READDIRPLUS only if the program that lists a directory also looks at its
-   * files.
+   * The kernel sends READDIRPLUS only if the program that lists a directory also stats its files.
    */
   readdirplusAuto: 1n << 14n,
   parallelDirectories: 1n << 18n,
@@ -161,7 +160,7 @@ export const INIT = {
   maxPages: 1n << 22n,
   cacheSymlinks: 1n << 23n,
   handleKillPrivilegesV2: 1n << 28n,
-  /** FUSE_INIT_EXT: the field flags2 is valid. */
+  /** FUSE_INIT_EXT: the flags2 field is valid. */
   extended: 1n << 30n,
 } as const;
 

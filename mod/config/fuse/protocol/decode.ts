@@ -42,7 +42,7 @@ export function decodeRequest(bytes: Uint8Array): FuseRequest | null {
   const caller = { uid: header.u32(), gid: header.u32(), pid: header.u32() };
   const extensionBytes = header.u16() * 8;
   header.skip(2);
-  // The kernel would take a reply to request 0 for a notice.
+  // The kernel would mistake a reply to request 0 for a notice.
   if (header.fault !== null || unique === 0 || opcode === OPCODE.notifyReply) return null;
   const node = Number(askedNode);
   const bodyBytes = bytes.length - IN_HEADER_BYTES - extensionBytes;

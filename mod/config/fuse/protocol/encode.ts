@@ -63,7 +63,10 @@ export function encodeReply(request: FuseRequest, reply: FuseReply): Uint8Array 
     case "attributes":
       return attributesOut(head(unique, ATTR_OUT_BYTES), reply.attributes).finish();
     case "data":
-      assert(call !== "read" || reply.data.length <= request.size, "No more than was requested");
+      assert(
+        call !== "read" || reply.data.length <= request.size,
+        "A read returns at most the requested size",
+      );
       return head(unique, reply.data.length).bytes(reply.data).finish();
     case "opened":
       return openOut(head(unique, OPEN_OUT_BYTES), reply).finish();
@@ -196,7 +199,7 @@ function timeout(validMs: number): [seconds: number, nanoseconds: number] {
 
 /**
  * Writes struct fuse_attr: u64 ino, size, blocks, atime, mtime, ctime; u32 atimensec, mtimensec,
- * ctimensec, mode, nlink, uid, gid, rdev, blksize, flags. A block has 512 bytes.
+ * ctimensec, mode, nlink, uid, gid, rdev, blksize, flags. A block is 512 bytes.
  */
 function attributeBytes(out: LittleWriter, attributes: Attributes): LittleWriter {
   const { node, kind, mode, size, links, uid, gid, mtime } = attributes;

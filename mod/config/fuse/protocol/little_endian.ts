@@ -75,14 +75,14 @@ export class LittleReader {
   }
 
   /**
-   * Reads a u64 that a program chose (an offset, a size). A value above 2^53 − 1 is reduced to
-   * that.
+   * Reads a u64 that a program chose (an offset, a size). A value above 2^53 − 1 is clamped to that
+   * limit.
    */
   amount(): number {
     return Math.min(this.#number(), Number.MAX_SAFE_INTEGER);
   }
 
-  /** Reads an i64 of seconds. A value beyond ±(2^53 − 1) is reduced to that. */
+  /** Reads an i64 of seconds. A value beyond ±(2^53 − 1) is clamped to that limit. */
   seconds(): number {
     if (!this.#take(8)) return 0;
     const high = this.#view.getInt32(this.#at - 4, true);

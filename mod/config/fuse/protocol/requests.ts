@@ -162,9 +162,9 @@ export type FuseCall =
   /** Malformed bytes, or a name that is not UTF-8 (EILSEQ): answered with that error. */
   | { readonly call: "malformed"; readonly errno: Errno };
 
-/** A request of the kernel. */
+/** A kernel request. */
 export type FuseRequest = FuseCall & {
-  /** Number that identifies the request; the reply repeats it. */
+  /** Number that identifies the request; the reply echoes it. */
   readonly unique: number;
   /** Inode number; the root is 1. */
   readonly node: number;

@@ -1,8 +1,8 @@
 /**
  * Distributes the entries of `.clusterlog` to every node that has a mount. Such a node asks each
  * member for the entries that it knows, and repeats this from time to time. A member that was asked
- * sends its newest entries at once, and later each new one of its own, in one frame per second at
- * most. All of this is best effort: lost entries come with the next reply, and duplicates are
+ * sends its newest entries immediately, and then each new entry that it logs, in at most one frame
+ * per second. All of this is best effort: lost entries come with the next reply, and duplicates are
  * detected. None of it goes through the replicated log.
  *
  * @module
@@ -15,9 +15,11 @@ import type { MessageOf } from "../../wire/messages.ts";
 
 /** Shortest time between two frames with log entries to the same node. */
 export const LOG_GAP_MS: Millis = 1000;
-/** Time after which an unanswered request is repeated. */
+/** Time after which an unanswered request is retried. */
 export const LOG_RETRY_MS: Millis = 5000;
-/** Time after which an answered request is repeated, to get entries that were lost on the way. */
+/**
+ * Time after which an answered request is sent again, to fetch entries that were lost in transit.
+ */
 export const LOG_AGAIN_MS: Millis = 60_000;
 
 /** What {@link LogCourier} needs. */

@@ -65,7 +65,7 @@ function nameIn(config: Uint8Array | undefined): string | null {
   return name === undefined || name.length > NAME_LENGTH_MAX ? null : name;
 }
 
-/** Returns the content of `.rrd` as of `now` (seconds since 1970), with the NUL that ends it. */
+/** Returns the content of `.rrd` as of `now` (seconds since 1970), with its terminating NUL. */
 export function dump(
   nodes: readonly NodeSample[],
   guests: readonly GuestSample[],

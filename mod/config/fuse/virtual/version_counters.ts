@@ -1,5 +1,5 @@
 /**
- * The change counters of `.version`, which every daemon of Proxmox VE polls: a higher counter means
+ * The change counters of `.version`, which every Proxmox VE daemon polls: a higher counter means
  * that the file must be read again. Here they are log indexes, so they are the same on every node.
  *
  * @module

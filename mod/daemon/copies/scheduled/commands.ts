@@ -1,8 +1,9 @@
 /**
- * The commands by which the driver of a resource `disk:NAME` uses a scheduled copy. They are those of a
- * replicated disk, so the driver needs not know of which kind a disk is: `pentad-copy` asks whether the
- * copy may be used, and `drbdadm primary`, `secondary` and `role` say whether the resource runs. DRBD
- * does not know scheduled copies, so a stand-in answers for them.
+ * The commands that the driver of a `disk:NAME` resource runs to use a scheduled copy. They are the
+ * same as for a replicated disk, so the driver does not need to know the kind of disk:
+ * `pentad-copy` asks whether the copy may be used, and `drbdadm primary`, `secondary` and `role`
+ * set and report whether the resource is running. DRBD does not know about scheduled copies, so a
+ * wrapper script handles them.
  *
  * @module
  */
@@ -29,13 +30,13 @@ export function addCommands(name: string, places: CopyPlaces): void {
   installHelper(places);
   writeProgram(`${commands}/drbdadm`, roleScript(run));
   Deno.writeTextFileSync(`${known}/${name}`, "");
-  // A restarted daemon finds the role of a resource that goes on.
+  // Keep an existing role: the resource may have kept running while the daemon restarted.
   if (!isThere(`${run}/${name}.role`)) {
     Deno.writeTextFileSync(`${run}/${name}.role`, "Secondary\n");
   }
 }
 
-/** Forgets all copies but these. */
+/** Removes the entries of all copies except those in `left`. */
 export function removeCommands({ run, known }: CopyPlaces, left: readonly string[]): void {
   if (!isThere(run)) return;
   for (const { name: file } of Deno.readDirSync(run)) {

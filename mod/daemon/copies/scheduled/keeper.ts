@@ -1,6 +1,6 @@
 /**
- * Does this host's part for one scheduled copy, one step after the other, and reports what keeps it
- * from that.
+ * Runs this host's steps for one scheduled copy, one at a time, and reports any problem that
+ * prevents them.
  *
  * @module
  */
@@ -8,16 +8,16 @@ import type { Millis } from "../../../base/time.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { type CopyParts, CopySteps } from "./steps.ts";
 
-/** How long a step that has failed is not tried again. */
+/** How long to wait before retrying a failed step. */
 const PAUSE_MS = 30_000;
-/** How often to look at the host while nothing changes in the cluster. */
+/** How often to check the host while nothing changes in the cluster. */
 const LOOK_MS = 10_000;
 
 /** A step that has failed. */
 interface Fault {
   readonly step: string;
   readonly why: string;
-  /** By the clock of this node, which may be set at any time. */
+  /** Time of the failure on this node's clock, which may be changed at any time. */
   readonly at: number;
 }
 
@@ -36,7 +36,7 @@ export class CopyKeeper {
     this.#steps = new CopySteps(name, parts);
   }
 
-  /** Does everything that can be done now. To be called often. */
+  /** Does all the work that is possible now. Must be called frequently. */
   async work(): Promise<void> {
     const { copy } = this.#parts.read();
     // A transfer from a node that is gone must not hold up a takeover.
@@ -49,7 +49,7 @@ export class CopyKeeper {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#transfer.abort();
-    // An error is reported to whoever called work().
+    // An error is reported to the caller of work().
     await this.#work?.catch(() => {});
   }
 
@@ -61,7 +61,7 @@ export class CopyKeeper {
       if (!this.#isClosed) await this.#tidyUp();
       this.#quiet = { scene, at: this.#parts.now() };
     } catch (error) {
-      // Without a majority, everything is tried again until there is one.
+      // Without a majority, everything is retried until the cluster has one again.
       if (!(error instanceof ProblemError)) throw error;
     }
   }
@@ -77,7 +77,7 @@ export class CopyKeeper {
     return [version, runsOn, isAlive(copy?.source ?? ""), ...questions()].join();
   }
 
-  /** Does the next step; returns false if there is nothing more to do now. */
+  /** Runs the next step; returns false if there is nothing more to do now. */
   async #doNext(): Promise<boolean> {
     const { signal } = this.#transfer = new AbortController();
     let step = "look";
@@ -86,7 +86,7 @@ export class CopyKeeper {
       if (decision === null || this.#fault?.step === "look") this.#fault = null;
       if (decision === null) return false;
       step = decision.step.step;
-      // A driver that waits is a reason to try at once.
+      // Retry immediately if a driver is waiting.
       const isPaused = this.#parts.questions().length === 0 && this.#fault?.step === step &&
         this.#isWithin(PAUSE_MS, this.#fault.at);
       if (isPaused) return false;
@@ -102,7 +102,10 @@ export class CopyKeeper {
     }
   }
 
-  /** Removes what nobody needs, and records what keeps this host from its part. */
+  /**
+   * Removes unneeded snapshots, and records any problem that keeps this host from maintaining its
+   * copy.
+   */
   async #tidyUp(): Promise<void> {
     const { self, read, change, questions, answer, say } = this.#parts;
     const { copy, version } = read();
@@ -112,9 +115,9 @@ export class CopyKeeper {
     if (why !== "") answer(questions(), why);
     if (this.#fault?.step !== "look") await this.#steps.removeOld(copy);
     if (why === (copy.faults[self] ?? "")) return;
-    if (why !== "") say(`${self} cannot do its part: ${why}`, "storage.copy-fault");
+    if (why !== "") say(`${self} cannot maintain its copy: ${why}`, "storage.copy-fault");
     const { [self]: _, ...others } = copy.faults;
     const faults = why === "" ? others : { ...others, [self]: why };
-    await change({ ...copy, faults }, version, why || `${self} does its part again`);
+    await change({ ...copy, faults }, version, why || `${self} can maintain its copy again`);
   }
 }

@@ -1,5 +1,6 @@
 /**
- * Keeps this host's part of all scheduled copies going. A host without one does nothing here.
+ * Maintains all scheduled copies that this host takes part in. Does nothing on a host that has
+ * none.
  *
  * @module
  */
@@ -36,10 +37,12 @@ import { CopyKeeper } from "./keeper.ts";
 import type { CopyParts, KnownCopy } from "./steps.ts";
 import { sshTo } from "./transfer.ts";
 
-/** How often to look for questions and due snapshots. */
+/** How often to check for queries and due snapshots. */
 const TICK_MS = 1000;
 
-/** In these states, a resource runs nowhere, whatever node its entry names. */
+/**
+ * In these states, a resource is not running anywhere, regardless of which node its entry names.
+ */
 const IDLE: ReadonlySet<ServiceEntry["state"]> = new Set(["stopped", "recovery"]);
 
 export class ScheduledCopies {
@@ -49,7 +52,7 @@ export class ScheduledCopies {
   readonly #keepers = new Map<string, CopyKeeper>();
   readonly #peers: Peers;
   readonly #faults: RepeatedFaults;
-  /** The newest decisions of the manager that were read. */
+  /** The manager's decisions as of the last read. */
   #decided: { readonly version: number; readonly services: ManagerStatus["services"] } = {
     version: 0,
     services: new Map(),
@@ -93,11 +96,11 @@ export class ScheduledCopies {
     this.#pipes.close();
   }
 
-  /** Begins or ends this host's part of a copy, as its record says. */
+  /** Starts or stops maintaining a copy on this host, according to the copy's record. */
   #follow(name: string): void {
     const { copy, version } = this.#read(name);
     const isHere = copy !== null && Object.hasOwn(copy.snapshots, this.#self);
-    // Nothing ends because of a record that cannot be read.
+    // An unreadable record is no reason to stop.
     if (isHere === this.#keepers.has(name) || (copy === null && version > 0)) return;
     const run = isHere ? this.#begin(name) : this.#end(name);
     run.catch((error) => this.#faults.report(error));
@@ -110,7 +113,7 @@ export class ScheduledCopies {
     await this.#pipes.open(name);
   }
 
-  /** The data and all snapshots stay where they are. */
+  /** Stops maintaining a copy. The data and all snapshots are left in place. */
   async #end(name: string): Promise<void> {
     const keeper = this.#keepers.get(name);
     this.#keepers.delete(name);
@@ -141,7 +144,10 @@ export class ScheduledCopies {
     };
   }
 
-  /** The node on which the resource of a disk runs, or may still run, as the manager has decided. */
+  /**
+   * The node on which the resource of a disk runs, or may still be running, according to the
+   * manager.
+   */
   #runsOn(name: string): string | null {
     const { runtime: { node: { config }, spec }, member } = this.#parts;
     const version = member.entry(STATUS_FILE)?.version ?? 0;

@@ -1,4 +1,4 @@
-/** Carries out single steps of a scheduled copy on this host. @module */
+/** Carries out the individual steps of a scheduled copy on this host. @module */
 import {
   type HeldSnapshot,
   isThinPath,
@@ -19,7 +19,7 @@ import { ThinVolume } from "./thin_volume.ts";
 import { receive } from "./transfer.ts";
 import type { CopyVolume, ShellPrefix } from "./volume.ts";
 
-/** How often a change of the record is tried while others change it. */
+/** Maximum number of attempts to update the record when other nodes change it concurrently. */
 const TRIES_MAX = 8;
 
 /** The record of a copy, and what the cluster decided about its resource at the same moment. */
@@ -37,19 +37,19 @@ export interface CopyParts {
   readonly self: string;
   readonly read: () => KnownCopy;
   /**
-   * Stores the record if it still has this version; returns false if it has another one. Throws a
+   * Stores the record if it still has this version; returns false if the version differs. Throws a
    * ProblemError if the outcome is unknown, or if there is no majority.
    */
   readonly change: (next: ScheduledCopy, version: number, reason: string) => Promise<boolean>;
-  /** Waits until this node knows everything that was stored before. */
+  /** Waits until this node has applied all changes committed so far. */
   readonly barrier: () => Promise<void>;
-  /** True if any node receives signs of life from this one. */
+  /** True if any node receives signs of life from the given node. */
   readonly isAlive: (node: string) => boolean;
-  /** The unanswered questions of drivers, which wait for the permission to start the resource. */
+  /** The unanswered queries of drivers that are waiting for permission to start the resource. */
   readonly questions: () => readonly string[];
-  /** Answers questions; `refusal` is null if the resource may start. */
+  /** Answers queries; `refusal` is null if the resource may start. */
   readonly answer: (questions: readonly string[], refusal: string | null) => void;
-  /** `code` of the event; null if it is normal operation. */
+  /** Logs an event. `code` is null for events that are part of normal operation. */
   readonly say: (text: string, code: string | null) => void;
   /** Runs a script on this host, and on another node. */
   readonly here: ShellPrefix;
@@ -58,7 +58,7 @@ export interface CopyParts {
   readonly now: () => number;
 }
 
-/** A step, and what it rests on. */
+/** A step, and the state that it is based on. */
 export interface Decision {
   readonly step: ScheduledStep;
   readonly copy: ScheduledCopy;
@@ -69,7 +69,9 @@ export interface Decision {
 export class CopySteps {
   readonly #name: string;
   readonly #parts: CopyParts;
-  /** Questions since which a majority has stored the record at this node's request. */
+  /**
+   * The driver queries that were pending when a majority stored this node's claim in the record.
+   */
   #claimed: readonly string[] = [];
 
   constructor(name: string, parts: CopyParts) {
@@ -97,7 +99,7 @@ export class CopySteps {
     return step === null ? null : { step, copy, version, questions };
   }
 
-  /** Looks at this host, and prepares it the first time. */
+  /** Inspects the data and snapshots on this host, and sets the host up on first use. */
   async #look(copy: ScheduledCopy): Promise<Pick<CopyScene, "data" | "snapshots">> {
     const { path, source } = copy;
     const { self } = this.#parts;
@@ -108,15 +110,15 @@ export class CopySteps {
     if (copy.snapshots[self] !== null) {
       throw new Error(`"${host.place}" is missing: check whether its storage is available`);
     }
-    if (source === self && data === "none") throw new Error(`"${path}" is not there`);
+    if (source === self && data === "none") throw new Error(`"${path}" does not exist`);
     if (source !== self && data !== "none") {
-      throw new Error(`"${path}" is there already, and the copy would replace it`);
+      throw new Error(`"${path}" already exists, and the copy would replace it`);
     }
     await host.setUp();
     return { data, snapshots };
   }
 
-  /** Throws an Error with the reason if the step fails. `signal` ends a transfer. */
+  /** Throws an Error with the reason if the step fails. `signal` aborts a transfer. */
   async carryOut(decision: Decision, signal: AbortSignal): Promise<void> {
     const { step, copy, questions } = decision;
     const { self, now, answer } = this.#parts;
@@ -146,7 +148,7 @@ export class CopySteps {
       }
       case "receive": {
         const held = await this.#receive(step, copy, signal).catch((error) => {
-          // The source has removed this one, because it has a newer one.
+          // The source has removed this snapshot, because it has a newer one.
           if (this.#parts.read().copy?.snapshots[copy.source]?.id !== step.newest.id) return null;
           throw error;
         });
@@ -171,13 +173,16 @@ export class CopySteps {
     { version, questions, copy }: Decision,
   ): Promise<void> {
     const { change, barrier, say } = this.#parts;
-    // If somebody else has changed the record, the next decision rests on that.
+    // If another node has changed the record, the next decision is based on the new version.
     if (!await change(next, version, why)) return await barrier();
     if (claims) this.#claimed = questions;
     if (next.source !== copy.source) say(why, "storage.copy-taken-over");
   }
 
-  /** Changes the record after this host has got a snapshot; `change` returns null if that is too late. */
+  /**
+   * Updates the record after this host has obtained a snapshot; `change` returns null if the update
+   * is obsolete.
+   */
   async #record(
     id: SnapshotId,
     change: (copy: ScheduledCopy) => ScheduledCopy | null,
@@ -200,7 +205,7 @@ export class CopySteps {
     const { here, there, now } = this.#parts;
     const host = this.#host(copy);
     const { id, at: takenAt } = newest;
-    // It was received before, and only the record does not say so.
+    // The snapshot was received earlier, but is not in the record yet.
     if (bases.includes(id)) return { id, at: await host.timeOf(id) };
     await host.clean();
     const askedAt = now();
@@ -214,6 +219,9 @@ export class CopySteps {
 
   #tellKept({ source }: ScheduledCopy, place: string): void {
     const { self, say } = this.#parts;
-    say(`what ${self} wrote and ${source} did not take over is in ${place}`, "storage.copy-kept");
+    say(
+      `data written on ${self} that ${source} did not take over is kept in ${place}`,
+      "storage.copy-kept",
+    );
   }
 }

@@ -5,7 +5,7 @@
  * ```
  * /srv/shop                                      the data
  * /srv/.pentad/shop-1766428800000/1-14/data      a complete snapshot
- *                                 1-15.part/…    one that is being made or received
+ *                                 1-15.part/…    one that is being created or received
  *                                 not-taken-over-2026-12-22T180311/data
  * ```
  *
@@ -88,7 +88,7 @@ export class Subvolume implements CopyVolume {
     await this.#run(`btrfs property set -ts ${this.#path} ro ${isReadOnly}`);
   }
 
-  /** Throws an Error if another subvolume is inside, because a snapshot would leave that out. */
+  /** Throws an Error if another subvolume is inside, because a snapshot would not include it. */
   async take({ id, at }: HeldSnapshot): Promise<void> {
     await this.clean();
     const [inner] = (await this.#run(`btrfs subvolume list -o ${this.#path}`)).split("\n");

@@ -9,12 +9,14 @@
  */
 import type { SnapshotId } from "../../../base/cluster/scheduled_copy.ts";
 
-/** Part of a pool that a transfer leaves free for the other volumes. */
+/** Fraction of a pool that a transfer leaves free for the other volumes. */
 const SPARE = 0.05;
 /** Only one program at a time can read the metadata of a pool that is in use. */
 const LOCK = "/run/lock/pentad-thin";
 
-/** Turns the output of thin_delta(8) or thin_dump(8) into ranges of bytes, and joins neighbours. */
+/**
+ * Turns the output of thin_delta(8) or thin_dump(8) into byte ranges, and merges adjacent ranges.
+ */
 const RANGES = `
 function field(name,  at) {
   for (at = 1; at < NF; at += 2) if ($at ~ " " name "=$") return $(at + 1)
@@ -33,7 +35,10 @@ function add(kind, begin, count) {
 /<single_mapping / { add("data", field("origin_block"), 1) }
 END { print_range() }`;
 
-/** Prints a snapshot of this host. `prefix`: what its name begins with, as `GROUP/VOLUME`. */
+/**
+ * Returns the script that writes a local snapshot to stdout. `prefix` is the start of the
+ * snapshot's name, as `GROUP/VOLUME`.
+ */
 export function sendScript(
   { group, prefix, id, bases }: {
     readonly group: string;
@@ -84,7 +89,7 @@ export function sendScript(
     lv lvchange -an $new > /dev/null 2>&1 || :`;
 }
 
-/** Reads a snapshot as the volume `part`. */
+/** Returns the script that receives a snapshot into the volume `part`. */
 export function receiveScript(
   { group, prefix, part }: {
     readonly group: string;

@@ -4,7 +4,7 @@
  * ```
  * /dev/vg0/shop                                the data
  * vg0/pentad-shop-1766428800000-1-14           a complete snapshot, with its time in a tag
- *                               1-15.part      one that is being made or received
+ *                               1-15.part      one that is being created or received
  *                               not-taken-over-2026-12-22T180311
  * ```
  *
@@ -28,12 +28,18 @@ import {
   type VolumeState,
 } from "./volume.ts";
 
-/** Begins the tag of a snapshot that contains everything up to a time. */
+/** Prefix of the tag that records the time up to which a snapshot contains all writes. */
 const TIME_TAG = "pentad.at.";
-/** How full the pool may be for a new snapshot: writes need room from then on, and fail without it. */
+/**
+ * Maximum pool usage for taking a snapshot. After a snapshot, writes need new space, and fail if
+ * there is none.
+ */
 const FULL_PERCENT = 90;
 
-/** Makes `lv` run a program of LVM. It must not read what a script receives. */
+/**
+ * Defines the shell function `lv`, which runs an LVM command. The command must not consume the
+ * script's standard input.
+ */
 const FUNCTIONS = `lv() { program=$1; shift; "$program" ${
   WITHOUT_DRBD.map(shellWord).join(" ")
 } "$@" < /dev/null; }`;
@@ -42,7 +48,7 @@ export class ThinVolume implements CopyVolume {
   readonly kind = "a thin logical volume";
   readonly place: string;
   readonly #group: string;
-  /** The data, and the beginning of the names of its snapshots, as `GROUP/VOLUME`. */
+  /** The name of the data volume, and the name prefix of its snapshots, as `GROUP/VOLUME`. */
   readonly #data: string;
   readonly #prefix: string;
   readonly #shell: ShellPrefix;
@@ -66,7 +72,7 @@ export class ThinVolume implements CopyVolume {
       return [`${group}/${name}`, { type, isWritable: attributes[1] === "w", attributes }];
     }));
     const data = volumes.get(this.#data);
-    // LVM may not have done so at boot.
+    // LVM may not have activated the volume at boot.
     if (data?.isWritable && data.attributes[4] !== "a") {
       await this.#run(`lv lvchange -ay -K ${this.#data}`);
     }
@@ -94,7 +100,10 @@ export class ThinVolume implements CopyVolume {
       lv vgchange --addtag ${this.#prefix.slice(this.#group.length + 1)} ${this.#group}`);
   }
 
-  /** The kernel only warns of writes to a read-only volume, so nobody may have it open. */
+  /**
+   * The kernel only warns about writes to a read-only volume, so no process may have the volume
+   * open.
+   */
   async setReadOnly(isReadOnly: boolean): Promise<void> {
     const data = this.#data;
     await this.#run(
@@ -165,7 +174,7 @@ export class ThinVolume implements CopyVolume {
     };
   }
 
-  /** Renames a volume, and makes it one that people find. */
+  /** Renames a volume, and activates it so that an administrator can find it. */
   async #keep(volume: string, at: Date): Promise<string> {
     const kept = `${this.#prefix}-${keptName(at)}`;
     await this.#run(`

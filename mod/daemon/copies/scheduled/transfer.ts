@@ -1,6 +1,6 @@
 /**
- * Receives a snapshot from another node: one script there, another one here, and ssh(1) between them. No
- * byte passes through the daemon, so heartbeats never wait for a transfer.
+ * Receives a snapshot from another node: a script runs on each side, connected by ssh(1). No data
+ * passes through the daemon, so heartbeats never wait for a transfer.
  *
  * @module
  */
@@ -9,7 +9,9 @@ import { textOf } from "../../../host/linux/system/command.ts";
 import { causeOf, ENVIRONMENT, type ShellPrefix, type TransferScripts } from "./volume.ts";
 
 const SAID_BYTES_MAX = 16 * 1024;
-/** The connection counts as lost after three of these without an answer. */
+/**
+ * Keepalive interval of ssh. The connection counts as lost after three intervals without a reply.
+ */
 const ALIVE_SECONDS = 5;
 const CONNECT_SECONDS = 10;
 
@@ -39,11 +41,11 @@ export interface TransferRequest {
 }
 
 /**
- * Receives a snapshot, which is still incomplete then, and returns the source's time when it began to
- * send. Throws an Error with the reason if anything is missing.
+ * Receives a snapshot, without marking it as complete, and returns the source's time when it began
+ * to send. Throws an Error with the reason if anything is missing.
  *
- * A stream that was cut off has no end, which the receiver notices; and the exit status of the sender
- * says whether it has sent everything.
+ * A stream that was cut off lacks its end marker, which the receiver detects, and the sender's exit
+ * status shows whether it has sent everything.
  */
 export async function receive(request: TransferRequest): Promise<number> {
   const { scripts, here, there, signal } = request;
@@ -56,7 +58,7 @@ export async function receive(request: TransferRequest): Promise<number> {
     exec 3>&1
     { ${sender.join(" ")}; echo "sent $?" >&3; } |
       { read -r now; echo "time $now" >&3; ${scripts.receive}; }`;
-  // The pipe's processes end together: they are the process group of the first one.
+  // The processes of the pipeline share one process group, so that they can be killed together.
   const child = new Deno.Command("setsid", {
     args: [...here, script],
     ...{ stdin: "null", stdout: "piped", stderr: "piped" },
@@ -73,7 +75,7 @@ export async function receive(request: TransferRequest): Promise<number> {
   if (code === 0 && /^sent 0$/m.test(out) && sourceNow > 0) return sourceNow;
   const cause = causeOf(err) || "the transfer was cut off";
   const isRefused = /Permission denied \(|Host key verification failed/.test(err);
-  const help = "root cannot log in there by ssh; if a node joined with a ticket, run there: " +
+  const help = "root cannot log in there over ssh; on a node that joined with a ticket, run: " +
     "pentad join trust --members";
   throw new Error(isRefused ? `${help}; ${cause}` : cause);
 }
@@ -82,7 +84,7 @@ function endGroup(pid: number): void {
   try {
     Deno.kill(-pid, "SIGTERM");
   } catch (error) {
-    // All of its processes have ended at this moment.
+    // All of its processes have just exited.
     if (!(error instanceof Deno.errors.NotFound)) throw error;
   }
 }

@@ -95,13 +95,13 @@ function readCompose(
 ): ComposeProject | string {
   const other = ["image", "volumes", "publish", "env", "options", "command"]
     .find((key) => properties.has(key));
-  if (other !== undefined) return `"${other}" belongs into the compose file`;
+  if (other !== undefined) return `"${other}" belongs in the compose file`;
   if (!compose.startsWith("/")) {
     return `the path of the compose file, "${compose}", must begin with /`;
   }
   return PROJECT.test(name)
     ? { compose }
-    : `"${name}" is no name of a compose project: use a-z, 0-9, _ and -`;
+    : `"${name}" is not a valid compose project name: use a-z, 0-9, _ and -`;
 }
 
 function readSingle(
@@ -109,14 +109,14 @@ function readSingle(
   image: string,
   list: (key: string) => readonly string[],
 ): SingleContainer | string {
-  if (!NAME.test(name)) return `"${name}" is no name of a container`;
+  if (!NAME.test(name)) return `"${name}" is not a valid container name`;
   const fault = imageFault(name, image) ?? optionFault(list("options"));
   if (fault !== null) return fault;
   const volumes = list("volumes");
   const relative = volumes.find((each) => !/^\/[^:]*:\/[^:]*(:[\w,]+)?$/.test(each));
   if (relative !== undefined) {
-    return `volume "${relative}" is not /PATH/ON/THE/HOST:/PATH/IN/THE/CONTAINER; a volume of the ` +
-      "engine would exist on one node only";
+    return `volume "${relative}" is not /PATH/ON/THE/HOST:/PATH/IN/THE/CONTAINER; a named ` +
+      `volume would exist on only one node`;
   }
   const ports: string[] = [];
   for (const each of list("publish")) {
@@ -139,16 +139,16 @@ function readSingle(
 }
 
 function imageFault(name: string, image: string): string | null {
-  if (image === "") return 'the property "image" is missing, or "compose"';
+  if (image === "") return 'the property "image" or "compose" is required';
   const [repository = "", digest, more] = image.split("@");
   if (!REPOSITORY.test(repository) || more !== undefined) {
-    return `"${image}" is no name of an image`;
+    return `"${image}" is not a valid image name`;
   }
   if (digest === undefined) {
-    return `image "${image}" has no digest, so nodes could run different versions; to look it up: ` +
-      `pentad ha set container:${name} --image ${image}`;
+    return `image "${image}" has no digest, so nodes could run different versions; to look ` +
+      `it up, run pentad ha set container:${name} --image ${image}`;
   }
-  return DIGEST.test(digest) ? null : `"${digest}" is no digest of an image`;
+  return DIGEST.test(digest) ? null : `"${digest}" is not a valid image digest`;
 }
 
 function optionFault(options: readonly string[]): string | null {
@@ -158,12 +158,12 @@ function optionFault(options: readonly string[]): string | null {
       return `with the restart policy "${value}" ${RESTARTS}; remove --restart, because pentad ` +
         "itself restarts the container";
     }
-    if (OWN_OPTIONS.has(name)) return `remove ${name} from options: pentad decides that itself`;
+    if (OWN_OPTIONS.has(name)) return `remove ${name} from options: pentad controls that option`;
   }
   return null;
 }
 
-/** Returns the host's ports of an argument of `--publish`; null if it cannot be read. */
+/** Returns the host ports in a `--publish` argument; null if it cannot be parsed. */
 function readPublished(text: string): readonly string[] | null {
   const [, first = "", last = first, protocol = "tcp"] = PUBLISHED.exec(text) ?? [];
   const [from, to] = [Number(first), Number(last)];

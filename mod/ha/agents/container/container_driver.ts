@@ -1,7 +1,7 @@
 /**
  * Driver for resources of kind `container`: podman or docker runs the containers, and pentad decides on
- * which node. The engine is only asked, so a container outlives both its client and the daemon: when
- * the node's lease ends, the keeper has the engine kill it.
+ * which node. The driver only sends requests to the engine, so a container outlives both its client
+ * and the daemon: when the node's lease ends, the keeper has the engine kill it.
  *
  * @module
  */
@@ -51,7 +51,7 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
       const why = restartFault(containers);
       if (why !== null) return done({ why, scope: "node" });
       if (containers.some(({ running }) => running)) {
-        return done(once(`a container "${spec.action.name}" already runs here`));
+        return done(once(`a container "${spec.action.name}" is already running here`));
       }
       const { runs } = spec.action;
       if ("compose" in runs) return this.#hold(spec, () => this.#startProject(spec, done), done);
@@ -74,8 +74,9 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
   }
 
   /**
-   * Starts a compose project in steps: its old containers are removed, because they may be of an older
-   * version of the file, and the new ones start once the engine has shown that none restarts itself.
+   * Starts a compose project in steps: its old containers are removed, because they may come from
+   * an older version of the file, and the new ones start once the engine has confirmed that none
+   * has a restart policy.
    */
   #startProject(spec: Spec, done: Done): void {
     const up = projectWords(spec.action, "up");
@@ -104,7 +105,7 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
       if ("why" in containers) return done(containers);
       const health = healthOf(containers);
       if (health.state === "running") return done(null);
-      done(once(health.state === "failed" ? health.why : "none of its containers runs"));
+      done(once(health.state === "failed" ? health.why : "none of its containers is running"));
     });
   }
 
@@ -140,7 +141,8 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
       });
     };
     if (!("compose" in action.runs)) return end();
-    // The compose file says in which order its containers stop. Whatever is left is stopped by its label.
+    // The compose file defines the order in which its containers stop. Whatever is left is stopped
+    // by its label.
     const words = [...projectWords(action, "stop"), "-t", grace];
     this.#engine.run({ id, words, timeoutMs, role: "undo", output: "all" }, end);
   }
@@ -191,7 +193,7 @@ function projectWords({ name, runs }: ContainerAction, verb: "up" | "stop"): rea
   return ["compose", "--project-name", name, "--file", file, verb];
 }
 
-/** Judges the result of the administrator's own check. */
+/** Evaluates the result of the administrator's own check. */
 function checked({ status, failure, output }: OperationResult): ProcessHealth {
   if (status === 0) return { state: "running" };
   if (failure?.unstarted) return unchecked(`cannot run here: ${failure.why}`);

@@ -1,5 +1,5 @@
 /**
- * The container engine of a host, podman or docker, as drivers of resources use it. Both have the
+ * The container engine of a host, podman or docker, as used by resource drivers. Both have the
  * same command line.
  *
  * @module
@@ -21,10 +21,11 @@ const STATUS = {
 } as const;
 
 /**
- * `SCRIPT VERB …`. A client of docker without dockerd belongs to an engine on another host, or is
+ * `SCRIPT VERB …`. A docker client without dockerd belongs to an engine on another host, or is
  * podman by another name, so it counts only if there is no podman. The first engine starts containers.
- * All are asked what runs, because a host may have changed from one to the other. If an engine is down,
- * `idle` finds out whether its containers may run without it: each has a supervising process.
+ * All engines are queried for running containers, because a host may have switched engines. If an
+ * engine is down, `idle` finds out whether its containers may still be running: each has a
+ * supervising process.
  *
  * The container gets this resource's mark, by which the keeper finds and kills its processes even if the
  * engine does not answer.
@@ -111,7 +112,7 @@ pull) "$engine" pull --quiet "$1" ;;
 names) "$engine" image inspect --format '{{json .RepoDigests}} {{.Id}}' "$1" ;;
 esac`;
 
-/** A call of the engine for a resource. */
+/** A call to the engine on behalf of a resource. */
 export interface EngineCall {
   readonly id: ResourceId;
   readonly words: readonly string[];
@@ -170,11 +171,11 @@ export interface Container {
 export function readContainers(
   { status, failure, output }: OperationResult,
 ): readonly Container[] | Failure {
-  // Without its engine nothing starts here, but nothing runs here either.
+  // Without an engine, no container can start here, but none can be running either.
   if (status === STATUS.absent) return [];
   if (status !== 0) {
     const why = failure?.why ?? `it exited with ${status}`;
-    return { why: `the container engine does not answer: ${why}`, scope: "once" };
+    return { why: `the container engine is not responding: ${why}`, scope: "once" };
   }
   if (output.trim() === "") return [];
   try {
@@ -188,11 +189,11 @@ export function readContainers(
       restart: each.HostConfig?.RestartPolicy?.Name ?? "",
     }));
   } catch {
-    return { why: "the container engine's answer cannot be read", scope: "once" };
+    return { why: "the container engine's output cannot be parsed", scope: "once" };
   }
 }
 
-/** The fields that are read of the engine's answer; `Healthcheck` is podman's before 4.0. */
+/** The fields that pentad reads from the engine's output; podman before 4.0 uses `Healthcheck`. */
 interface Inspected {
   readonly Name?: string;
   readonly State?: {
@@ -204,7 +205,10 @@ interface Inspected {
   readonly HostConfig?: { readonly RestartPolicy?: { readonly Name?: string } };
 }
 
-/** Judges a resource by its containers. Those that have done their work and ended with 0 are fine. */
+/**
+ * Derives a resource's health from its containers. A container that finished and exited with 0
+ * counts as healthy.
+ */
 export function healthOf(containers: readonly Container[]): ProcessHealth {
   if (!containers.some(({ running }) => running)) return { state: "stopped" };
   for (const { name, running, exitCode, health } of containers) {
@@ -212,7 +216,7 @@ export function healthOf(containers: readonly Container[]): ProcessHealth {
       return { state: "failed", why: `container "${name}" exited with ${exitCode}` };
     }
     if (running && health === "unhealthy") {
-      return { state: "failed", why: `the health check of container "${name}" fails` };
+      return { state: "failed", why: `the health check of container "${name}" is failing` };
     }
   }
   return { state: "running" };
@@ -227,12 +231,12 @@ export function restartFault(containers: readonly Container[]): string | null {
     `the compose file, or run: docker update --restart=no ${name}`;
 }
 
-/** Returns why the engine did not do what it was told, from the last line that it printed. */
+/** Returns why an engine command failed, based on the last line that it printed. */
 export function engineFailure(what: string, result: OperationResult): Failure {
   const { status, failure, output } = result;
   // docker refers to its help after the reason.
   const lines = output.trim().split("\n").filter((line) => !/^See '.*--help'/.test(line));
-  // A whole digest, which engines repeat, would leave no room for the reason.
+  // Engines echo the full digest, which would leave no room for the reason.
   const last = (lines.at(-1) ?? "").replace(/^(docker: )?Error( response from daemon)?: /, "")
     .replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, "$1…").slice(0, 240);
   const isHere = status === STATUS.unfit || status === STATUS.absent;

@@ -12,14 +12,18 @@ import type { Engine } from "./engine.ts";
 import { engineFailure } from "./engine.ts";
 
 const LOOK_MS: Millis = 20_000;
-/** Large images over slow lines take long; what has arrived is kept by the engine. */
+/**
+ * Large images take a long time over slow links; the engine keeps what it has already downloaded.
+ */
 const FETCH_MS: Millis = 3_600_000;
-/** Number of looks after a failure before the image is fetched again. */
+/** Number of checks after a failure before the image is fetched again. */
 const LOOKS_BETWEEN = 6;
-/** Images that podman has built or imported itself are in no registry. */
+/** Images that podman has built or imported itself are not in any registry. */
 const LOCAL = /^localhost\//;
 
-/** The fetch of what one resource needs; `key` says what that was. */
+/**
+ * The download of one resource's images; `key` is the image name or the compose file's checksum.
+ */
 interface Fetch {
   readonly key: string;
   state: "fetching" | "here" | { readonly why: string; looks: number };
@@ -44,7 +48,7 @@ export class Images {
 
   /**
    * Reports why the resource could not start on this node, and fetches what is missing; null if
-   * nothing is.
+   * nothing is missing.
    */
   lacking(spec: StartSpec<ContainerAction>, done: (why: string | null) => void): void {
     const { id, action: { name, runs } } = spec;
@@ -64,7 +68,8 @@ export class Images {
 
   #fetchImage(id: ResourceId, image: string): string | null {
     if (isLocal(image)) {
-      return `${UNABLE}its image is in no registry; copy it here with podman save and podman load`;
+      return `${UNABLE}its image is not in any registry; copy it here with podman save and ` +
+        `podman load`;
     }
     return this.#fetch(id, { key: image, words: ["pull", pinnedName(image)] });
   }
@@ -93,7 +98,7 @@ export class Images {
     }
     const next: Fetch = { key, state: "fetching" };
     this.#fetches.set(id, next);
-    // A look at the resource ends all earlier looks at it, so this long one has a name of its own.
+    // A new check of a resource cancels earlier ones, so this long download uses a separate id.
     const own = resourceId(`image:${id.slice(id.indexOf(":") + 1)}`);
     const call = { id: own, words, timeoutMs: FETCH_MS, role: "look", output: "all" } as const;
     this.#engine.run(call, (result) => {

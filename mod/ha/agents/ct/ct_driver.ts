@@ -1,6 +1,7 @@
 /**
  * Driver for resources of kind `ct`, the containers of Proxmox VE: `pct` starts and stops them, with the
- * host's storages and networks. Whether one runs is read from LXC itself, which needs no /etc/pve.
+ * host's storages and networks. A container's state is read directly from LXC, which does not need
+ * /etc/pve.
  *
  * @module
  */
@@ -16,7 +17,7 @@ const LOOK_MS: Millis = 20_000;
 const MORE_MS: Millis = 30_000;
 const END_MS: Millis = 10_000;
 const WORDS_MAX = 240;
-/** What LXC says about a container that never ran on this host. */
+/** The message that LXC prints for a container that never ran on this host. */
 const UNKNOWN = "doesn't exist";
 
 /**
@@ -41,7 +42,7 @@ export const PCT = {
   shutdown: (vmid: number, seconds: number) => [
     ...["pct", "shutdown", String(vmid), "--timeout", String(seconds), "--forceStop", "1"],
   ],
-  /** Ignores a lock: a backup in progress ends, but if the stop failed, the node would be reset. */
+  /** Ignores a lock: this aborts a backup in progress, but a failed stop would reset the node. */
   stop: (vmid: number) => ["pct", "stop", String(vmid), "--skiplock", "1"],
   end: (vmid: number) => ["/bin/sh", "-c", END, "sh", String(vmid)],
 };
@@ -84,7 +85,8 @@ export class CtDriver implements KindDriver<CtAction> {
       if (result.status !== 0) return done(once(wordsOf(command, result)));
       this.#look(spec, (now) => {
         if ("why" in now) return done(once(now.why));
-        // If ha/resources.cfg in /etc/pve names the container, `pct` only hands the order on.
+        // If ha/resources.cfg in /etc/pve names the container, `pct` only passes the request on to
+        // pve-ha-manager.
         const why =
           "pct start succeeded, but the container is not running: pve-ha-manager also manages it";
         done(now.runs ? null : once(why));
@@ -92,7 +94,7 @@ export class CtDriver implements KindDriver<CtAction> {
     });
   }
 
-  /** Checks whether somebody started the container by hand; if so, it is left alone. */
+  /** Checks whether the container was started manually; if so, it is left alone. */
   find(spec: Starting<CtAction>, done: Done): void {
     this.#look(spec, (seen) => {
       if ("why" in seen) done(once(seen.why));

@@ -2,7 +2,7 @@
  * Tells the neighbours on the network which node has an address. It does so several times at first,
  * because frames get lost, and again after a few seconds, because a switch may not forward frames
  * yet. Then it continues once a minute for as long as the node has the address, because nothing
- * else corrects what the neighbours learned from the losing side of a network split.
+ * else corrects what the neighbours learned from the losing side of a network partition.
  *
  * @module
  */

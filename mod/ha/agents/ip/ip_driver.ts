@@ -1,6 +1,6 @@
 /**
  * Driver for resources of kind `ip`: an IP address that only one host may have at a time. The other
- * hosts in its network are told at once when it moves.
+ * hosts on its network are notified immediately when it moves.
  *
  * @module
  */
@@ -26,7 +26,7 @@ import {
 } from "../agent_driver.ts";
 import type { Failure } from "../ocf/ocf.ts";
 
-/** The interfaces to the host that the driver uses. */
+/** The host interfaces that the driver uses. */
 export interface IpPorts {
   readonly process: ProcessPort;
   readonly address: AddressPort;
@@ -50,7 +50,7 @@ export class IpDriver implements KindDriver<IpAction> {
     if (seen !== true && seen.present === null) return done(once(seen.why));
     if ((seen === true || seen.present) && placeIn(processes.note(spec.id) ?? "") === null) {
       // Do not remove the address automatically: that could cut this node off, if the other nodes
-      // reach it by this very address.
+      // reach it at this address.
       const why =
         `"${place.interface}" already has ${place.address}, but not from this resource; ` +
         "remove the address there first";
@@ -92,7 +92,7 @@ export class IpDriver implements KindDriver<IpAction> {
   }
 
   /**
-   * If the host cannot check the address, that is no failure of the resource. The host could not
+   * If the host cannot check the address, the resource does not count as failed. The host could not
    * remove the address either, and after a failed stop the node would fence itself.
    */
   monitor({ id }: Pick<StartSpec, "id">, done: (health: ProcessHealth) => void): void {

@@ -1,10 +1,12 @@
 /**
  * Driver for replicated databases: the resource is the writer's role. Each node with an instance keeps it
- * running as a follower by itself (`mod/daemon/databases/`), and only the resource's node promotes it.
+ * running as a follower independently (`mod/daemon/databases/`), and only the resource's node
+ * promotes it.
  *
- * The driver asks the daemon before it promotes an instance, because only a record of the majority says
- * whether the instance is current. A demotion is the daemon's work as a whole: the agents restart their
- * servers for it, and a driver's processes end with the resource.
+ * The driver asks the daemon before it promotes an instance, because only a record committed by a
+ * majority shows whether the instance is current. Demotion is left entirely to the daemon: the
+ * agents restart their servers to demote them, and a driver's processes are killed when the
+ * resource stops.
  *
  * @module
  */
@@ -29,16 +31,16 @@ import { DATABASE_ANSWERS, type DatabaseEvent } from "./database_events.ts";
 import { agentPath, type Failure, failureOf, healthOf } from "./ocf.ts";
 import { type Engine, killCommand, promotableEnvironment, promoteCommand } from "./promotable.ts";
 
-/** A server may have much to read from its log before it is ready. */
+/** A server may have a long log to replay before it is ready. */
 const CLAIM_MS: Millis = 300_000;
 const PROMOTE_MS: Millis = 60_000;
 const HAND_OVER_MS: Millis = 60_000;
 const FIND_MS: Millis = 20_000;
 const KILL_MS: Millis = 10_000;
 
-/** Exit statuses of a monitor operation: the instance writes. */
+/** Exit statuses of a monitor operation which mean that the instance is the writer. */
 const PROMOTED: readonly (number | null)[] = [8, 191];
-/** It follows, or does not run. */
+/** Exit statuses which mean that the instance is a follower or is not running. */
 const NOT_PROMOTED: readonly (number | null)[] = [0, 7, 9, 190];
 
 type Spec = StartSpec<OcfAction>;
@@ -76,7 +78,10 @@ export class DatabaseDriver {
     }, (result) => done(failureOf("promote", result)));
   }
 
-  /** An instance that cannot be demoted in order is killed: the record does not rest on its end. */
+  /**
+   * An instance that cannot be demoted cleanly is killed: the record of current instances does not
+   * depend on a clean shutdown.
+   */
   stop(spec: Spec, graceMs: Millis | null, done: Done): void {
     this.#ask("hand-over", spec, graceMs ?? HAND_OVER_MS, ({ status }) => {
       if (status === DATABASE_ANSWERS.yes) endHeld(this.#processes, spec.id, done);
@@ -106,7 +111,7 @@ export class DatabaseDriver {
     this.#ask("find", spec, FIND_MS, ({ status, failure }) => {
       const { yes, no, noInstance } = DATABASE_ANSWERS;
       if (status === no || status === noInstance || failure?.absent) return done(once(NOT_FOUND));
-      if (status !== yes) return done(once(failure?.why ?? "the instance does not answer"));
+      if (status !== yes) return done(once(failure?.why ?? "the instance is not responding"));
       takeOver(this.#processes, { spec, undo: [this.#kill(spec, engine)] }, done);
     });
   }
@@ -119,7 +124,7 @@ export class DatabaseDriver {
   ): void {
     const command = [DATABASE_COMMAND, event, id.slice(id.indexOf(":") + 1)];
     const environment = { PATH: this.#processes.places.path, LC_ALL: "C" };
-    // The answer to a stop is needed although everything is being killed.
+    // The reply to a stop is needed even while everything is being killed.
     const role = event === "hand-over" ? "undo" : "look";
     this.#processes.operate({ id, command, environment, timeoutMs, role, output: "all" }, done);
   }
@@ -134,21 +139,21 @@ export class DatabaseDriver {
   }
 }
 
-/** Returns why the instance of this node does not become the writer; null if it may. */
+/** Returns why this node's instance may not become the writer; null if it may. */
 function refusalOf({ status, failure }: OperationResult, { id, node }: Spec): Failure | null {
   const name = id.slice(id.indexOf(":") + 1);
   switch (status) {
     case DATABASE_ANSWERS.yes:
       return null;
     case DATABASE_ANSWERS.no:
-      return { why: `the instance of ${node} is old, and must not write`, scope: "node" };
+      return { why: `the instance on ${node} is old and must not accept writes`, scope: "node" };
     case DATABASE_ANSWERS.failed:
       return {
-        why: `the instance of ${node} does not start; see pentad ha show ${id}`,
+        why: `the instance on ${node} fails to start; see pentad ha show ${id}`,
         scope: "node",
       };
     case null:
-      if (!failure?.absent) return once(`the daemon does not answer: ${failure?.why}`);
+      if (!failure?.absent) return once(`the daemon is not responding: ${failure?.why}`);
   }
   const why = `${node} has no instance of "${name}": add the resource with --on NODE,NODE`;
   return { why, scope: "node" };

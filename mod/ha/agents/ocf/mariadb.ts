@@ -1,6 +1,6 @@
 /**
- * Parameters of the agent `ocf:heartbeat:mariadb` that follow from what pentad does: one node writes, and
- * confirms nothing that its follower does not have.
+ * Parameters of the `ocf:heartbeat:mariadb` agent that pentad's replication model requires: one
+ * node writes, and confirms nothing that its follower does not have.
  *
  * @module
  */
@@ -9,20 +9,20 @@ import { crc32 } from "../../../base/codec/checksum.ts";
 import type { OcfAction } from "../action.ts";
 
 /**
- * `mysqld_safe`, which the agent would take, restarts a server that has crashed, also when it was killed
- * because it must not write.
+ * `mysqld_safe`, the agent's default, restarts a crashed server, even one that was killed to stop
+ * it from writing.
  */
 const SERVER = "/usr/sbin/mariadbd";
 
-/** What a follower has received, in its data directory. */
+/** Name of the log of received transactions in a follower's data directory. */
 export const RELAY_LOG = "relay-bin";
 
-/** A year: the server never goes on without its follower by itself. */
+/** A year: the server never decides on its own to continue without its follower. */
 const FOREVER_MS = 31_536_000_000;
 
 /**
- * A server accepts no writes until it is promoted. What it has received is on its disk before the writer
- * confirms it.
+ * A server accepts no writes until it is promoted. A follower writes each transaction to disk
+ * before the writer confirms it.
  */
 const OPTIONS = [
   ...["--read-only", "--log-slave-updates", "--gtid-strict-mode"],
@@ -33,12 +33,13 @@ const OPTIONS = [
 ];
 
 /**
- * Removes from a former writer what its follower has not received: these transactions are in its log, but
- * were never confirmed. On an instance that is current, this would remove confirmed ones.
+ * Makes a former writer discard the transactions that its follower has not received: they are in
+ * its log, but were never confirmed. On an instance that is current, this would remove confirmed
+ * ones.
  */
 const WITHOUT_UNCONFIRMED = "--init-rpl-role=SLAVE";
 
-/** The id by which the servers of a database distinguish each other: never 0. */
+/** Returns the id that distinguishes a server from the others of its database; never 0. */
 export function serverId(node: string): number {
   return crc32(encodeText(node)) || 1;
 }
@@ -56,7 +57,8 @@ export function mariadbParameters(
   ];
   return {
     ...{ binary: SERVER, ...parameters },
-    // Agents elect a writer among these nodes. The record of current instances has decided already.
+    // Agents elect a writer among these nodes. The record of current instances has already
+    // determined the writer.
     node_list: node,
     additional_parameters: options.join(" ").trim(),
   };

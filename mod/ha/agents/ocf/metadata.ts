@@ -17,7 +17,7 @@ export interface OcfOperation {
   readonly name: string;
   readonly timeoutMs: Millis | null;
   /**
-   * Level of the check that a monitor operation makes (OCF_CHECK_LEVEL); 0 for other operations.
+   * Level of the check that a monitor operation performs (OCF_CHECK_LEVEL); 0 for other operations.
    */
   readonly depth: number;
 }
@@ -81,7 +81,7 @@ export function parseTimeout(text: string): Millis | null {
   return Math.min(Number(match[1]) * unit, TIMEOUT_MAX_MS);
 }
 
-/** True if the agent's resources can be promoted and demoted, which pentad does not support. */
+/** True if the agent's resources can be promoted and demoted. */
 export function isPromotable({ operations }: OcfMetadata): boolean {
   return operations.some(({ name }) => name === "promote" || name === "demote");
 }
@@ -111,7 +111,7 @@ export function misspelled(
 /**
  * Returns what is wrong with the given parameters and check level according to the agent's
  * metadata. The agent itself may accept them, because metadata is often out of date: for example,
- * the agent Filesystem accepts `force_unmount=safe`, but declares that parameter a boolean.
+ * the Filesystem agent accepts `force_unmount=safe`, but declares that parameter a boolean.
  */
 export function parameterDoubts(
   { parameters, operations }: OcfMetadata,
@@ -124,9 +124,9 @@ export function parameterDoubts(
     const type = known.get(name)?.type;
     if (type === undefined) doubts.push(`has no parameter "${name}"`);
     else if (type === "integer" && !/^\s*[+-]?\d+\s*$/.test(value)) {
-      doubts.push(`expects a whole number as "${name}", not "${value}"`);
+      doubts.push(`expects a whole number for "${name}", not "${value}"`);
     } else if (type === "boolean" && !BOOLEANS.includes(value.toLowerCase())) {
-      doubts.push(`expects true or false as "${name}", not "${value}"`);
+      doubts.push(`expects true or false for "${name}", not "${value}"`);
     }
   }
   for (const { name, required } of parameters) {

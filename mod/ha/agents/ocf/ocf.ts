@@ -40,11 +40,11 @@ const FAILURES: ReadonlyMap<number, readonly [string, FailureScope]> = new Map([
   ]],
 ]);
 
-/** Prefix of the line on which an agent says why it failed: OCF_EXIT_REASON_PREFIX. */
+/** Prefix of the line on which an agent reports why it failed: OCF_EXIT_REASON_PREFIX. */
 const REASON_PREFIX = "ocf-exit-reason:";
 const WORDS_MAX = 240;
 
-/** Parameters that make the agents of containers and virtual machines stop them without waiting. */
+/** Parameters that make an agent stop its container or virtual machine without waiting. */
 const FORCE: readonly string[] = ["force_stop", "force_kill"];
 
 /**
@@ -161,8 +161,8 @@ export function isRefusal({ status, failure }: OperationResult): boolean {
 }
 
 /**
- * True if the result of a monitor operation proves that nothing of the resource runs. The result
- * "not installed" proves it only if the agent had refused to start the resource (`refused`):
+ * True if the result of a monitor operation proves that no part of the resource is running. The
+ * result "not installed" proves it only if the agent had refused to start the resource (`refused`):
  * otherwise the resource may have run before the agent was removed.
  */
 export function isCertainlyDown({ status, failure }: OperationResult, refused: boolean): boolean {
@@ -170,8 +170,9 @@ export function isCertainlyDown({ status, failure }: OperationResult, refused: b
 }
 
 /**
- * True if a probe shows that nobody else has started the resource on this node: it is not running,
- * or its agent rejects the parameters or is not installed, and so would reject a start as well.
+ * True if a probe shows that the resource was not started on this node outside pentad: it is not
+ * running, or its agent rejects the parameters or is not installed, and so would reject a start as
+ * well.
  */
 export function isNeverStarted({ status, failure }: OperationResult): boolean {
   return failure?.absent === true || [2, 5, 6, NOT_RUNNING].includes(status ?? 0);

@@ -36,7 +36,7 @@ export class OcfDriver implements KindDriver<OcfAction> {
    * may still accept them.
    */
   readonly #doubts = new Map<ResourceId, string>();
-  /** Resources that their agents refused to start, so nothing of them can be running. */
+  /** Resources that their agents refused to start, and that therefore cannot be running. */
   readonly #refused = new Set<ResourceId>();
 
   constructor(processes: ProcessPort) {
@@ -114,7 +114,7 @@ export class OcfDriver implements KindDriver<OcfAction> {
         if (isNeverStarted(seen)) return done(once(NOT_FOUND));
         const health = healthOf(seen);
         if (health.state === "failed") return done(once(health.why));
-        // It runs, and pentad cannot manage it.
+        // The resource is running, but pentad cannot manage it.
         if ("why" in described) return done(described);
         this.#refused.delete(spec.id);
         takeOver(this.#processes, { spec, undo: [this.#undoOf(spec, metadata)] }, done);
@@ -185,7 +185,7 @@ export class OcfDriver implements KindDriver<OcfAction> {
       }
       if (isPromotable(metadata) && engineOf(action) === null) {
         const known = Object.values(ENGINES).map(({ agent }) => agent).join(", ");
-        const why = `"${name}" can be promoted, and of such agents pentad supports ${known}`;
+        const why = `"${name}" is an unsupported promotable agent; pentad supports only ${known}`;
         return tell({ why, scope: "everywhere" });
       }
       const wrong = misspelled(metadata, action.parameters);

@@ -1,7 +1,8 @@
 /**
  * The promotable agents that pentad runs: `promote` makes an instance the writer, `demote` a follower.
- * The agents were written for Pacemaker. Its programs, which they call, are stand-ins of pentad, and what
- * Pacemaker would decide by their scores has been decided before they are called.
+ * The agents were written for Pacemaker. pentad provides stand-ins for the Pacemaker programs that
+ * they call. Where Pacemaker would decide by the agents' scores, pentad has already decided before
+ * it calls them.
  *
  * @module
  */
@@ -12,8 +13,8 @@ import { mariadbParameters } from "./mariadb.ts";
 import { agentPath, type OcfCall, ocfEnvironment } from "./ocf.ts";
 
 /**
- * The servers whose replication pentad understands, with the agent and the package of each, and the
- * maximum number of their nodes. MariaDB waits for one of its followers, whichever that is.
+ * The servers whose replication pentad understands, each with its agent, package and maximum number
+ * of nodes. MariaDB waits for any one of its followers.
  */
 export const ENGINES = {
   mariadb: {
@@ -37,12 +38,12 @@ export function engineOf({ provider, type }: Pick<OcfAction, "provider" | "type"
   return found === undefined ? null : found[0] as Engine;
 }
 
-/** What a promotable agent is to do, beside the operation itself. */
+/** The arguments of a call to a promotable agent, in addition to the operation itself. */
 export interface PromotableCall extends Omit<OcfCall, "operation"> {
   readonly operation: OcfCall["operation"] | "promote" | "demote" | "notify";
   /**
-   * The address of the writer that a follower is to follow; null if there is none. An instance that is
-   * started with it is not current: what only this instance has may be removed.
+   * The address of the writer to follow; null if there is none. An instance that is started with
+   * this address is not current: data that only this instance has may be discarded.
    */
   readonly writer: string | null;
 }
@@ -64,7 +65,7 @@ export function promotableEnvironment(
   const meta = {
     ...{ promotable: "true", master_max: "1", clone_max: "2", notify: "true" },
     // With the same node as the present and the next writer, PAF holds no election of its own: the
-    // record of current instances has decided already.
+    // record of current instances has already determined the writer.
     ...{ notify_master_uname: node, notify_master_resource: name },
     ...{ notify_promote_uname: node, notify_promote_resource: name },
   };
@@ -81,7 +82,7 @@ export function promotableEnvironment(
   };
 }
 
-/** Runs a `notify` of the type `$1` about the operation `$2` with the agent `$agent`. */
+/** Calls `$agent` with a `notify` of type `$1` for operation `$2`. */
 const NOTIFY = "notify() { OCF_RESKEY_CRM_meta_notify_type=$1 " +
   'OCF_RESKEY_CRM_meta_notify_operation=$2 "$agent" notify; }; ';
 
@@ -128,7 +129,7 @@ export function dataFolder({ parameters }: OcfAction, engine: Engine): string | 
   }
 }
 
-/** Returns what two servers on one host cannot share. */
+/** Returns the paths that two servers on one host cannot share. */
 export function filesOf(action: OcfAction, engine: Engine): readonly string[] {
   const folder = dataFolder(action, engine);
   const file = pidFile(action, engine);
@@ -138,10 +139,10 @@ export function filesOf(action: OcfAction, engine: Engine): readonly string[] {
 
 /**
  * Kills the server whose process id is in the file `$1`, if it is a program `$2` that runs in the
- * directory `$3`, or anywhere if that is empty: after a reboot, another process may have the id. It is halted first, so
- * that it cannot start another process for a client while its children are killed: a child could still
- * confirm a transaction. The stop of an agent would take too long when a lease has ended, and PAF's does
- * not work after a crash.
+ * directory `$3`, or anywhere if that is empty: after a reboot, another process may have the id.
+ * The server is suspended first, so that it cannot start another process for a client while its
+ * children are killed: a child could still confirm a transaction. An agent's stop operation would
+ * take too long once a lease has expired, and PAF's does not work after a crash.
  */
 const KILL = 'read -r pid _ 2>/dev/null <"$1" || exit 0; ' +
   'is() { read -r name 2>/dev/null <"/proc/$pid/comm" && echo "$name" | grep -Eqx "$1" && ' +
@@ -151,7 +152,7 @@ const KILL = 'read -r pid _ 2>/dev/null <"$1" || exit 0; ' +
   'for child in $(cat /proc/"$pid"/task/*/children 2>/dev/null); do kill -KILL "$child"; done; ' +
   'kill -KILL "$pid"; while is "$2" ""; do sleep 0.02; done; exit 0';
 
-/** Returns the command that kills the server of a resource, also if a person started it. */
+/** Returns the command that kills the server of a resource, even if it was started manually. */
 export function killCommand(action: OcfAction, engine: Engine): readonly string[] {
   const file = pidFile(action, engine);
   const folder = dataFolder(action, engine) ?? "";

@@ -57,7 +57,7 @@ export function askBoot(
 const SHARED: readonly string[] = ["gfs2", "gpfs", "lustre", "ocfs2"];
 
 /**
- * Returns the name of the mount unit for a resource of the OCF agent Filesystem, if only one node
+ * Returns the name of the mount unit for a resource of the Filesystem OCF agent, if only one node
  * may mount its disk at a time; otherwise null.
  */
 export function exclusiveMount({ type, parameters }: OcfAction): string | null {
@@ -99,6 +99,6 @@ function remedy(unit: UnitState, starter: string): string {
     return `run: systemctl disable --now ${starter}`;
   }
   return unit.get("UnitFileState") === "static"
-    ? `remove it from ${starter}.wants, or from the lines that this shows: systemctl cat ${starter}`
+    ? `remove it from ${starter}.wants, or from the unit file shown by: systemctl cat ${starter}`
     : `run: systemctl disable --now ${id}`;
 }

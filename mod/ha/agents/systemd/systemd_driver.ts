@@ -35,7 +35,7 @@ const LOOK_MS: Millis = 20_000;
 
 export class SystemdDriver implements KindDriver<SystemdAction> {
   readonly #processes: ProcessPort;
-  /** Running resources for whose units a problem has been reported. */
+  /** Running resources whose unit has a problem that has already been reported. */
   readonly #remarked = new Set<ResourceId>();
 
   constructor(processes: ProcessPort) {

@@ -8,7 +8,7 @@
 import type { OperationResult, ProcessHealth } from "../../../host/ports.ts";
 import type { Failure } from "../ocf/ocf.ts";
 
-/** Properties that name the units by which a unit is started (org.freedesktop.systemd1(5)). */
+/** Properties that name the units that start a given unit (org.freedesktop.systemd1(5)). */
 export const STARTERS = ["TriggeredBy", "RequiredBy", "BoundBy", "UpheldBy", "WantedBy"] as const;
 
 const PROPERTIES = "--property=Id,LoadState,ActiveState,SubState,UnitFileState,Result," +
@@ -56,7 +56,7 @@ export function readUnits(
 ): readonly UnitState[] | Failure {
   if (status !== 0) {
     const words = failure?.why ?? output.trim().split("\n").at(-1)?.slice(0, WORDS_MAX);
-    return { why: `systemd does not answer here: ${words}`, scope: "node" };
+    return { why: `systemd is not responding on this node: ${words}`, scope: "node" };
   }
   const units = output.split("\n\n").map((block) => {
     const state = new Map<string, string>();

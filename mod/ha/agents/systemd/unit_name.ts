@@ -21,14 +21,14 @@ const PLAIN = /[A-Za-z0-9:_.]/;
 export function readUnitName(given: string): { readonly unit: string } | string {
   if (given.startsWith("/")) return { unit: mountUnit(given) };
   const unit = withType(given);
-  if (unit.length > NAME_MAX) return `"${given.slice(0, 40)}…" is longer than a unit's name can be`;
+  if (unit.length > NAME_MAX) return `"${given.slice(0, 40)}…" is too long for a unit name`;
   if (/@\.[a-z]+$/.test(unit)) {
     return `"${given}" is a template; name an instance, like ${unit.replace("@.", "@1.")}`;
   }
   if (UNIT.test(unit)) return { unit };
   const escaped = escapeName(given);
   const isMeant = !given.includes("/") && UNIT.test(withType(escaped));
-  const hint = isMeant ? `; systemd writes it ${escaped}` : "";
+  const hint = isMeant ? `; systemd spells it ${escaped}` : "";
   return `"${given}" is not the name of a systemd unit${hint}`;
 }
 
@@ -42,7 +42,7 @@ export function mountUnit(path: string): string {
   return `${inner === "" ? "-" : inner.replace(/^\./, "\\x2e")}.mount`;
 }
 
-/** Escapes characters in a name that a user wrote and that systemd does not allow. */
+/** Escapes the characters that systemd does not allow in a user-supplied name. */
 function escapeName(name: string): string {
   return escape(name, (char) => PLAIN.test(char) || "@-\\".includes(char));
 }

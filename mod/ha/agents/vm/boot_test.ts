@@ -1,9 +1,9 @@
 /**
- * What is needed to boot a copy of a virtual machine for a test, while the machine itself runs
+ * Support for booting a copy of a virtual machine for a test, while the machine itself runs
  * elsewhere. Pure.
  *
- * The copy has no network card and no device of the host, and QEMU throws away what it writes
- * (qemu(1), `snapshot=on`). So nobody can take it for the machine, and it changes nothing.
+ * The copy has no network card and no host devices, and QEMU discards its writes
+ * (qemu(1), `snapshot=on`). So it cannot be mistaken for the real machine, and it changes nothing.
  *
  * @module
  */
@@ -11,12 +11,12 @@ import { readVmConfig, type VmConfig } from "./config.ts";
 import { QEMU, vmCommand } from "./qemu_command.ts";
 import { definitionFailure } from "./vm.ts";
 
-/** What a definition says about a copy. */
+/** A test copy of a virtual machine, as derived from its definition. */
 export interface TestMachine {
   /** The paths of all its disks, as the definition names them. */
   readonly paths: readonly string[];
   readonly memoryMib: number;
-  /** True if its guest agent can say when the guest is ready. */
+  /** True if its guest agent can report when the guest is ready. */
   readonly hasAgent: boolean;
   /** Returns QEMU's command line; `files` are the frozen copies of the disks, by their paths. */
   command(ground: {
@@ -51,7 +51,7 @@ export function readTestMachine(text: string): TestMachine | { readonly why: str
   };
 }
 
-/** Returns the configuration without what connects the machine to its surroundings. */
+/** Returns the configuration without the devices that connect the machine to the outside world. */
 function alone(config: VmConfig, files: ReadonlyMap<string, string>): VmConfig {
   const at = (path: string) => files.get(path) ?? path;
   const { firmware, disks } = config;

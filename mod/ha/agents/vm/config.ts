@@ -23,7 +23,7 @@ import type { VmDisk, VmFirmware, VmNet } from "./devices.ts";
 export const VM_FILE_MAX = 256 * 1024;
 const LINES_MAX = 2048;
 const LINE_MAX = 8 * 1024;
-/** The record of a start lists how to give back each replicated disk, and has room for 16 steps. */
+/** The record of a start lists how to release each replicated disk, and has room for 16 steps. */
 const REPLICATED_MAX = 16;
 /** Maximum number of errors, and of warnings, that are reported about one definition. */
 const TOLD_MAX = 32;
@@ -38,7 +38,7 @@ export interface VmConfig {
   readonly kvm: boolean;
   readonly bios: "seabios" | "ovmf";
   readonly firmware: VmFirmware | null;
-  /** A machine type of QEMU, such as `pc` or `pc-q35-7.2`. */
+  /** A QEMU machine type, such as `pc` or `pc-q35-7.2`. */
   readonly machine: string;
   readonly boot: BootWish | null;
   readonly controller: string;
@@ -193,7 +193,10 @@ class Reader {
     if (key === "") return this.fault(line, `"${text.slice(0, 60)}" is not "key: value"`);
     const before = this.#seen.get(key);
     if (before !== undefined) {
-      return this.fault(line, `"${key}" is already in line ${before}; remove one of the two lines`);
+      return this.fault(
+        line,
+        `"${key}" is already set on line ${before}; remove one of the two lines`,
+      );
     }
     this.#seen.set(key, line);
     if (SILENT.has(key) || /^unused\d+$/.test(key)) return;

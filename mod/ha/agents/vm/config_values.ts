@@ -44,7 +44,7 @@ const LEVELS: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /**
- * Parses a property string of Proxmox VE: `key=value,…`. If the first value has no key, its key is
+ * Parses a Proxmox VE property string: `key=value,…`. If the first value has no key, its key is
  * `first`.
  */
 export function readProperties(text: string, first: string): ReadonlyMap<string, string> | string {
@@ -92,7 +92,7 @@ export function readMemory(text: string): Read<number> {
   return readNumber(text.replace(/^current=/, ""), MEMORY_MIB);
 }
 
-/** Parses a machine type of QEMU. Only QEMU itself knows whether the type exists. */
+/** Parses a QEMU machine type. Only QEMU itself knows whether the type exists. */
 export function readMachine(text: string): Read<string> {
   const [first = ""] = text.split(",");
   const type = first.replace(/^type=/, "").replace(/\+pve\d+$/, "");
@@ -106,11 +106,11 @@ export function readCpu(text: string): Read<VmCpu> {
   if (typeof properties === "string") return { why: properties };
   const type = properties.get("cputype") ?? "";
   if (type.startsWith("custom-")) {
-    return { why: `only Proxmox VE knows "${type}"; name a processor type of QEMU` };
+    return { why: `"${type}" exists only in Proxmox VE; use a QEMU processor type` };
   }
   if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(type)) return { why: `"${type}" is not a processor type` };
   const flags = (properties.get("flags") ?? "").split(";").filter((flag) => flag !== "");
-  // `nested-virt` is Proxmox VE's name for the processor's support of nested virtual machines.
+  // `nested-virt` is Proxmox VE's name for the processor's support for nested virtual machines.
   const nested = flags.findIndex((flag) => /^[+-]nested-virt$/.test(flag));
   if (nested >= 0) {
     const [flag = ""] = flags.splice(nested, 1);

@@ -30,7 +30,7 @@ export interface VmDisk {
 export interface VmFirmware {
   readonly path: string;
   readonly format: string;
-  /** Size of the flash for which the firmware's variables are laid out: Proxmox VE's `efitype`. */
+  /** The flash size that the firmware's variables are laid out for: Proxmox VE's `efitype`. */
   readonly flash: "2m" | "4m";
 }
 
@@ -48,11 +48,11 @@ export interface VmNet {
   readonly linkDown: boolean;
 }
 
-/** How the path of a replicated disk begins; its name follows. */
+/** Prefix of the path of a replicated disk; the disk's name follows. */
 const REPLICATED = "disk:";
 const CACHES = ["none", "writeback", "writethrough", "directsync", "unsafe"] as const;
 const FORMATS = ["raw", "qcow2", "vmdk", "qed"] as const;
-/** Options in which Proxmox VE notes facts about a disk that do not concern QEMU. */
+/** Disk options that Proxmox VE uses for its own bookkeeping, and that do not affect QEMU. */
 const DISK_NOTES: ReadonlySet<string> = new Set(["size", "backup", "replicate", "shared"]);
 const DISK_KNOWN: ReadonlySet<string> = new Set([
   ...["file", "media", "format", "cache", "discard", "ro", "serial"],
@@ -70,7 +70,7 @@ const NET_KNOWN: ReadonlySet<string> = new Set(["macaddr", "model", "bridge", "l
 /** Options that select a VLAN. If they were ignored, the guest would be in the wrong network. */
 const NET_PLACES = ["tag", "trunks"] as const;
 
-/** Returns how a definition names a replicated disk. */
+/** Returns the path that refers to a replicated disk in a definition. */
 export function replicatedPath(name: string): string {
   return `${REPLICATED}${name}`;
 }
@@ -171,7 +171,7 @@ function readVolume(
   if (file === "none") return { path: null, format: "raw" };
   if (file.startsWith(REPLICATED) && isDiskName(file.slice(REPLICATED.length))) {
     const isRaw = format.value === "raw";
-    return isRaw ? { path: file, format: "raw" } : "a replicated disk has the format raw";
+    return isRaw ? { path: file, format: "raw" } : "a replicated disk must use the raw format";
   }
   if (!file.startsWith("/")) {
     return `"${
@@ -210,7 +210,7 @@ export function readNet(
   }
   const bridge = properties.get("bridge") ?? null;
   if (bridge !== null && (!/^[^\s/,]{1,15}$/.test(bridge) || /^\.{1,2}$/.test(bridge))) {
-    return `"${bridge}" is not the name of a bridge`;
+    return `"${bridge}" is not a valid bridge name`;
   }
   const down = readSwitch(properties.get("link_down") ?? "0");
   if ("why" in down) return `link_down ${down.why}`;

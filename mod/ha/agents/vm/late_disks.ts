@@ -1,8 +1,8 @@
 /**
  * QEMU's options for replicated disks. Only one node at a time may open such a disk, but a QEMU that
  * waits for the memory of a migrating virtual machine needs all its disks from the start. So it begins
- * with an empty disk of the same size, and gets the real one after the source has given that back.
- * Nobody can run the guest before that: QEMU refuses, because the empty disk is read-only.
+ * with an empty disk of the same size, and gets the real one after the source has released it. The
+ * guest cannot run before that: QEMU refuses, because the empty disk is read-only.
  *
  * @module
  */
@@ -19,7 +19,7 @@ export interface DiskPlace {
   readonly isShared: boolean;
 }
 
-/** Returns the configuration with the devices of this host in place of the disks' names. */
+/** Returns the configuration with disk names replaced by this host's devices. */
 export function withDevices(config: VmConfig, places: readonly DiskPlace[]): VmConfig {
   const at = (path: string) =>
     places.find(({ name }) => path === replicatedPath(name))?.device ?? path;
@@ -31,7 +31,7 @@ export function withDevices(config: VmConfig, places: readonly DiskPlace[]): VmC
   };
 }
 
-/** Options of an empty disk, which {@link connectDisks} replaces by `node`. */
+/** Options of an empty disk, which {@link connectDisks} replaces with `node`. */
 export function emptyDisk(node: string, bytes: number): string {
   const file = { driver: "null-co", size: bytes, "read-zeroes": "on", "read-only": "on" };
   const options = Object.entries(file).map(([key, value]) => `file.${key}=${value}`);
@@ -39,8 +39,8 @@ export function emptyDisk(node: string, bytes: number): string {
 }
 
 /**
- * The commands that replace the empty disks by these ones (docs/interop/qemu-qmp-ref: blockdev-reopen,
- * since QEMU 6.1). `config` names their devices.
+ * The commands that replace the empty disks with the given disks (docs/interop/qemu-qmp-ref:
+ * blockdev-reopen, since QEMU 6.1). `config` names their devices.
  */
 export function connectDisks(
   config: VmConfig,

@@ -8,7 +8,7 @@ import { emptyDisk } from "./late_disks.ts";
 /** The QEMU program, which is found through PATH. */
 export const QEMU = "qemu-system-x86_64";
 /**
- * The firmware of Debian's package ovmf, by the size of its flash: the file with its code, the size
+ * The firmware in Debian's ovmf package, by flash size: the file with its code, the size
  * of its variables in bytes, and the file with their initial content.
  */
 const FIRMWARE = {
@@ -33,7 +33,7 @@ export interface VmGround {
   readonly sockets: string;
   /** Sizes in bytes of the disks that QEMU gets only when the guest may run, by path. */
   readonly late?: ReadonlyMap<string, number>;
-  /** True if nothing that the guest writes is to be kept. */
+  /** True if the guest's writes are to be discarded. */
   readonly isThrownAway?: boolean;
 }
 
@@ -109,7 +109,7 @@ function cpuOf({ cpu: { type, flags } }: VmConfig, kvm: boolean): string {
 }
 
 /**
- * Options of the hardware clock. Windows keeps the clock in local time, and loses timer ticks
+ * Options for the hardware clock. Windows keeps the clock in local time, and loses timer ticks
  * unless QEMU delivers missed ticks slowly.
  */
 function clockOf({ windows, localtime }: VmConfig): string[] {
@@ -149,8 +149,9 @@ function firmwareOf({ bios, firmware }: VmConfig, ground: VmGround): string[] {
 
 /**
  * Returns the command that prepares the volume of `efidisk0`; null if there is none to prepare. On a
- * volume that contains only zeros the firmware finds no place for its variables, and would forget
- * them, boot order included, at each stop without a word. `initial`: the file that is copied then.
+ * volume that contains only zeros the firmware finds no place for its variables, and would silently
+ * lose them, including the boot order, at each stop. `initial` is the file to copy to such a
+ * volume.
  */
 export function prepareVariables(
   { bios, firmware }: Pick<VmConfig, "bios" | "firmware">,
@@ -179,7 +180,7 @@ function bootIndexes(config: VmConfig): ReadonlyMap<string, number> {
   return new Map([...new Set(devices)].map((device, at) => [device, 100 + at]));
 }
 
-/** The SCSI controller type with which each disk has a controller of its own. */
+/** The SCSI controller type that gives each disk its own controller. */
 const SINGLE = "virtio-scsi-single";
 const CONTROLLERS: Readonly<Record<string, string>> = {
   lsi: "lsi53c895a",

@@ -51,7 +51,7 @@ export class QemuDriver implements KindDriver<VmAction> {
     const begin = () =>
       this.#start.talk(id, [{ execute: "query-status" }, LIST_OBJECTS], (result) => {
         if ("why" in result) {
-          // A busy QEMU may answer later. One that accepts no commands until the end is killed.
+          // A busy QEMU may answer later. If it accepts no commands by the deadline, it is killed.
           return this.#awaitEnd(id, clock.now(), (ended) => {
             if (ended || clock.now() >= end) finish();
             else this.#start.later(begin);
@@ -69,7 +69,7 @@ export class QemuDriver implements KindDriver<VmAction> {
     begin();
   }
 
-  /** Ends what is left of QEMU, and only then gives its replicated disks back. */
+  /** Kills any remaining QEMU processes, and only then releases the replicated disks. */
   #end(id: ResourceId, { disks }: VmAction, done: Done): void {
     const { process: processes } = this.#ports;
     if (disks === undefined) return endHeld(processes, id, done);

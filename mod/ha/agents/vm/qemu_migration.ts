@@ -3,12 +3,12 @@
  * target node, QEMU is started with the same command line, halted, and waits at a TCP port. On the
  * source node, QEMU sends the guest's memory there while the guest runs, and then halts the guest
  * to send the rest. Both ends authenticate by TLS with a key for this migration alone
- * (docs/system/tls: pre-shared keys), so that nobody else can read a guest's memory, or send any.
- * QEMU opens the disks of a waiting virtual machine without the right to write. With
- * `late-block-activate`, it takes that right only when the virtual machine is allowed to run.
+ * (docs/system/tls: pre-shared keys), so that nobody else can read or inject guest memory.
+ * QEMU opens the disks of a waiting virtual machine without write access. With
+ * `late-block-activate`, it acquires write access only when the virtual machine is allowed to run.
  *
- * After everything was sent, the guest stays halted on the source node, and runs on the target node
- * once pentad allows it. A virtual machine that was never allowed to run is killed, because an
+ * Once everything has been sent, the guest stays halted on the source node, and runs on the target
+ * node once pentad allows it. A virtual machine that was never allowed to run is killed, because an
  * orderly shutdown could write to its disks.
  *
  * @module
@@ -120,7 +120,9 @@ export class QemuMigration {
     if (unsafe !== undefined) {
       const disk = `${unsafe.bus}${unsafe.at}`;
       return done(
-        once(`${disk} has cache=unsafe: the new node would miss data that is not written yet`),
+        once(
+          `${disk} has cache=unsafe: the new node would miss data that has not been written yet`,
+        ),
       );
     }
     const { id } = spec;
@@ -169,7 +171,7 @@ export class QemuMigration {
         this.#start.letRun(start, (why) => {
           if (why !== null) return done(why);
           // Until this object is deleted, a monitor operation would report that the virtual machine
-          // was never allowed to run. If the deletion fails, the virtual machine runs all the same.
+          // was never allowed to run. If the deletion fails, the virtual machine runs anyway.
           this.#start.talk(spec.id, [command("object-del", { id: ARRIVAL_OBJECT })], () => {
             this.#ports.guest.forgetKey(spec.id);
             done(null);
@@ -240,8 +242,8 @@ export class QemuMigration {
   }
 
   /**
-   * Returns why the virtual machine that runs here cannot continue in the one that waits on the target,
-   * for example because they differ; null if it can.
+   * Returns why the local virtual machine cannot migrate into the one waiting on the target, for
+   * example because they differ; null if it can.
    */
   #unlike(id: ResourceId, { build }: MigrationTarget): string | null {
     const action = this.#started(id);
@@ -250,7 +252,8 @@ export class QemuMigration {
     }
     return action.build === build
       ? this.#start.disks.migrationFault(action.disks ?? [])
-      : "the definition of the virtual machine has changed since its start, or the hosts' processors differ";
+      : "the definition of the virtual machine has changed since it was started, or the " +
+        "hosts' processors differ";
   }
 
   /** How the virtual machine was started here; null if this version cannot tell. */
@@ -260,8 +263,9 @@ export class QemuMigration {
   }
 
   /**
-   * Called when everything was sent, and the guest runs nowhere. It continues here if the other node has
-   * lost touch with a replicated disk meanwhile, because it could not use that disk.
+   * Called once everything has been sent, while the guest is not running on either node. The guest
+   * resumes here if the target has lost its connection to a replicated disk in the meantime,
+   * because the target could not use that disk.
    */
   #confirm(id: ResourceId, done: Done): void {
     this.#start.disks.confirm(id, this.#started(id)?.disks ?? [], (failure) => {
@@ -271,7 +275,7 @@ export class QemuMigration {
   }
 
   /**
-   * Checks the migration until it has ended. While QEMU is busy with the last part of the memory,
+   * Polls the migration until it has finished. While QEMU is busy with the last part of the memory,
    * its monitor may not answer, so it is asked again. `over` is the deadline for cancelling the
    * migration; null until the first attempt to cancel it.
    */
@@ -293,7 +297,7 @@ export class QemuMigration {
         if (status === "completed") return done(null);
         if (!UNDER_WAY.has(status)) {
           return done(
-            once(`QEMU gave up the migration: ${why === "" ? `its state is "${status}"` : why}`),
+            once(`QEMU aborted the migration: ${why === "" ? `its state is "${status}"` : why}`),
           );
         }
       } else if (result.absent) return done(once(result.why));

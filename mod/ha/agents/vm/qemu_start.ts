@@ -36,7 +36,7 @@ const ANNOUNCE: QmpCommand = {
   arguments: { initial: 50, max: 550, rounds: 5, step: 100 },
 };
 
-/** The interfaces to the host that start and control a virtual machine. */
+/** The host interfaces used to start and control a virtual machine. */
 export interface VmPorts extends QmpPorts {
   readonly process: ProcessPort;
 }
@@ -95,7 +95,10 @@ export class QemuStart {
     return crc32(encodeText(JSON.stringify([words, processor])));
   }
 
-  /** True if the virtual machine was certainly started with other hardware than `config` describes. */
+  /**
+   * True if the virtual machine was certainly started with different hardware from what `config`
+   * describes.
+   */
   isOutdated({ vmid, build, version }: VmAction, config: VmConfig): boolean {
     if (build === undefined || version !== manifest.version) return false;
     return this.buildOf({ vmid, config }) !== build;
@@ -116,7 +119,7 @@ export class QemuStart {
       }
       const names = replicatedDisks(config);
       if (receiving !== null && names.length > 0 && !isAtLeast(version, 6, 1)) {
-        return done(once("its replicated disks can only move live with QEMU 6.1 or later"));
+        return done(once("its replicated disks can be migrated live only with QEMU 6.1 or later"));
       }
       this.disks.find(spec, names, (places) => {
         if ("why" in places) return done(places);
@@ -152,7 +155,7 @@ export class QemuStart {
       }
       const config = withDevices(start.config, places);
       const sockets = guest.socketsOf(id);
-      // The disks of a machine that migrates belong to the other node until it has handed over.
+      // The disks of a migrating machine belong to the source node until it has handed them over.
       const late = new Map(
         receiving === null ? [] : places.map(({ device, bytes }) => [device, bytes]),
       );
@@ -253,7 +256,8 @@ export class QemuStart {
 
   /**
    * Waits until the monitor of a new QEMU process answers, or the process has exited. QEMU listens
-   * before it opens the disks, and answers afterwards, which takes long with slow storage.
+   * before it opens the disks, and answers afterwards, which can take a long time with slow
+   * storage.
    */
   #awaitMonitor(start: Start, done: Done): void {
     const { id, end } = start;
@@ -310,7 +314,7 @@ export function knownTo(version: string, words: readonly string[]): readonly str
   return isAtLeast(version, 6, 0) || at < 0 ? words : words.toSpliced(at, 2);
 }
 
-/** Compares what `--version` prints; an unknown text counts as a new version. */
+/** Compares the output of `--version` with a version; unrecognized output counts as new enough. */
 function isAtLeast(version: string, major: number, minor: number): boolean {
   const [, first, second] = /version (\d+)\.(\d+)/.exec(version) ?? [];
   return first === undefined || Number(first) > major ||

@@ -1,8 +1,8 @@
 /**
  * Driver for resources of kind `vm` on a Proxmox VE host: `qm` starts and stops the virtual
  * machine, with the host's storages and networks. An exit status of 0 does not prove that `qm` has
- * done so: if `ha/resources.cfg` in /etc/pve names the virtual machine, `qm` only hands a start to
- * pve-ha-manager. So the driver checks the virtual machine's state after each call.
+ * done so: if `ha/resources.cfg` in /etc/pve names the virtual machine, `qm` only passes the start
+ * request on to pve-ha-manager. So the driver checks the virtual machine's state after each call.
  *
  * @module
  */
@@ -76,7 +76,10 @@ interface StopWay {
   readonly command: readonly string[];
   readonly timeoutMs: Millis;
   readonly if?: RegExp;
-  /** True if an exit status of 0 proves that the virtual machine is down, if `qm` does not answer. */
+  /**
+   * True if an exit status of 0 proves that the virtual machine is down, even when `qm` does not
+   * respond.
+   */
   readonly proves?: true;
 }
 
@@ -138,7 +141,7 @@ export class QmDriver implements KindDriver<VmAction> {
     const limitMs = graceMs ?? KIND_TIMEOUTS.vm.stop ?? LOOK_MS;
     const { vmid } = spec.action;
     const seconds = Math.ceil(limitMs / 1000);
-    // If the virtual machine is locked, ignore the lock. That ends a backup or snapshot in
+    // If the virtual machine is locked, ignore the lock. That aborts a backup or snapshot in
     // progress, but if the stop failed, the whole node would have to be reset.
     this.#stopBy(spec, [
       { command: QM.shutdown(vmid, seconds), timeoutMs: limitMs + MORE_MS },
@@ -187,12 +190,12 @@ export class QmDriver implements KindDriver<VmAction> {
       if (state === null) return this.#monitorWithout(spec, "qm is no longer installed", done);
       if ("why" in state) return this.#monitorWithout(spec, state.why, done);
       if (!state.runs) return done({ state: "stopped" });
-      // Proxmox VE lets a guest leave the state "prelaunch" at once, except during a backup in stop
-      // mode, which reads the guest's disks first.
+      // Proxmox VE lets a guest leave the state "prelaunch" immediately, except during a backup in
+      // stop mode, which reads the guest's disks first.
       if (state.detail === "prelaunch") {
         return done({
           state: "running",
-          why: "the guest is paused by a backup in stop mode, or by a person",
+          why: "the guest is paused by a backup in stop mode, or by an administrator",
         });
       }
       done(healthOfMachine(state.detail));

@@ -1,5 +1,5 @@
 /**
- * A conversation with QEMU's monitor: commands one after the other, with one deadline for all.
+ * A conversation with QEMU's monitor: commands are sent in sequence, under a single deadline.
  *
  * @module
  */
@@ -66,7 +66,7 @@ class Talk {
     this.#ports = ports;
     this.#commands = [{ execute: "qmp_capabilities" }, ...commands];
     this.#done = done;
-    this.#timer = ports.clock.timer(() => this.#fail("QEMU's monitor does not answer", false));
+    this.#timer = ports.clock.timer(() => this.#fail("QEMU's monitor is not responding", false));
   }
 
   begin(path: string, limitMs: Millis): void {
@@ -78,7 +78,7 @@ class Talk {
         this.#fail(
           this.#greeted
             ? "QEMU's monitor closed the connection"
-            : "QEMU's monitor does not accept connections",
+            : "QEMU's monitor is not accepting connections",
           !this.#greeted,
         ),
     });
@@ -99,7 +99,7 @@ class Talk {
         const { execute } = this.#commands[this.#asked - 1] ?? { execute: "?" };
         this.#fail(`QEMU's monitor refused ${execute}: ${message.why}`, false);
       } else if (++this.#strays > QMP_STRAY_MAX) {
-        this.#fail("QEMU's monitor sends other messages, but not the answer", false);
+        this.#fail("QEMU's monitor keeps sending other messages instead of the reply", false);
       }
     }
   }

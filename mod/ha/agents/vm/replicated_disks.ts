@@ -1,6 +1,6 @@
 /**
- * The replicated disks of virtual machines. A virtual machine brings its disks with it: its node becomes
- * the only one that writes to them, and gives them back when the virtual machine has ended.
+ * The replicated disks of virtual machines. The disks move with their virtual machine: its node
+ * becomes the only one that writes to them, and releases them when the virtual machine has stopped.
  *
  * @module
  */
@@ -23,11 +23,14 @@ const BOTH_CURRENT = "UpToDate/UpToDate";
 
 type Spec = Starting<VmAction>;
 
-/** Takes replicated disks for virtual machines, and gives them back. */
+/** Acquires and releases replicated disks for virtual machines. */
 export class VmDisks {
   readonly #processes: ProcessPort;
   readonly #drbd: Drbd;
-  /** Who uses each disk, or is about to: two starts at the same time must not both get it. */
+  /**
+   * The virtual machine that uses each disk, or is about to: two concurrent starts must not both
+   * get it.
+   */
   readonly #users = new Map<string, Spec>();
 
   constructor(processes: ProcessPort) {
@@ -55,17 +58,20 @@ export class VmDisks {
     });
   }
 
-  /** Lets other virtual machines use the disks of one that has ended, or was not started. */
+  /**
+   * Frees the disks of a virtual machine that has stopped or was not started, so that others can
+   * use them.
+   */
   release(id: ResourceId): void {
     for (const [name, user] of this.#users) if (user.id === id) this.#users.delete(name);
   }
 
-  /** The steps that give the disks back. */
+  /** The steps that release the disks. */
   demotions(places: readonly DiskPlace[]): readonly Undo[] {
     return places.filter(({ isShared }) => !isShared).map(({ name }) => this.#drbd.demotion(name));
   }
 
-  /** Lets this node write to the disks. {@link demotions} must be recorded before. */
+  /** Lets this node write to the disks. {@link demotions} must be recorded first. */
   promote(
     spec: { readonly id: ResourceId; readonly timeoutMs: Millis },
     places: readonly DiskPlace[],
@@ -83,7 +89,8 @@ export class VmDisks {
     const name = names.find((each) => this.#isResource(each));
     return name === undefined
       ? null
-      : `disk:${name} is also a resource of its own, which cannot move live: remove that resource`;
+      : `disk:${name} is also a separate resource, which cannot be migrated live: remove ` +
+        `that resource`;
   }
 
   /** Fails unless the other node has all data of these disks, and is connected. */
@@ -105,7 +112,7 @@ export class VmDisks {
     const isShared = this.#isResource(name);
     const user = this.#users.get(name);
     if (user !== undefined && user.id !== spec.id && !user.calledOff()) {
-      return done(once(`${user.id} uses disk ${name}`));
+      return done(once(`${user.id} is using disk ${name}`));
     }
     this.#users.set(name, spec);
     const command = ["sh", "-c", FIND, "sh", "role", name];
@@ -116,18 +123,21 @@ export class VmDisks {
         return done({ why, scope: "node" });
       }
       if (role === "Primary" && !isShared) {
-        const why = `disk ${name} is in use on this node: end that, and run drbdadm secondary`;
+        const why =
+          `disk ${name} is in use on this node: stop using it, then run drbdadm secondary`;
         return done(once(`${why} ${name}`));
       }
       if (role !== "Primary" && isShared) {
-        return done(once(`disk:${name} has not started yet; an ordering rule lets it start first`));
+        return done(
+          once(`disk:${name} has not started yet; add an ordering rule to start it first`),
+        );
       }
       done({ name, isShared, device, bytes: Number(sectors) * SECTOR_BYTES });
     });
   }
 }
 
-/** Does the work for each item after that for the one before it; ends with the first failure. */
+/** Processes the items in sequence, and stops at the first failure. */
 function eachInTurn<Item>(
   [item, ...others]: readonly Item[],
   work: (item: Item, next: Done) => void,

@@ -37,7 +37,7 @@ const FAR_BUS = "pci-bridge,id=pci.4,chassis_nr=5,bus=pci.1,addr=0x1c";
 /** Returns QEMU's options for the PCI address of device `number` of this kind. */
 export function slotOf(kind: keyof typeof RUNS, number: number): string {
   const run = RUNS[kind]?.find(({ first, count }) => number >= first && number < first + count);
-  if (run === undefined) throw new Error(`There is no place for ${kind}${number}`);
+  if (run === undefined) throw new Error(`There is no PCI slot for ${kind}${number}`);
   const slot = run.slot + number - run.first;
   return `bus=pci.${run.bus},addr=0x${slot.toString(16)}`;
 }

@@ -10,8 +10,8 @@ import type { Remark, VmReading } from "./config.ts";
 const TOLD_MAX = 4;
 
 /**
- * States of a virtual machine that count as failed, because the guest does not leave them by
- * itself, each with a description (RunState in QEMU's qapi/run-state.json).
+ * States of a virtual machine that count as failed, because the guest does not leave them on its
+ * own, each with a description (RunState in QEMU's qapi/run-state.json).
  */
 const FAILED: ReadonlyMap<string, string> = new Map([
   ["guest-panicked", "the guest panicked"],
@@ -22,15 +22,15 @@ const FAILED: ReadonlyMap<string, string> = new Map([
   // The daemon exited after it had started QEMU, and before it let the guest run.
   ["prelaunch", "the guest has not started here yet"],
   ["postmigrate", "the guest has moved to another node"],
-  // The daemon that should have completed the migration exited before that.
+  // The daemon that should have completed the migration exited before it could do so.
   ["finish-migrate", "the migration did not finish"],
   ["inmigrate", "the guest has not started here yet"],
 ]);
 
-/** The directories of guests' definitions in that of a node, by the kind of guest. */
+/** The subdirectories of a node's directory that contain guest definitions, by kind of guest. */
 export const DEFINITION_FOLDERS = { vm: "qemu-server", ct: "lxc" } as const;
 
-/** Path of a guest's definition, which exists once in the whole cluster. */
+/** Path of a guest's definition, which is unique in the cluster. */
 export function definitionPath(
   node: string,
   vmid: number,
@@ -91,8 +91,8 @@ export function remarksOf({ warnings }: VmReading): readonly string[] {
 }
 
 /**
- * Returns the health of a virtual machine from the state that QEMU reports. A guest that a person
- * paused counts as running.
+ * Returns the health of a virtual machine from the state that QEMU reports. A guest that an
+ * administrator paused counts as running.
  */
 export function healthOfMachine(
   status: string | null,

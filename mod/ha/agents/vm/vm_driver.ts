@@ -40,7 +40,7 @@ export class VmDriver implements KindDriver<VmAction> {
     });
   }
 
-  /** Checks whether somebody started the virtual machine by hand; if so, it is left alone. */
+  /** Checks whether the virtual machine was started manually; if so, it is left alone. */
   find(spec: Starting<VmAction>, done: Done): void {
     this.#qm.look(spec, (state) => {
       if (state === null || ("runs" in state && !state.runs)) return done(once(NOT_FOUND));
@@ -65,7 +65,7 @@ export class VmDriver implements KindDriver<VmAction> {
   }
 
   /**
-   * Lets a virtual machine run that this node received by live migration. All its memory has
+   * Resumes a virtual machine that this node received by live migration. All its memory has
    * arrived, and it now belongs to this node.
    */
   resume(spec: Starting<VmAction>, done: Done): void {

@@ -22,7 +22,7 @@ type CommitRequest = Extract<DatabaseRequest, { kind: "commit" }>;
 
 const scope = globalThis as unknown as WorkerScope;
 /**
- * Delay between a commit and the check whether the database file has free pages that can be
+ * Delay after a commit before the database file is checked for free pages that can be
  * returned to the file system.
  */
 const VACUUM_MS = 1000;
@@ -32,12 +32,12 @@ const VACUUM_MS = 1000;
  */
 const SLICE_MS = 4;
 /**
- * Pause between two slices of a verification or two steps of vacuuming, in which commits can run.
+ * Pause between two slices of a verification or two steps of vacuuming, so that commits can run.
  */
 const PAUSE_MS = 12;
 
 let file: DatabaseFile | null = null;
-/** Why the database file is not open; requests get this text as their answer. */
+/** Why the database file is not open; requests fail with this message. */
 let whyClosed = "the database is not open";
 let filePath = "";
 /** True while a check of the free pages is scheduled. */
@@ -92,8 +92,8 @@ function commit({ number, batch: rest, packed, state, epoch }: CommitRequest): v
 }
 
 /**
- * Schedules a check for free pages in the database file, unless one is scheduled already. So under
- * load there is one check per second, not one per commit.
+ * Schedules a check for free pages in the database file, unless one is already scheduled. Under
+ * load there is thus one check per second, not one per commit.
  */
 function vacuumIn(ms: number): void {
   if (vacuuming) return;
@@ -135,8 +135,8 @@ function verify(): void {
 /** Runs one slice of a verification. Other requests are served between the slices. */
 function goOnVerifying(steps: ReturnType<typeof verifySteps>): void {
   try {
-    // If the file was closed meanwhile, end the verification with an error, which also closes its
-    // connection to the database.
+    // If the file was closed in the meantime, abort the verification with an error, which also
+    // closes its connection to the database.
     if (file === null) steps.throw(new Error(whyClosed));
     const until = performance.now() + SLICE_MS;
     while (performance.now() < until) {

@@ -1,11 +1,11 @@
 /**
- * The reserve of disk space with which the database can go on writing: free space on the disk, and
+ * The disk space reserve that lets the database keep writing: free space on the disk, and
  * free pages in the database file.
  *
- * A node that cannot write ends everything that it runs. So the history, which only people need, is
- * shortened before the disk is full. If another program is filling the disk, the pages that this
- * frees stay in the database file: if they were given back to the file system, that program would
- * use them up.
+ * A node that cannot write stops all its resources. The history, which only administrators need, is
+ * therefore trimmed before the disk is full. If another program is filling the disk, the pages that
+ * this frees stay in the database file: if they were returned to the file system, that program
+ * would use them up.
  *
  * @module
  */

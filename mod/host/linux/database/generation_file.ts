@@ -29,11 +29,11 @@ export interface Seal {
   readonly vote: number;
   /**
    * True if `term` and `vote` are the newest ones that this node has ever stored. Otherwise it may
-   * have cast a vote that it does not know of.
+   * have cast a vote that it has no record of.
    */
   readonly known: boolean;
   readonly applied: number;
-  /** Index of the last log entry if the database was closed properly; otherwise null. */
+  /** Index of the last log entry if the database was closed cleanly; otherwise null. */
   readonly closedAt: number | null;
   readonly sealed: SealedSpec | null;
 }
@@ -58,7 +58,7 @@ export function readSeal(path: string): Seal | string | null {
   // A text with a valid CRC-32 was written by pentad, so its fields need no checks.
   const { format, sealed, ...rest } = JSON.parse(body);
   if (format !== FORMAT) {
-    return `the seal file has format ${String(format)}, and this version reads ${FORMAT}`;
+    return `the seal file has format ${String(format)}, but this version reads ${FORMAT}`;
   }
   if (sealed === null) return { ...rest, sealed: null };
   const { index, body: spec, settled, alone } = sealed;
@@ -99,18 +99,18 @@ export function staleness(seal: Seal, found: SealedState): string | null {
   const older = (what: string) => `the database is older than its seal file: ${what}`;
   if (uuid !== seal.uuid) return "the seal file belongs to another database";
   if (opens < seal.opens) {
-    return older(`it was opened ${opens} times, and the seal file says ${seal.opens}`);
+    return older(`it was opened ${opens} times, but the seal file records ${seal.opens}`);
   }
-  if (term < seal.term) return older(`its term is ${term}, and the seal file says ${seal.term}`);
+  if (term < seal.term) return older(`its term is ${term}, but the seal file records ${seal.term}`);
   if (term === seal.term && seal.vote !== 0 && vote !== seal.vote) {
-    return older(`its vote in term ${term} is ${vote}, and the seal file says ${seal.vote}`);
+    return older(`its vote in term ${term} is ${vote}, but the seal file records ${seal.vote}`);
   }
   if (applied < seal.applied) {
-    return older(`index ${applied} is applied, and the seal file says ${seal.applied}`);
+    return older(`index ${applied} is applied, but the seal file records ${seal.applied}`);
   }
   const sameOpen = opens === seal.opens && seal.closedAt !== null;
   if (sameOpen && last !== seal.closedAt) {
-    return older(`its log ends at ${last}, and the seal file says ${seal.closedAt}`);
+    return older(`its log ends at ${last}, but the seal file records ${seal.closedAt}`);
   }
   return null;
 }

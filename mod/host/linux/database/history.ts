@@ -1,6 +1,7 @@
 /**
  * The history in the database: applied transactions with the state before them, limited by size and
- * age. It is for people only: the node does not read it at start, and works even if it is damaged.
+ * age. It exists only for administrators: the node does not read it at startup, and works even if
+ * it is damaged.
  *
  * @module
  */
@@ -20,7 +21,7 @@ export interface HistoryLimits {
   /** Maximum age of a transaction, counted from when this node applied it. */
   readonly seconds: number;
   /**
-   * Number of newest transactions that are kept whatever their age, so that a clock that was wrong
+   * Number of newest transactions that are kept regardless of age, so that a clock that was wrong
    * for an hour does not delete the whole history.
    */
   readonly kept: number;
@@ -201,7 +202,7 @@ export class DatabaseHistory {
   }
 
   /**
-   * Deletes all transactions beyond the history's size limit at once, however many there are.
+   * Deletes all transactions beyond the history's size limit in one step, however many there are.
    * Returns the highest index that was deleted; 0 if none was. Runs in the caller's database
    * transaction.
    */
@@ -222,7 +223,7 @@ export class DatabaseHistory {
   }
 
   /**
-   * Reads one page of records, which lists damaged ones separately. Throws if the table cannot be
+   * Reads one page of records; damaged records are listed separately. Throws if the table cannot be
    * read.
    */
   read(ask: HistoryRequest): Omit<HistoryPage, "since"> {

@@ -23,7 +23,7 @@ const PAGE_BYTES_MAX = 1024 * 1024;
 /** Maximum length of a path in bytes, the same as in `config/wire/messages.ts`. */
 const PATH_BYTES_MAX = 4096;
 
-/** Encoding of an undo record in the column `undo`. */
+/** Encoding of an undo record in the `undo` column. */
 export const UNDO = list(
   struct({
     ino: u64,

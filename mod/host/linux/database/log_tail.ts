@@ -19,7 +19,7 @@ import {
 /** What the database's next transactions must contain. */
 export interface Transaction {
   readonly batch: DatabaseBatch;
-  /** The epoch that begins with this transaction; null if the current one goes on. */
+  /** The epoch that begins with this transaction; null if the current epoch continues. */
   readonly epoch: number | null;
 }
 
@@ -81,8 +81,8 @@ export class LogTail {
   }
 
   /**
-   * Returns the transaction after which the database contains everything, and this file nothing that
-   * counts. It must be the last call before {@link close}.
+   * Returns the transaction that moves all remaining entries into the database and makes this file
+   * obsolete. It must be the last call before {@link close}.
    */
   retire(): Transaction {
     return { batch: { entries: this.#pending }, epoch: this.#restart() };
@@ -97,12 +97,12 @@ export class LogTail {
     const pending = this.#pending;
     this.#pending = [];
     this.#last = lastAfter(this.#last, batch);
-    // What is removed from the log must not come back from this file, so a new epoch begins.
+    // Entries removed from the log must not be restored from this file, so a new epoch begins.
     const restart = truncateFrom !== undefined || install !== undefined ||
       this.#end > TAIL_BYTES / 2;
     const epoch = restart ? this.#restart() : null;
     if (pending.length === 0) return [{ batch, epoch }];
-    // A state that is installed replaces the log, and is written alone.
+    // An installed state replaces the log, and is written in a separate transaction.
     if (install !== undefined) {
       return [{ batch: { entries: pending }, epoch: null }, { batch, epoch }];
     }

@@ -50,8 +50,8 @@ import {
  */
 export const KEPT_MAX = 4;
 /**
- * Free disk space that is needed to open a database, above all for the index of the write-ahead
- * log. If the disk is full, SQLite does not say so when it opens a database: it reports an I/O
+ * Free disk space that is needed to open a database, mainly for the index of the write-ahead
+ * log. If the disk is full, SQLite does not report that when it opens a database: it returns an I/O
  * error, or the kernel kills the process (SIGBUS).
  */
 const OPENING_BYTES = 512 * 1024;
@@ -87,7 +87,8 @@ export function openSealed(path: string, mustExist: boolean): Opening | Database
       throw new Lost("gone", "the database file does not exist");
     }
     const wal = walFault(path);
-    // What cannot be read at the moment may be intact, so the database must not count as lost.
+    // A file that is temporarily unreadable may still be intact, so the database must not count as
+    // lost.
     for (const why of [found, wal]) {
       if (typeof why === "string" && isUnwritable(why)) throw new Error(why);
     }
@@ -150,7 +151,8 @@ export function renewFile(path: string, beginning: DatabaseBeginning): DatabaseD
     const aside = placeFor(path);
     if (aside === null) {
       const damaged =
-        `the directory already contains ${KEPT_MAX} old databases (*.lost-1, …): move one away`;
+        `the directory already contains ${KEPT_MAX} old databases (*.lost-1, …): move one ` +
+        `elsewhere`;
       return { damaged, kind: "unwritable", rescued };
     }
     const { uuid, opens } = origin;
@@ -199,7 +201,7 @@ function configure(database: DatabaseSync): void {
   // Do this first: it has no effect once the database file contains a page.
   allowVacuum(database);
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;");
-  // A long transaction makes the write-ahead log long. Without this limit, SQLite would overwrite
+  // A long transaction makes the write-ahead log grow. Without this limit, SQLite would overwrite
   // the log from its beginning, but never truncate it.
   database.exec(`PRAGMA journal_size_limit = ${RESERVED_BYTES}`);
 }
@@ -270,8 +272,9 @@ function kindOf(error: unknown, text: string): DamageKind {
 
 /**
  * Returns the term and vote of the seal file or the database, whichever is newer. If the database
- * is an older copy, only the seal file counts. Without a readable seal file, nothing shows whether
- * the database is an older copy, so the node may have cast a vote that it does not know of.
+ * is an older copy, only the seal file counts. Without a readable seal file, there is no way to
+ * tell whether the database is an older copy, so the node may have cast a vote that it has no
+ * record of.
  */
 function rescuedFrom(
   { seal, meta, kind }: { seal: Seal | null; meta: Meta | null; kind: DamageKind },

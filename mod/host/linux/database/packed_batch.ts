@@ -27,11 +27,11 @@ export interface PackedParts {
  */
 export interface PackedBatch {
   /**
-   * All numbers, and the lengths of texts, byte strings and lists, in the order in which they are
+   * All numbers, and the lengths of strings, byte strings and lists, in the order in which they are
    * read.
    */
   readonly numbers: Float64Array<ArrayBuffer>;
-  /** All texts, concatenated. */
+  /** All strings, concatenated. */
   readonly text: string;
   /** All byte strings, concatenated. */
   readonly data: Uint8Array<ArrayBuffer>;

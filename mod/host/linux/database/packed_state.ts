@@ -1,15 +1,15 @@
 /**
  * Packs the complete replicated state into a few objects, before it is sent to the database's
- * thread: to transfer hundreds of thousands of small texts and byte strings one by one would take
- * longer than a lease lasts.
+ * thread: transferring hundreds of thousands of small strings and byte arrays one by one would take
+ * longer than a lease.
  *
  * @module
  */
 import type { StoredRequest, StoredRow } from "../../ports.ts";
 
-/** Many texts, concatenated. */
+/** Many strings, concatenated. */
 interface PackedTexts {
-  /** Length of each text in UTF-16 units. */
+  /** Length of each string in UTF-16 units. */
   readonly lengths: Float64Array<ArrayBuffer>;
   readonly text: string;
 }
@@ -23,7 +23,7 @@ export interface PackedRows {
   readonly data: Uint8Array<ArrayBuffer>;
 }
 
-/** Packed requests. `texts` has three texts for each request: `request`, `problem` and `why`. */
+/** Packed requests. `texts` has three strings for each request: `request`, `problem` and `why`. */
 export interface PackedRequests {
   readonly indexes: Float64Array<ArrayBuffer>;
   readonly texts: PackedTexts;
@@ -73,7 +73,7 @@ export function* unpackRows({ numbers, names, data }: PackedRows): Iterable<Stor
   }
 }
 
-/** Packs the remembered requests of a replicated state, for the transfer to another thread. */
+/** Packs the remembered requests of a replicated state, for transfer to another thread. */
 export function packRequests(requests: readonly StoredRequest[]): PackedRequests {
   const texts: string[] = [];
   for (const { request, problem, why } of requests) texts.push(request, problem, why);

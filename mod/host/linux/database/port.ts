@@ -62,7 +62,7 @@ export function takeDirectoryLock(directory: string): DirectoryLock {
   };
 }
 
-/** A database port that can tell when everything that it opened is closed. */
+/** A database port that can report when all its databases are closed. */
 export interface LinuxDatabasePort extends DatabasePort {
   /** Resolves when the files of every closed database are released. Never rejects. */
   settled(): Promise<void>;
@@ -102,11 +102,11 @@ export function makeDatabase(directory: string): void {
 /**
  * Databases that are being closed, by path. When SQLite closes a database, it deletes the
  * write-ahead log by its name, even if a new database already uses that name. So a new database
- * with the same path is opened only after that.
+ * with the same path is opened only after the old one has closed.
  */
 const CLOSING = new Map<string, Promise<void>>();
 
-/** Which database is opened, and how. */
+/** Which database to open, and how. */
 interface Opening {
   readonly path: string;
   readonly limits: HistoryLimits;
@@ -124,14 +124,14 @@ class WorkerDatabase implements Database {
   #verify: VerifyDone | null = null;
   /** The newest log entries; null if every commit is a transaction. */
   #tail: LogTail | null = null;
-  /** Commits that wait for the write to the tail that is under way; null if there is none. */
+  /** Commits queued behind the current write to the tail; null if no write is in progress. */
   #behind: { readonly batch: DatabaseBatch; readonly done: CommitDone }[] | null = null;
   /**
    * Number of transactions under way that later log entries must wait for, because they change the
    * log or the tail's epoch.
    */
   #ordered = 0;
-  /** Resolves when the last write to the tail has ended. */
+  /** Resolves when the last write to the tail has completed. */
   #written = Promise.resolve();
   #number = 0;
   #opened = false;
@@ -145,7 +145,7 @@ class WorkerDatabase implements Database {
   }
 
   commit(batch: DatabaseBatch, done: CommitDone): void {
-    assert(this.#opened && !this.#closed, "A batch goes to an open database");
+    assert(this.#opened && !this.#closed, "A batch is committed only while the database is open");
     if (this.#behind !== null) return void this.#behind.push({ batch, done });
     const written = this.#ordered === 0 ? this.#tail?.append(batch) ?? null : null;
     if (written === null) return this.#transact(batch, done);
@@ -158,7 +158,7 @@ class WorkerDatabase implements Database {
     const behind = this.#behind ?? [];
     this.#behind = null;
     if (!ok && this.#tail !== null) {
-      // The database may still take the entries; if not, it says what is wrong with the disk.
+      // The database may still accept the entries; if not, it reports what is wrong with the disk.
       this.#send(this.#tail.retire(), done);
       this.#dropTail();
     }
@@ -198,25 +198,28 @@ class WorkerDatabase implements Database {
   }
 
   history(ask: HistoryRequest, done: HistoryDone): void {
-    assert(this.#opened && !this.#closed, "An open database has a history");
+    assert(this.#opened && !this.#closed, "The history is read only while the database is open");
     const number = this.#number++;
     this.#reads.set(number, done);
     this.#post({ kind: "history", number, ask });
   }
 
   verify(done: VerifyDone): void {
-    assert(this.#opened && !this.#closed && this.#verify === null, "One verification at a time");
+    assert(
+      this.#opened && !this.#closed && this.#verify === null,
+      "Only one verification runs at a time",
+    );
     this.#verify = done;
     this.#post({ kind: "verify" });
   }
 
   /**
-   * Closes the database. No callback is called after that, but batches that were passed to `commit`
-   * before are still written.
+   * Closes the database. No callback is called after that, but batches already passed to `commit`
+   * are still written.
    */
   close(): void {
     if (this.#closed) return;
-    // The database gets what only the tail contains, and what waits for a write to it.
+    // Commit the entries that only the tail contains, and the batches queued behind a write to it.
     if (this.#tail?.isAhead) this.#transact({}, () => {});
     for (const { batch, done } of this.#behind ?? []) this.#transact(batch, done);
     if (this.#behind === null) this.#dropTail();
@@ -343,7 +346,7 @@ function* bytesIn(
   if (state !== null) yield* [state.rows.numbers, state.rows.data, state.requests.indexes];
 }
 
-/** True for a batch that changes neither the end of the log nor what a vote depends on. */
+/** True for a batch that changes neither the end of the log nor anything that a vote depends on. */
 function isDerived(batch: DatabaseBatch): boolean {
   return Object.keys(batch).every((part) => part === "applied" || part === "compact");
 }

@@ -1,7 +1,7 @@
 /**
  * Reads a database file without disturbing its writer: the file of a running daemon, of a dead
- * node, or of a backup. All reads see the state at the moment of opening, whatever is committed
- * meanwhile.
+ * node, or of a backup. All reads see the state at the moment of opening, regardless of later
+ * commits.
  *
  * @module
  */
@@ -47,7 +47,7 @@ export class DatabaseView {
       throw new Damage(
         `the database has format ${
           String(form)
-        }, and this version reads ${FORM_READ_MIN} to ${FORM_TAIL}`,
+        }, but this version reads ${FORM_READ_MIN} to ${FORM_TAIL}`,
       );
     }
     const meta = readMeta(database);
@@ -165,7 +165,8 @@ export function vacuumInto(path: string, target: string): void {
   } finally {
     database.close();
   }
-  // The copy has no file with newer log entries, so every version that knows its tables can read it.
+  // The copy has no tail file with newer log entries, so every version that knows its tables can
+  // read it.
   const copy = new DatabaseSync(target);
   try {
     if (pragma(copy.prepare("PRAGMA user_version")) === FORM_TAIL) endTail(copy);
@@ -199,9 +200,9 @@ function checkTree(rows: readonly StoredRow[]): void {
 }
 
 /**
- * Returns the URI with which SQLite opens a database file, whose path may contain any character. It
+ * Returns the SQLite URI for a database file, whose path may contain any character. It
  * is a string, because a `URL` would change the path: it resolves `..` without regard to links,
- * drops tabs and newlines, and takes a backslash for a slash.
+ * drops tabs and newlines, and treats a backslash as a slash.
  */
 export function databaseUri(path: string, { immutable }: ViewOptions): string {
   const scheme = path.startsWith("/") ? "file://" : "file:";

@@ -18,13 +18,13 @@ export interface Beginning {
 /**
  * Turns the copy at `path` into the new cluster's database. Keeps the tree, the requests and the
  * history; removes the log, the vote, and the locks, whose nodes no longer exist; and starts a new
- * log after the applied index. Changes everything or nothing.
+ * log after the applied index. The change is atomic.
  */
 export function beginAnew(path: string, { spec, entries, drop }: Beginning): void {
   const database = new DatabaseSync(path);
   try {
     database.exec("PRAGMA synchronous = FULL");
-    // The copy becomes a database with an identity of its own: it has no seal file yet, and was
+    // The copy becomes a database with its own identity: it has no seal file yet, and was
     // never opened.
     const origin = freshOrigin();
     bringToForm(database, origin);

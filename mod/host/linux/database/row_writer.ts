@@ -7,8 +7,8 @@
 import type { DatabaseSync, SQLInputValue, StatementSync } from "node:sqlite";
 
 /**
- * How many rows each prepared statement writes, largest first. The last statement writes the rows
- * that are left over.
+ * Number of rows that each prepared statement writes, largest first. The last statement writes the
+ * rows that are left over.
  */
 const SIZES = [16, 4, 1] as const;
 /**

@@ -19,7 +19,7 @@ export class Damage extends Error {
 type Row = Record<string, unknown>;
 
 /**
- * The only row of the table `meta`: Raft's term and vote, and how far the log is applied and
+ * The only row of the `meta` table: Raft's term and vote, and how far the log is applied and
  * compacted.
  */
 export interface Meta {
@@ -43,7 +43,7 @@ export interface Meta {
   content: number | null;
 }
 
-/** The values of a database that contains no row of `meta` yet. */
+/** The values for a database whose `meta` table is still empty. */
 export const EMPTY_META: Meta = {
   ...{ term: 0, vote: 0, diverged: false, applied: 0, appliedTerm: 0, stateCrc: 0 },
   ...{ base: 0, baseTerm: 0, baseChain: 0, specIndex: 0, spec: null, since: 0 },
@@ -80,7 +80,7 @@ export function readMeta(database: DatabaseSync): Meta | null {
   return meta;
 }
 
-/** The only row of the table `origin`, which identifies the database. */
+/** The only row of the `origin` table, which identifies the database. */
 export interface Origin {
   /** The database's own id: 32 random hex digits. */
   readonly uuid: string;
@@ -163,7 +163,7 @@ export function rowFrom(each: Row): StoredRow {
 
 /**
  * Returns the requests that are remembered so that a retry is not applied again, in log order.
- * Schema version 1 stored them in the table `history`.
+ * Schema version 1 stored them in the `history` table.
  */
 export function readRequests(
   database: DatabaseSync,

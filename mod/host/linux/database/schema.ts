@@ -35,8 +35,8 @@ import {
 /** The current schema version, which SQLite stores as `user_version`. */
 export const FORM = 5;
 /**
- * The schema version while a daemon uses the database, and after a crash: the newest log entries may
- * be in the file beside it.
+ * The schema version while a daemon uses the database, and after a crash: the newest log entries
+ * may be in the tail file beside the database.
  */
 export const FORM_TAIL = 6;
 /** The first schema version in which a database has an identity. */
@@ -103,15 +103,14 @@ export class NewerForm extends Error {
 }
 
 /**
- * Creates the tables, or migrates older ones to the current schema version, completely or not at
- * all.
+ * Creates the tables, or migrates older ones to the current schema version, atomically.
  */
 export function bringToForm(database: DatabaseSync, beginning: Origin): void {
   const form = database.prepare("PRAGMA user_version").get()?.user_version;
   if (form === FORM) return;
   if (typeof form !== "number" || form < 0 || form > FORM) {
     throw new NewerForm(
-      `the database has format ${String(form)}, and this version reads 1 to ${FORM_TAIL}`,
+      `the database has format ${String(form)}, but this version reads 1 to ${FORM_TAIL}`,
     );
   }
   database.exec("BEGIN IMMEDIATE");

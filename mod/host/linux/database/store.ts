@@ -3,10 +3,10 @@
  * Runs in a Worker.
  *
  * SQLite uses a write-ahead log with `synchronous=FULL`: a transaction is on the disk when COMMIT
- * returns. Every row has a CRC-32 of its values, which is checked at start; rows of the history are
- * checked when they are read. A missing log entry shows as a gap. A missing row of the tree shows
- * in the CRC of the whole state, which the core compares with that of its peers. `open.ts` opens
- * and renews databases.
+ * returns. Every row has a CRC-32 of its values, which is checked at startup; rows of the history
+ * are checked when they are read. A missing log entry shows as a gap. A missing row of the tree
+ * shows in the CRC of the whole state, which the core compares with that of its peers. `open.ts`
+ * opens and renews databases.
  *
  * @module
  */
@@ -149,8 +149,8 @@ export class DatabaseFile {
 
   /**
    * Commits one durable transaction. Throws if that fails; the file must not be used afterwards. If
-   * the batch installs a state, `installed` provides its rows and requests. `epoch` is that of the
-   * log's tail from this transaction on; null if it stays the same.
+   * the batch installs a state, `installed` provides its rows and requests. `epoch` is the epoch of
+   * the log's tail from this transaction on; null if it stays the same.
    */
   commit(
     batch: DatabaseBatch,
@@ -202,9 +202,9 @@ export class DatabaseFile {
   }
 
   /**
-   * Called between commits. Gives a few free pages, which deleted rows have left, back to the file
-   * system. Returns true if there may be more of them. Errors are ignored: the next commit will
-   * report what is wrong with the disk.
+   * Called between commits. Releases a few pages that deleted rows have freed to the file system.
+   * Returns true if there may be more of them. Errors are ignored: the next commit will report what
+   * is wrong with the disk.
    */
   vacuum(): boolean {
     try {
@@ -314,7 +314,7 @@ export class DatabaseFile {
     this.#history.forgetExpected();
     if (!keepHistory) this.#history.clear();
     // A snapshot skips the transactions after the last applied one. A repair skips none, so the
-    // history stays whole.
+    // history stays complete.
     if (!keepHistory || base.index > this.#meta.applied) this.#meta.since = base.index;
     Object.assign(this.#meta, { applied: base.index, appliedTerm: base.term, stateCrc, content });
     this.#begin(base, spec);

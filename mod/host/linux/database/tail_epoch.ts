@@ -4,11 +4,11 @@
  *
  * While a daemon may write to the file, the database has a schema version of its own. A version of
  * pentad that does not know the file refuses such a database, because it would lack the newest log
- * entries. An orderly stop moves them all to the database, and restores the usual schema version.
+ * entries. A clean shutdown moves them all to the database, and restores the usual schema version.
  *
- * An upgrade that fails must be able to return to 0.1.0, which does not know the file, although the
- * new version has crashed. So the file is used only once this version has stopped in order with the
- * same database: see `markOf`.
+ * A failed upgrade must be able to roll back to 0.1.0, which does not know the file, even if the
+ * new version has crashed. So the file is used only after this version has closed the same database
+ * cleanly: see `markOf`.
  *
  * @module
  */
@@ -30,8 +30,8 @@ import {
 } from "./tail_format.ts";
 
 /**
- * Prepares the file beside the database at `path`, and begins a new epoch. Returns the epoch; null
- * if 0.1.0 was the last to use this database, or if the file could not be created, for example
+ * Prepares the tail file beside the database at `path`, and begins a new epoch. Returns the epoch;
+ * null if 0.1.0 was the last to use this database, or if the file could not be created, for example
  * because the disk is full.
  */
 export function beginTail(database: DatabaseSync, path: string): number | null {
@@ -48,22 +48,25 @@ export function beginTail(database: DatabaseSync, path: string): number | null {
 }
 
 /**
- * Makes the records of `epoch` the valid ones. SQLite does not use the field that contains it, and
- * changes it in the current transaction, with everything else.
+ * Makes the records of `epoch` the valid ones. The epoch is stored in a header field that SQLite
+ * itself does not use, and is committed atomically with the current transaction.
  */
 export function putEpoch(database: DatabaseSync, epoch: number): void {
   database.exec(`PRAGMA application_id = ${epoch}`);
 }
 
-/** Records that the database contains all log entries, and that this version knows it. */
+/**
+ * Records that the database contains all log entries, and that this version of pentad has closed
+ * it.
+ */
 export function endTail(database: DatabaseSync): void {
   database.exec(`PRAGMA user_version = ${FORM}; PRAGMA application_id = ${markOf(database)}`);
 }
 
 /**
- * Returns the number that replaces the epoch when the database is closed in order. It depends on the
- * end of the log, so it is no longer the right one after 0.1.0 has changed the log. It is 0, as in
- * every new database, while the log is empty.
+ * Returns the number that replaces the epoch when the database is closed cleanly. It depends on the
+ * end of the log, so it no longer matches after 0.1.0 has changed the log. It is 0, as in every new
+ * database, while the log is empty.
  */
 function markOf(database: DatabaseSync): number {
   const { base, term } = database.prepare("SELECT base, term FROM meta").get() ?? {};
@@ -77,8 +80,8 @@ function lastIndex(database: DatabaseSync): number {
 }
 
 /**
- * Moves the log entries that only the file contains to the database at `path`, if its daemon did
- * not stop in order. Throws {@link Damage} if some of them are missing.
+ * Moves the log entries that only the tail file contains to the database at `path`, if its daemon
+ * did not shut down cleanly. Throws {@link Damage} if some of them are missing.
  */
 export function takeTail(database: DatabaseSync, path: string): void {
   if (pragma(database.prepare("PRAGMA user_version")) !== FORM_TAIL) return;
@@ -86,7 +89,7 @@ export function takeTail(database: DatabaseSync, path: string): void {
   const bytes = bytesOf(`${path}${TAIL_SUFFIX}`);
   const found = readTail(bytes, epoch);
   if (typeof found === "string") throw new Damage(found);
-  // The transaction with which the next epoch began was acknowledged, but is missing.
+  // The transaction that began the next epoch was acknowledged, but is missing.
   if (readTail(bytes, nextEpoch(epoch)).length > 0) {
     throw new Damage("the database is older than the file with its newest log entries");
   }
@@ -128,14 +131,15 @@ function bytesOf(path: string): Uint8Array {
 }
 
 /**
- * Writes zeros to the whole file, unless it has its full size: to sync a file that has just grown
- * takes twice as long. Returns false if that fails.
+ * Writes zeros to the whole file, unless it already has its full size: syncing a file that has just
+ * grown takes twice as long. Returns false if that fails.
  */
 function allocate(path: string): boolean {
   try {
     using file = Deno.openSync(path, { create: true, write: true, mode: 0o600 });
     if (file.statSync().size >= TAIL_BYTES) return true;
-    // The kernel accounts a write for as much as was written at once when the file was made.
+    // Write block by block: the kernel accounts each later write as if it were as large as the one
+    // that first filled that part of the file.
     const zeros = new Uint8Array(BLOCK_BYTES);
     for (let at = 0; at < TAIL_BYTES;) at += file.writeSync(zeros);
     file.syncSync();

@@ -1,17 +1,17 @@
 /**
  * The format of the log's tail: a file beside the database with the newest log entries. A commit
  * that only appends entries is one write to this file, and needs no transaction. The entries reach
- * the database with its next transaction, many at once.
+ * the database with its next transaction, in bulk.
  *
- * The file consists of blocks of 4 KiB. Each record begins a block, so a torn write damages no
- * other record. A record contains the entries of one commit, and is written when the one before it
- * is durable. So if another record follows a broken one, the broken one was complete once. A broken
- * last record cannot be told from one that was never finished.
+ * The file consists of blocks of 4 KiB. Each record starts on a block boundary, so a torn write
+ * damages no other record. A record contains the entries of one commit, and is written when the one
+ * before it is durable. So if another record follows a broken one, the broken one must have been
+ * complete. A broken last record cannot be distinguished from one that was never finished.
  *
- * Records are used again from the first block on. The database says which ones are valid: those of
- * its current epoch. A transaction that changes the epoch contains all entries of the one before.
- * So nothing in the file needs to be deleted, and entries that a transaction removes from the log
- * do not come back.
+ * The file is reused, starting from the first block. The database determines which records are
+ * valid: those of its current epoch. A transaction that changes the epoch contains all entries of
+ * the previous epoch. So nothing in the file needs to be deleted, and entries that a transaction
+ * removes from the log do not come back.
  *
  * @module
  */
@@ -22,10 +22,13 @@ import type { StoredEntry } from "../../ports.ts";
 export const TAIL_SUFFIX = "-tail";
 /** Size of the file. */
 export const TAIL_BYTES = 4 * 1024 * 1024;
-/** Records begin at multiples of this size, which is that of a page and of most disks' sectors. */
+/**
+ * Records begin at multiples of this size, which is the page size and the sector size of most
+ * disks.
+ */
 export const BLOCK_BYTES = 4096;
 /**
- * Maximum size of a record. Larger ones go to the database at once, because to write them twice
+ * Maximum size of a record. Larger commits go directly to the database, because writing them twice
  * would take longer.
  */
 export const RECORD_BYTES_MAX = 16 * BLOCK_BYTES;
@@ -39,14 +42,14 @@ const CRC_AT = 16;
 /** Index, term, and length of the body. */
 const ENTRY_BYTES = 20;
 
-/** Where a record belongs. */
+/** The position of a record: its epoch, and its number in that epoch. */
 export interface RecordPlace {
   readonly epoch: number;
   /** Number of the record in its epoch, from 0. */
   readonly number: number;
 }
 
-/** Returns the epoch after another one. */
+/** Returns the epoch that follows `epoch`. */
 export function nextEpoch(epoch: number): number {
   return epoch % EPOCH_MAX + 1;
 }
@@ -81,8 +84,8 @@ export function writeRecord(
 }
 
 /**
- * Returns the entries of an epoch, in the order in which they were written; a text if one of its
- * records is damaged.
+ * Returns the entries of an epoch, in the order in which they were written; an error message if one
+ * of its records is damaged.
  */
 export function readTail(bytes: Uint8Array, epoch: number): StoredEntry[] | string {
   const entries: StoredEntry[] = [];
@@ -107,7 +110,9 @@ interface TailRecord {
   readonly size: number;
 }
 
-/** Returns the record that begins at `at`; null if there is no whole one of this epoch. */
+/**
+ * Returns the record that begins at `at`; null if there is no complete record of this epoch there.
+ */
 function recordAt(bytes: Uint8Array, at: number, epoch: number): TailRecord | null {
   if (at + HEADER_BYTES > bytes.length) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset + at, bytes.length - at);
@@ -128,7 +133,7 @@ function recordAt(bytes: Uint8Array, at: number, epoch: number): TailRecord | nu
   return { number: view.getUint32(8), entries, size: recordSize(entries) };
 }
 
-/** CRC-32 of a record that ends at `end`, without the field that contains it. */
+/** CRC-32 of a record that ends at `end`, excluding the CRC field itself. */
 function sumOf(record: Uint8Array, end: number): number {
   return crc32(record.subarray(HEADER_BYTES, end), crc32(record.subarray(0, CRC_AT)));
 }

@@ -2,7 +2,7 @@
  * Vacuums the configuration's database while the node is running: pages that deleted rows have left
  * free are returned to the file system.
  *
- * SQLite's `VACUUM` rewrites the whole file, and blocks every commit meanwhile. A file with
+ * SQLite's `VACUUM` rewrites the whole file, and blocks all commits until it finishes. A file with
  * `auto_vacuum = INCREMENTAL` can return a few pages at a time instead. The file's header records
  * this mode; versions of pentad that do not use it read and write such a file like any other.
  *
@@ -21,13 +21,13 @@ const SPARE_PAGES = 256;
 /** Minimum share of the file that is kept free, if that is more than {@link SPARE_PAGES}. */
 const SPARE_RATIO = 1 / 8;
 /**
- * Number of pages that one step gives back to the file system. A step takes a few milliseconds, and
+ * Number of pages that one step returns to the file system. A step takes a few milliseconds, and
  * a commit waits for one step at most.
  */
 const STEP_PAGES = 16;
 /**
- * Maximum size of a file that is rebuilt at start: a larger one would keep the node offline for too
- * long.
+ * Maximum size of a file that is rebuilt at startup: a larger one would keep the node offline for
+ * too long.
  */
 const REBUILD_BYTES_MAX = 512 * 1024 * 1024;
 /** Free disk space that must be left while the file is rebuilt. */
@@ -65,12 +65,12 @@ export function rebuild(database: DatabaseSync, path: string, shorten: () => voi
     // If rebuilding fails, SQLite rolls back the transaction, and the file stays as it was.
   }
   // All pages of the new file went through the write-ahead log. Truncate it, because it would
-  // otherwise stay as long as the file.
+  // otherwise stay as large as the database file.
   database.exec("PRAGMA temp_store_directory = ''; PRAGMA wal_checkpoint(TRUNCATE);");
   reserveWal(path);
 }
 
-/** Gives free pages back to the file system, a few at a time. */
+/** Returns free pages to the file system, a few at a time. */
 export class Vacuum {
   readonly #log: string;
   readonly #free: StatementSync;
@@ -89,7 +89,7 @@ export class Vacuum {
   }
 
   /**
-   * Gives up to {@link STEP_PAGES} free pages back to the file system, in a transaction of its own,
+   * Releases up to {@link STEP_PAGES} free pages to the file system, in a separate transaction,
    * if there are enough of them. Returns true if it did, because there may be more.
    */
   step(): boolean {
@@ -102,7 +102,7 @@ export class Vacuum {
     // cost two writes for nothing.
     this.#begun = pragma(this.#free) > (this.#begun ? spare : 2 * spare);
     if (!this.#begun || this.#isHeldUp()) return false;
-    // Read all rows of the result: SQLite gives back one page for each row that is read.
+    // Read all rows of the result: SQLite releases one page for each row that is read.
     this.#step.all();
     return true;
   }

@@ -1,7 +1,7 @@
 /**
  * Reads a whole database back and checks every row, in slices, so that other work on the thread
- * continues in between. A connection of its own reads one consistent state, whatever is committed
- * meanwhile. Only the history, which is long and changes only at its ends, is read page by page, so
+ * continues in between. A separate connection reads one consistent state, regardless of concurrent
+ * commits. Only the history, which is long and changes only at its ends, is read page by page, so
  * that it does not keep SQLite from emptying its write-ahead log.
  *
  * Data that is in the system's page cache is not read from the disk again. So if one of its disk
@@ -105,7 +105,7 @@ class Check {
   }
 
   /**
-   * Checks that the log has no gap, and reaches from the last compacted entry to the last applied
+   * Checks that the log has no gap, and extends from the last compacted entry to the last applied
    * one.
    */
   *#log({ base, applied }: Meta): Generator<void> {

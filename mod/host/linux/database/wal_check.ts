@@ -1,17 +1,17 @@
 /**
  * Finds damage in the write-ahead log before SQLite opens it (format: sqlite.org/fileformat2.html,
- * section 4). SQLite takes the first frame with a wrong checksum for the end of the log. That is
+ * section 4). SQLite treats the first frame with a wrong checksum as the end of the log. That is
  * right if the frame belongs to the last transaction: it was not finished, so it was never
  * acknowledged. In the middle of the log it is damage: the transactions after it were acknowledged,
  * and SQLite would silently drop them.
  *
  * Each transaction is synced before the next one is written. So if another transaction follows a
- * broken one, the broken one was complete once. A broken last transaction cannot be told from an
- * unfinished one.
+ * broken one, the broken one must have been complete. A broken last transaction cannot be
+ * distinguished from an unfinished one.
  *
- * Frames behind the last transaction may be left over from a longer one that an earlier power
- * failure interrupted: SQLite writes over it from its first frame on. They do not continue the
- * checksums of the transaction before them.
+ * Frames after the last transaction may be left over from a longer one that an earlier power
+ * failure interrupted: SQLite overwrites it, starting from its first frame. They do not continue
+ * the checksums of the transaction before them.
  *
  * @module
  */
@@ -38,8 +38,8 @@ const FRAME_HEADER_BYTES = 24;
 const MAGIC = 0x377f0682;
 
 /**
- * Size to which the write-ahead log is extended in advance: what it reaches between two checkpoints
- * (after 1000 pages of 4 KiB each, SQLite's default), and a little more.
+ * Size to which the write-ahead log is extended in advance: slightly more than it reaches between
+ * two checkpoints (1000 pages of 4 KiB each, SQLite's default).
  */
 export const RESERVED_BYTES = HEADER_BYTES + 1024 * (FRAME_HEADER_BYTES + 4096);
 const ZEROS = 64 * 1024;
@@ -58,7 +58,7 @@ export function reserveWal(database: string): void {
     while (at < RESERVED_BYTES) at += file.writeSync(zeros);
     file.syncSync();
   } catch {
-    // If this fails, only speed is lost: the content of the log is unchanged.
+    // A failure only costs performance: the content of the log is unchanged.
   }
 }
 
@@ -79,7 +79,7 @@ export function reserveIndex(database: string): void {
   if (fallocate(file, 0, 0n, BigInt(INDEX_BYTES)) === 0) return;
   const code = errno();
   // Report only a lack of space. Other errors are harmless: some file systems cannot allocate in
-  // advance (EOPNOTSUPP), and others need not.
+  // advance (EOPNOTSUPP), and others do not need to.
   if (code === ENOSPC || code === EDQUOT) {
     throw new Error("No space left for the index of the write-ahead log");
   }

@@ -40,11 +40,11 @@ export type DatabaseRequest =
   | { readonly kind: "close" };
 
 /**
- * An answer of the database's Worker. `number` tells which request it answers, because several may
+ * A reply from the database's Worker. `number` identifies the request, because several may
  * be pending.
  */
 export type DatabaseAnswer =
-  /** `epoch` is that of the log's tail; null if there is no such file. */
+  /** `epoch` is the epoch of the log's tail; null if there is no tail file. */
   | { readonly kind: "opened"; readonly content: DatabaseContent; readonly epoch: number | null }
   | { readonly kind: "damaged"; readonly damage: DatabaseDamage }
   | { readonly kind: "committed"; readonly number: number; readonly failure: string | null }
@@ -60,8 +60,8 @@ export type DatabaseAnswer =
   | { readonly kind: "closed" };
 
 /**
- * Returns the buffers of these arrays, each one once, so that they can be transferred to another
- * thread. The sender can no longer use them after that.
+ * Returns the buffers of these arrays, without duplicates, so that they can be transferred to
+ * another thread. The sender can no longer use them after that.
  */
 export function buffersOf(parts: Iterable<{ readonly buffer: ArrayBufferLike }>): ArrayBuffer[] {
   const buffers = new Set<ArrayBuffer>();

@@ -43,7 +43,7 @@ class DeviceDisk implements WorkerDisk {
   compareAndWrite(): DiskFailure | null {
     return {
       failure: "unsupported",
-      detail: "The disk cannot compare and write this many bytes at once",
+      detail: "The disk cannot compare and write this many bytes in one command",
     };
   }
 
@@ -54,7 +54,7 @@ class DeviceDisk implements WorkerDisk {
       return null;
     }
     const detail =
-      `An earlier write of process ${held} on this host is hanging, and may still reach the disk`;
+      `An earlier write by process ${held} on this host is stuck and may still reach the disk`;
     return { failure: "io", detail };
   }
 

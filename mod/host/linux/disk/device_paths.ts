@@ -1,5 +1,5 @@
 /**
- * Finds out from sysfs what a device file is and which paths lead to its disk
+ * Determines from sysfs what a device file is and which paths lead to its disk
  * (Documentation/ABI/stable/sysfs-block, scsi_generic, and dm's `dm/uuid`).
  *
  * @module
@@ -12,7 +12,7 @@ export interface DevicePlace {
   readonly kind: "scsi" | "nvme";
   /** The device file for reading and writing blocks. */
   readonly data: string;
-  /** The device files for commands, at least one. Each is a path (an I_T nexus) of its own. */
+  /** The device files for commands, at least one. Each is a separate path (an I_T nexus). */
   readonly paths: readonly string[];
 }
 
@@ -24,8 +24,8 @@ const SG_MAJOR = 21;
 export const PATHS_MAX = 64;
 
 /**
- * The states in which a path accepts commands: that of a SCSI device (`sdev_states` in
- * drivers/scsi/scsi_sysfs.c), and that of an NVMe controller (drivers/nvme/host/sysfs.c).
+ * The states in which a path accepts commands: one for a SCSI device (`sdev_states` in
+ * drivers/scsi/scsi_sysfs.c), and one for an NVMe controller (drivers/nvme/host/sysfs.c).
  */
 const WORKING: readonly string[] = ["running", "live"];
 

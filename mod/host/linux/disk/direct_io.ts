@@ -1,10 +1,10 @@
 /**
- * Reads and writes a disk past the kernel's page cache. Without O_DIRECT, a reader of a shared disk
- * would see its own cache forever. A file system that does not support O_DIRECT is not on a shared
- * disk, so ordinary reads and writes are used there.
+ * Reads and writes a disk, bypassing the kernel's page cache. Without O_DIRECT, a reader of a
+ * shared disk would see its own cache forever. A file system that does not support O_DIRECT is not
+ * on a shared disk, so ordinary reads and writes are used there.
  *
- * O_DIRECT requires that buffer, offset and length are aligned to the logical block size (open(2));
- * an alignment to 4096 bytes satisfies every device.
+ * O_DIRECT requires the buffer, offset and length to be aligned to the logical block size
+ * (open(2)); an alignment to 4096 bytes satisfies every device.
  *
  * @module
  */

@@ -24,8 +24,8 @@ export function failureOfErrno(code: number, call: string): DiskFailure {
 }
 
 /**
- * True if an errno means that the kernel has no such ioctl for the device. Disks answer EINVAL as
- * well as ENOTTY.
+ * True if an errno means that the kernel has no such ioctl for the device. Disks return either
+ * EINVAL or ENOTTY.
  */
 export function isNoSuchCall(code: number): boolean {
   return code === ENOTTY || code === EINVAL || code === EOPNOTSUPP;

@@ -29,7 +29,7 @@ import {
 import { type CompareAndWrite, isFailure, type WorkerDisk } from "./worker_disk.ts";
 
 /**
- * One open handle to the file that stands in for a disk. Each handle is a nexus of its own, like
+ * One open handle to the file that stands in for a disk. Each handle is a separate nexus, like
  * the session of one initiator with its target. Every method blocks.
  */
 export class LunFile implements WorkerDisk {
@@ -89,7 +89,7 @@ export class LunFile implements WorkerDisk {
   }
 
   /**
-   * Returns at once: no earlier write can be pending, because each process is a nexus of its own
+   * Returns immediately: no earlier write can be pending, because each process is a separate nexus
    * and holds the lock while it writes.
    */
   drain(): DiskFailure | null {

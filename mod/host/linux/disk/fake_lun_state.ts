@@ -33,9 +33,9 @@ export interface Registration {
 /** How real targets deviate from the standard. */
 export interface Habits {
   /**
-   * By how much PRGENERATION rises for each listed registration. 3PAR and Clariion share one
-   * registration between two of their ports: a host with four paths registers four times, and two
-   * registrations are listed.
+   * The amount by which PRGENERATION increases for each listed registration. 3PAR and Clariion
+   * share one registration between two of their ports: a host with four paths registers four times,
+   * and two registrations are listed.
    */
   readonly counts: number;
   /**
@@ -146,7 +146,7 @@ function release(
   if (keyOf(state, nexus) !== ask.key) return NOT_REGISTERED;
   const holds = state.holder === nexus || isAllRegistrants(state.type);
   if (state.holder === null || !holds) return state;
-  if (state.type !== ask.type) return conflict("The reservation is of another type");
+  if (state.type !== ask.type) return conflict("The reservation has a different type");
   return { ...state, holder: null, type: null };
 }
 
@@ -245,8 +245,8 @@ function keyOf(state: LunState, nexus: string): string | null {
 }
 
 /**
- * Ends the reservation if its holder was removed. A reservation that all registrants hold ends only
- * when the last registrant is removed.
+ * Releases the reservation if its holder was removed. A reservation that all registrants hold ends
+ * only when the last registrant is removed.
  */
 function afterRemoval(state: LunState): LunState {
   if (state.holder === null || keyOf(state, state.holder) !== null) return state;
@@ -256,7 +256,7 @@ function afterRemoval(state: LunState): LunState {
     : { ...state, holder: heir.nexus };
 }
 
-/** Raises PRGENERATION, which has 32 bits and wraps. */
+/** Increments PRGENERATION, which has 32 bits and wraps. */
 function bump(state: LunState, by = 1): LunState {
   return { ...state, generation: (state.generation + by) >>> 0 };
 }

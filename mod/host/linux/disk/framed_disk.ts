@@ -162,7 +162,7 @@ function commandFault(command: ReservationCommand): DiskFailure | null {
   if (command.kind !== "register") return null;
   const { initiatorPorts } = command;
   if (initiatorPorts.length > PORTS_MAX) {
-    return { failure: "io", detail: `${initiatorPorts.length} initiator ports are too many` };
+    return { failure: "io", detail: `Too many initiator ports: ${initiatorPorts.length}` };
   }
   const stranger = initiatorPorts.find((name) => !isIscsiName(name));
   if (stranger === undefined) return null;
@@ -189,5 +189,8 @@ function plain(done: (failure: DiskFailure | null) => void): DiskDone {
  */
 export function failureOf(result: DiskResult): DiskFailure {
   if (result.kind === "failed") return { failure: result.failure, detail: result.detail };
-  return { failure: "io", detail: `The disk gave an unexpected answer of kind "${result.kind}"` };
+  return {
+    failure: "io",
+    detail: `The disk returned an unexpected response of type "${result.kind}"`,
+  };
 }

@@ -1,7 +1,7 @@
 /**
- * Finds disk processes that were given up, by this daemon or an earlier one, but still hang in the
- * kernel. Each one exits as soon as the write or command that it waits for is finished. Until then,
- * that write or command may still take effect on the disk.
+ * Finds disk processes that this daemon or an earlier one has abandoned, but that are still stuck
+ * in the kernel. Each one exits as soon as the write or command that it waits for is finished.
+ * Until then, that write or command may still take effect on the disk.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { DISK_WORKER_ARGUMENT } from "./port.ts";
 const KILLED = 1n << 8n;
 
 /**
- * Returns the pid of a process that was given up and has the device `data` open; null if there is
+ * Returns the pid of an abandoned process that has the device `data` open; null if there is
  * none. `parent` is the daemon.
  */
 export function heldProcess(data: string, parent = Deno.ppid): number | null {
@@ -20,7 +20,7 @@ export function heldProcess(data: string, parent = Deno.ppid): number | null {
     const pid = Number(name);
     if (!Number.isInteger(pid) || pid === Deno.pid) continue;
     // Check the command line last. It is read from the memory of the process, and if the process
-    // hangs, on whatever disk, that read may hang as well.
+    // is stuck on any disk, that read may hang as well.
     if (opens(pid, data) && isGivenUp(pid, parent) && isDiskWorker(pid)) return pid;
   }
   return null;
@@ -47,7 +47,7 @@ function isGivenUp(pid: number, parent: number): boolean {
   if (isKilled) return true;
   const starter = Number(fields.get("PPid") ?? NaN);
   if (starter === parent) return false;
-  // The process that started this one reads its answers from a pipe. One that adopted it does not.
+  // The original parent has the worker's output pipe open; a process that adopted it does not.
   const answers = linkOf(`/proc/${pid}/fd/1`);
   return answers === null || !opens(starter, answers);
 }

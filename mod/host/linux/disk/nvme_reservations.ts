@@ -40,9 +40,9 @@ type Register = Extract<ReservationCommand, { kind: "register" }>;
 /** Reservations of one NVMe namespace. Every method blocks. */
 export class NvmeWay implements ReservationWay {
   readonly #files: readonly NvmeTarget[];
-  /** The path over which the last answer came. It is used first. */
+  /** The path that returned the last response. It is tried first. */
   #working: NvmeTarget | null = null;
-  /** Whether registrations can outlast a power loss; null until the namespace was asked. */
+  /** Whether registrations can survive a power loss; null until the namespace has been queried. */
   #persists: boolean | null = null;
 
   constructor(files: readonly NvmeTarget[]) {
@@ -149,7 +149,7 @@ export class NvmeWay implements ReservationWay {
     const bytes = this.#ask(reservationReport());
     if (isFailure(bytes)) return bytes;
     return decodeReport(bytes) ??
-      { failure: "io", detail: "Reservation Report: malformed answer" };
+      { failure: "io", detail: "Reservation Report: malformed response" };
   }
 
   #do(command: NvmeCommand): DiskFailure | null {
@@ -167,7 +167,7 @@ export class NvmeWay implements ReservationWay {
         failure = isNoSuchCall(sent.errno)
           ? { failure: "unsupported", detail: `"${file.path}" does not accept NVMe commands` }
           : failureOfErrno(sent.errno, `${command.name} on "${file.path}"`);
-        // The kernel did not send the command, or its answer was lost. Repeat it over the next
+        // The kernel did not send the command, or its answer was lost. Retry it on the next
         // path, unless it may have changed something.
         if (command.transfer.way === "out") return failure;
         continue;

@@ -31,8 +31,8 @@ export const DISK_WORKER_ARGUMENT = "disk-worker";
 
 /**
  * Maximum number of processes of one disk that may be stuck in the kernel after they were told to
- * exit: not even SIGKILL ends a process that is waiting for a write. While there are this many, the
- * next process starts only when one of them is gone.
+ * exit: not even SIGKILL terminates a process that is waiting for a write. While there are this
+ * many, the next process starts only when one of them is gone.
  */
 export const STUCK_MAX = 3;
 
@@ -41,7 +41,7 @@ export interface DiskProcessOptions {
   /** How to start this same program: `[deno, "run", flags…, "main.ts"]`, or `[executable]`. */
   readonly selfCommand: readonly string[];
   /**
-   * The directory in which disk processes store the highest revision that they have seen of each
+   * The directory in which disk processes store the highest revision that they have seen for each
    * witness folder.
    */
   readonly memory?: string;
@@ -91,8 +91,8 @@ export class DiskProcessPort implements DiskPort {
   }
 
   /**
-   * Stops every disk process; resolves when all are gone, which may be never if one hangs in the
-   * kernel.
+   * Stops every disk process; resolves when all are gone, which may never happen if one hangs in
+   * the kernel.
    */
   async close(): Promise<void> {
     this.#closed = true;

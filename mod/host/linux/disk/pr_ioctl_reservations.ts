@@ -1,7 +1,7 @@
 /**
  * Reservations through the block layer (linux/pr.h), for disks that accept no SCSI commands from
- * pentad. Reading reservations needs Linux 6.19; on an older kernel it fails with a message that
- * says so.
+ * pentad. Reading reservations needs Linux 6.19; on an older kernel it fails with a message to that
+ * effect.
  *
  * @module
  */
@@ -68,7 +68,7 @@ export class PrWay implements ReservationWay {
       const held = this.#file.prReadReservation();
       if ("end" in held) return readFailure(held);
       if (keys.total > REGISTRATIONS_MAX) {
-        return { failure: "io", detail: `${keys.total} registrations are too many` };
+        return { failure: "io", detail: `Too many registrations: ${keys.total}` };
       }
       if (keys.generation !== held.generation) continue;
       const type = scsiType(held.type);
@@ -124,7 +124,7 @@ function failureOf(end: PrEnd, call: string): DiskFailure | null {
 
 function readFailure(end: PrEnd): DiskFailure {
   if (end.end === "errno" && isNoSuchCall(end.errno)) {
-    const detail = "Reading the reservations of this disk needs Linux 6.19 or newer";
+    const detail = "Reading the reservations of this disk requires Linux 6.19 or newer";
     return { failure: "unsupported", detail };
   }
   return failureOf(end, "IOC_PR_READ") ?? { failure: "io", detail: "No answer" };

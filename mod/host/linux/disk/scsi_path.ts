@@ -41,14 +41,14 @@ import { isFailure } from "./worker_disk.ts";
 
 /**
  * Timeout of one command, the same as in the kernel's own disk driver. With a shorter one, the
- * kernel would reset the unit, which every other nexus would notice. Callers have deadlines of
- * their own.
+ * kernel would reset the unit, which every other nexus would notice. Callers have their own
+ * deadlines.
  */
 const COMMAND_MS = 30_000;
-/** Allocation length with which reservations are first read. It has room for 511 keys. */
+/** Initial allocation length for reading reservations. It has room for 511 keys. */
 const ALLOCATION_FIRST = 4096;
 /**
- * Allocation length with which a page of vital product data is first read. It fits into one byte,
+ * Initial allocation length for reading a page of vital product data. It fits into one byte,
  * because old targets evaluate only one byte of the length.
  */
 const PAGE_FIRST = 252;
@@ -68,8 +68,8 @@ export interface Snapshot {
 }
 
 /**
- * How far a path leads. `unit`: to the disk. `target`: the target answers, but only that the disk
- * must be reached over another path. `nowhere`: there is no answer.
+ * What a path reaches. `unit`: the disk. `target`: only the target, which reports that the disk
+ * must be accessed over another path. `nowhere`: nothing responds.
  */
 export type Reach = "unit" | "target" | "nowhere";
 
@@ -123,7 +123,7 @@ export class ScsiPath {
   }
 
   /**
-   * Sends a command, and repeats it while that is necessary to learn its outcome; see
+   * Sends a command, and retries it as needed to learn its outcome; see
    * `scsi/execute.ts`.
    */
   run(command: ScsiCommand, options: { readonly registers?: boolean } = {}): Outcome {
@@ -159,7 +159,7 @@ export class ScsiPath {
     this.#ejected = false;
   }
 
-  /** Returns how far this path leads. Clears pending unit attentions. */
+  /** Returns what this path reaches. Clears pending unit attentions. */
   reach(): Reach {
     const outcome = this.run(testUnitReady());
     if (outcome.end === "lost") return "nowhere";
@@ -168,8 +168,8 @@ export class ScsiPath {
 
   /**
    * Sends REGISTER, or REGISTER AND IGNORE EXISTING KEY. If the Linux target (LIO) cannot store its
-   * list of registrations, it carries out the command and still reports a failure. Then replacing
-   * the key by itself shows whether it is registered.
+   * list of registrations, it carries out the command and still reports a failure. In that case,
+   * replacing the key with the same key shows whether it is registered.
    */
   register(ask: PrOut): Outcome {
     const key = ask.actionKey ?? NO_KEY;
@@ -184,7 +184,9 @@ export class ScsiPath {
     return { end: "good", data: new Uint8Array(0) };
   }
 
-  /** How many times a key was registered over this path. Each time raises PRGENERATION by one. */
+  /**
+   * How many times a key was registered over this path. Each registration increments PRGENERATION.
+   */
   get registrations(): number {
     return this.#registrations;
   }
@@ -201,8 +203,8 @@ export class ScsiPath {
   ask(action: PrInAction): Uint8Array | DiskFailure {
     const build = (length: number) => persistentReserveIn(action, length);
     if (action !== "capabilities") {
-      // The Linux target (LIO) omits registrations that do not fit into the answer, and does not
-      // say so. So the answer must leave room for one more.
+      // The Linux target (LIO) silently omits registrations that do not fit into the response, so
+      // the response must leave room for one more.
       const spare = action === "fullStatus" ? DESCRIPTOR_BYTES_MAX : 0;
       return this.#whole(build, { first: ALLOCATION_FIRST, spare, needed: bytesNeeded });
     }
@@ -218,8 +220,8 @@ export class ScsiPath {
   }
 
   /**
-   * Repeats a command with a longer allocation while the answer does not fit, or leaves fewer than
-   * `spare` bytes unused.
+   * Retries a command with a larger allocation length while the response does not fit, or leaves
+   * fewer than `spare` bytes unused.
    */
   #whole(
     build: (length: number) => ScsiCommand,
@@ -239,7 +241,10 @@ export class ScsiPath {
       const whole = bytes <= outcome.data.length;
       if (whole && (last || bytes + spare <= length)) return outcome.data.subarray(0, bytes);
       if (last) {
-        return { failure: "io", detail: `${command.name}: the answer is too long: ${bytes} bytes` };
+        return {
+          failure: "io",
+          detail: `${command.name}: the response is too long: ${bytes} bytes`,
+        };
       }
       length = Math.min(LENGTH_MAX, Math.max(2 * length, bytes + spare));
     }
@@ -278,7 +283,7 @@ export class ScsiPath {
 
 /** The failure for an answer that violates the standard. */
 export function damaged(name: string, bytes: Uint8Array): DiskFailure {
-  return { failure: "io", detail: `${name}: malformed answer ${toHex(bytes.subarray(0, 64))}` };
+  return { failure: "io", detail: `${name}: malformed response ${toHex(bytes.subarray(0, 64))}` };
 }
 
 function pause(ms: number): void {

@@ -8,9 +8,9 @@
  * PREEMPT would be told that its victim is gone. Only after a conflict, which proves that the
  * command was not executed, is the next path tried.
  *
- * A path that works again is registered the next time that the registrations are read. Some arrays
- * (3PAR, Clariion) have pairs of ports, of which one takes over from the other, with only one
- * registration for both: registering over one port replaces the registration over the other.
+ * A path that has recovered is registered the next time the registrations are read. Some arrays
+ * (3PAR, Clariion) have failover pairs of ports that share a single registration: registering over
+ * one port replaces the registration over the other.
  *
  * A node that was preempted must not register again without noticing. So after any path has
  * reported a preemption, REGISTER is refused as a conflict until the registrations have been read.
@@ -47,7 +47,7 @@ type Register = Extract<ReservationCommand, { kind: "register" }>;
 type Flags = Pick<PrOut, "persist" | "allTargetPorts" | "initiatorPorts">;
 
 /**
- * Maximum number of attempts to register a path that works again: other nodes may register or
+ * Maximum number of attempts to register a path that has recovered: other nodes may register or
  * preempt at the same time.
  */
 const JOINS_MAX = 4;
@@ -71,8 +71,8 @@ export class ScsiWay implements ReservationWay {
   /** The options with which our key was registered. */
   #flags: Flags = {};
   /**
-   * Whether the target aborts the victim's commands at a PREEMPT AND ABORT; null until the target
-   * has been asked.
+   * Whether the target aborts the victim's commands on PREEMPT AND ABORT; null until the target has
+   * been queried.
    */
   #honest: boolean | null = null;
 
@@ -151,10 +151,10 @@ export class ScsiWay implements ReservationWay {
   }
 
   /**
-   * Sends a COMPARE AND WRITE with the same random block as expected and as new data: it changes
-   * nothing, whatever is on the disk, but the target treats it as a write. A target without this
-   * command gets a WRITE of no blocks. It may accept that without checking the reservation, as LIO
-   * does, but a conflict is conclusive.
+   * Sends a COMPARE AND WRITE that uses the same random block as the expected and the new data: it
+   * changes nothing, whatever is on the disk, but the target treats it as a write. A target without
+   * this command gets a WRITE of no blocks. It may accept that without checking the reservation, as
+   * LIO does, but a conflict is conclusive.
    */
   tryWrite(): DiskFailure | null {
     const path = this.#answering();
@@ -184,7 +184,7 @@ export class ScsiWay implements ReservationWay {
 
   /**
    * Clears pending unit attentions on every path, then reads the registrations. If we are
-   * registered, paths that work again are registered, too, because writes over them would be
+   * registered, paths that have recovered are registered, too, because writes over them would be
    * refused.
    */
   #look(): { readonly path: ScsiPath; readonly snapshot: Snapshot } | DiskFailure {
@@ -260,8 +260,8 @@ export class ScsiWay implements ReservationWay {
     for (const path of this.#paths) {
       const ask = { action: "register", actionKey: key, ...this.#flags } as const;
       let outcome = path.register({ ...ask, key: old });
-      // Two paths may share one registration, whose key was then already replaced over the previous
-      // path.
+      // Two paths may share one registration. In that case, its key was already replaced over the
+      // previous path.
       const shares = outcome.end === "conflict" && done > 0 && key !== old && key !== NO_KEY;
       if (shares) outcome = path.register({ ...ask, key });
       if (outcome.end === "good") done += 1;
@@ -286,9 +286,9 @@ export class ScsiWay implements ReservationWay {
 
   /**
    * Registers `key` over paths that have no key of ours, while other paths have it. If another node
-   * preempted us meanwhile, this would register us again without our noticing. So PRGENERATION must
-   * have risen only by our own commands. Otherwise the new registrations are removed, and the next
-   * read shows whether we were preempted.
+   * preempted us in the meantime, this would register us again without our noticing. So
+   * PRGENERATION must have been incremented only by our own commands. Otherwise the new
+   * registrations are removed, and the next read shows whether we were preempted.
    */
   #join(
     bare: readonly ScsiPath[],
@@ -317,8 +317,8 @@ export class ScsiWay implements ReservationWay {
   }
 
   /**
-   * Returns a failure if the target aborts no commands at a PREEMPT AND ABORT, or does not say
-   * whether it does. Once it has answered, it is not asked again, because this never changes.
+   * Returns a failure if the target does not abort commands on PREEMPT AND ABORT, or does not
+   * report whether it does. The result is cached, because it never changes.
    */
   #whyNoAbort(): DiskFailure | null {
     if (this.#honest === null) {
@@ -429,7 +429,7 @@ function flagsOf(ask: Register, path: ScsiPath): Flags | DiskFailure {
     return lacks("registrations for other initiator ports (SIP_C)");
   }
   if (ask.persist === true && can?.persist !== true) {
-    return lacks("registrations that outlast a loss of power (PTPL_C)");
+    return lacks("registrations that persist through power loss (PTPL_C)");
   }
   const ports: Uint8Array[] = [];
   for (const name of ask.initiatorPorts) {

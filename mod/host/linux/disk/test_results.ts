@@ -1,6 +1,6 @@
 /**
- * Stores the newest result of each test of each disk in the state directory, in a small file of its
- * own that is replaced as a whole. Two programs write there (the daemon and `pentad storage
+ * Stores the newest result of each test of each disk in the state directory, in a separate small
+ * file that is replaced atomically. Two programs write there (the daemon and `pentad storage
  * check`), and neither reads before it writes. A file that cannot be parsed is only reported.
  *
  * @module
@@ -32,8 +32,8 @@ export interface KeptTests {
 }
 
 /**
- * Stores a result in place of the last one of the same test and disk. It is durable when the
- * promise resolves.
+ * Stores a result in place of the previous result for the same test and disk. It is durable when
+ * the promise resolves.
  */
 export async function keepDiskTest(state: string, test: KeptTest): Promise<void> {
   // Fail if the state directory does not exist, because the result would never be read.
@@ -102,8 +102,8 @@ async function prune(folder: string): Promise<void> {
   }
   const old = files.filter(({ name }) => NAME.test(name)).sort((a, b) => b.at - a.at)
     .slice(TESTS_MAX);
-  // Also remove files that a crash left half-written. Their age shows that, because a program that
-  // is writing one right now finishes within moments.
+  // Also remove files that a crash left half-written. They are recognised by their age, because a
+  // write in progress finishes within moments.
   const stale = files.filter(({ name, at }) => /\.new$/.test(name) && at < Date.now() - HALF_MS);
   for (const { name } of [...old, ...stale]) {
     await Deno.remove(`${folder}/${name}`).catch(() => {});

@@ -1,6 +1,6 @@
 /**
  * The protocol between the daemon and its disk processes over a pipe: each frame is a length and
- * one encoded value. A frame that is too long, or that does not decode, ends the connection.
+ * one encoded value. A frame that is too long, or that does not decode, closes the connection.
  *
  * @module
  */
@@ -154,7 +154,7 @@ export const DISK_ANSWER = struct({
 
 /** A decoded request to a disk process. */
 export type DiskRequest = Infer<typeof DISK_ASK>;
-/** A decoded answer of a disk process. */
+/** A decoded reply from a disk process. */
 export type DiskAnswer = Infer<typeof DISK_ANSWER>;
 
 /** Encodes a value as a frame. */

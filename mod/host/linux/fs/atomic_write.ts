@@ -21,7 +21,7 @@ export function bytesDurable(path: string, bytes: Uint8Array<ArrayBuffer>): void
 
 /**
  * Throws if this many bytes cannot be written to the file system of a directory, because it is
- * full, read-only or broken. The bytes are really written, because statfs(2) also counts blocks
+ * full, read-only or broken. The bytes are actually written, because statfs(2) also counts blocks
  * that ext4 never allocates.
  */
 export function mustHold(folder: string, bytes: number): void {
@@ -37,7 +37,10 @@ export function mustHold(folder: string, bytes: number): void {
   }
 }
 
-/** Opens the file for the test; the error names the inodes if only they are missing. */
+/**
+ * Opens the file for the test; the error mentions inodes if they are the only thing that has run
+ * out.
+ */
 function openRoom(path: string, folder: string): Deno.FsFile {
   try {
     return Deno.openSync(path, { create: true, truncate: true, write: true, mode: 0o600 });

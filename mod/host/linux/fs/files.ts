@@ -1,11 +1,11 @@
 /**
- * Reads what is at a path. If nothing is there, most of the functions return null; every other
- * failure throws.
+ * Reads files, links and their metadata. If the path does not exist, most of the functions return
+ * null; every other failure throws.
  *
  * @module
  */
 
-/** Errors (errno(3)) which mean that nothing is at a path. */
+/** Errors (errno(3)) that mean that a path does not exist. */
 const NOWHERE: readonly unknown[] = ["ENOENT", "ENOTDIR", "ENAMETOOLONG"];
 
 /** Returns the content of a file; null if there is none. */
@@ -34,7 +34,7 @@ export function smallText(path: string, bytesMax = SMALL_BYTES_MAX): string {
   return new TextDecoder().decode(buffer.subarray(0, length));
 }
 
-/** Throws unless the path, or what a link there leads to, is a regular file. */
+/** Throws unless the path, or its target if it is a link, is a regular file. */
 export function mustBeFile(path: string): void {
   if (!Deno.statSync(path).isFile) throw new Error(`"${path}" is not a regular file`);
 }
@@ -46,17 +46,17 @@ export function folderOf(path: string): string {
   return path.includes("/") ? path.slice(0, path.lastIndexOf("/")) || "/" : ".";
 }
 
-/** Returns what stat(2) reports, which follows links; null if nothing is there. */
+/** Returns the result of stat(2), which follows links; null if nothing is there. */
 export function infoAt(path: string): Deno.FileInfo | null {
   return orNull(() => Deno.statSync(path));
 }
 
-/** Returns where a link leads, "" for anything else that exists, and null if nothing is there. */
+/** Returns the target of a link, "" for anything else that exists, and null if nothing is there. */
 export function linkAt(path: string): string | null {
   return orNull(() => Deno.lstatSync(path).isSymlink ? Deno.readLinkSync(path) : "");
 }
 
-/** True if a file, directory or link has this name, even a link that leads nowhere. */
+/** True if a file, directory or link has this name, even a dangling link. */
 export function isThere(path: string): boolean {
   return linkAt(path) !== null;
 }

@@ -5,15 +5,15 @@ import { LOW_SPACE_BYTES } from "../../../base/cluster/vitals.ts";
 import { mustHold } from "./atomic_write.ts";
 
 /**
- * A node that ended because the disk was full restarts only with this much free space; with less it
- * would soon end again.
+ * A node that stopped because the disk was full restarts only with this much free space; with less
+ * it would soon stop again.
  */
 const ENOUGH_BYTES = 16 * 1024 * 1024;
 /** Number of bytes that are written to test whether the free space can really be used. */
 const TRIED_BYTES = 1024 * 1024;
 /**
- * After an event about low space, the next one follows only once the free space has exceeded this
- * value, so that small changes cause no new events.
+ * After a low-space event, the next event is reported only once the free space has exceeded this
+ * value, so that small fluctuations do not cause new events.
  */
 const ENDS_BYTES = 1.5 * LOW_SPACE_BYTES;
 /** How long the result of one measurement is used. */
@@ -61,7 +61,7 @@ export class FreeSpace {
     this.#tell = tell;
   }
 
-  /** True while the free space is so low that people should be warned. */
+  /** True while the free space is so low that administrators should be warned. */
   get isLow(): boolean {
     const free = this.freeBytes;
     return free !== null && free < LOW_SPACE_BYTES;

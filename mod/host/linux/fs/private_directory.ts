@@ -36,7 +36,7 @@ const STICKY = 0o1000;
  * Returns why another user could replace a file that this user writes in a directory, as a clause;
  * null if no other user could. A user who owns a directory above the file, or may write in one, can
  * replace everything below: two calls with the same path may then reach different files. `sudoer`
- * is the user who ran sudo, and who could do anything else as this user, too.
+ * is the user who ran sudo, and is trusted because they could act as this user anyway.
  */
 export function exchangeFault(directory: string, sudoer: Account | null = null): string | null {
   const users = [0, Deno.uid(), sudoer?.uid];

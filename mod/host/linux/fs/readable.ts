@@ -1,5 +1,5 @@
 /**
- * Reads files in which the host or its kernel describes itself, such as those in `/proc` and
+ * Reads files that describe the host or its kernel, such as those in `/proc` and
  * `/sys`. A file that cannot be read, for whatever reason, counts as missing.
  *
  * @module

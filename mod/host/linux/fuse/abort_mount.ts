@@ -2,8 +2,8 @@
  * Aborts the mount of a killed daemon that cannot exit. That happens if one of the daemon's threads
  * was telling the kernel that a name has changed (`NOTIFY_INVAL_ENTRY`): the thread waits for the
  * lock of a directory, and the program that holds this lock waits for the daemon. The thread keeps
- * /dev/fuse open, so the kernel does not abort the connection by itself, and the state directory
- * stays locked. So the keeper, which outlives the daemon, has to abort the connection.
+ * /dev/fuse open, so the kernel does not abort the connection automatically, and the state
+ * directory stays locked. So the keeper, which outlives the daemon, has to abort the connection.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { mountAt, readMounts } from "./mountinfo.ts";
 import { isUndead, type ProcessName } from "../process/proc.ts";
 
 /**
- * Contains a directory for each FUSE connection. Writing to the file `abort` in it aborts the
+ * Contains a directory for each FUSE connection. Writing to the `abort` file in it aborts the
  * connection without unmounting the file system (Documentation/filesystems/fuse in the kernel's
  * source).
  */
@@ -32,7 +32,7 @@ export interface DaemonMount {
  */
 export async function endStuckMount({ daemon, target }: DaemonMount): Promise<boolean> {
   if (await isUndead(daemon) !== true) return false;
-  // The settings may name the mount point through a symbolic link or with a final slash.
+  // The settings may name the mount point through a symbolic link or with a trailing slash.
   const path = await mountPathOf(target).catch(() => target);
   const mount = mountAt(readMounts(), path);
   if (mount?.type !== TYPE) return false;
@@ -40,7 +40,7 @@ export async function endStuckMount({ daemon, target }: DaemonMount): Promise<bo
   try {
     Deno.writeTextFileSync(`${CONNECTIONS}/${connection}/abort`, "1", { create: false });
   } catch {
-    // Not every host has the file `abort`. A forced unmount aborts the connection, too, and removes
+    // Not every host has the `abort` file. A forced unmount aborts the connection, too, and removes
     // an unused mount.
     await unmount(path, MNT_FORCE | UMOUNT_NOFOLLOW);
   }

@@ -16,7 +16,7 @@ export function treeGroup(path = "/etc/group"): number {
 }
 
 /**
- * Returns the id of a group, given by its name or number; null if this host has no group of that
+ * Returns the id of a group, given its name or number; null if this host has no group of that
  * name.
  */
 export function groupId(name: string, path = "/etc/group"): number | null {

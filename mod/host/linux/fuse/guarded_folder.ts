@@ -3,7 +3,7 @@
  * can be created in it while nothing is mounted there. It becomes an ordinary directory again once
  * the tree is mounted elsewhere, the node has left its cluster, or pentad is uninstalled. The
  * record is on the disk before the directory changes, so no crash can leave an immutable directory
- * that pentad does not know of.
+ * that pentad has no record of.
  *
  * @module
  */
@@ -46,8 +46,8 @@ export async function freeMountPoint(state: string): Promise<boolean> {
   try {
     Deno.removeSync(`${state}/${FILE}`);
   } catch {
-    // If the record cannot be removed, for example from a read-only disk, the directory is made
-    // ordinary once more later, which is harmless.
+    // If the record cannot be removed, for example from a read-only disk, the immutable attribute
+    // is cleared again later, which is harmless.
   }
   return true;
 }

@@ -1,6 +1,6 @@
 /**
- * Prepares a mount point: checks whether something is mounted there, whether that is a mount of
- * pentad, and whether it may be taken over.
+ * Prepares a mount point: checks whether something is mounted there, whether it is a pentad mount,
+ * and whether it may be taken over.
  *
  * A foreign mount is never accessed, not even with stat(2), which would hang if its server does not
  * answer. Every access to a path runs on another thread, with a time limit. If the access hangs,
@@ -41,7 +41,7 @@ export async function prepareTarget(
     if (occupied !== null) return occupied;
     const isFilled = await bounded(makeFolder(path), path);
     // If the directory contains files, it must not be immutable, because their owner has to move
-    // them away.
+    // them elsewhere.
     if (guardFolder) await bounded(setImmutable(path, !isFilled), path);
     return isFilled && !allowNonEmpty
       ? failure("occupied", `"${path}" is not empty, and its files would be hidden`)
@@ -56,9 +56,9 @@ export async function prepareTarget(
 }
 
 /**
- * Makes the immutable directory at a former mount point an ordinary one again, and removes a dead
- * mount of pentad from it. Returns false if that must be tried again later, because something else
- * is mounted there or the file system hangs; true also if the directory is gone.
+ * Makes the immutable directory at a former mount point an ordinary one again, and removes any dead
+ * pentad mount from it. Returns false if that must be tried again later, because something else is
+ * mounted there or the file system hangs; true also if the directory is gone.
  */
 export async function freeFolder(target: string): Promise<boolean> {
   try {
@@ -120,7 +120,7 @@ function join(parent: string, name: string): string {
 }
 
 /**
- * Removes dead mounts of pentad. Returns null once nothing is mounted at `path`, or why that is
+ * Removes dead pentad mounts. Returns null once nothing is mounted at `path`, or why that is
  * impossible.
  */
 async function takeOver(path: string): Promise<FuseFailure | null> {
@@ -132,7 +132,7 @@ async function takeOver(path: string): Promise<FuseFailure | null> {
     if (state === "silent") {
       return failure(
         "hung",
-        `another instance of pentad has mounted "${path}", and does not answer`,
+        `another instance of pentad has mounted "${path}" and is not responding`,
       );
     }
     if (state === "living") {
@@ -148,14 +148,13 @@ async function takeOver(path: string): Promise<FuseFailure | null> {
 
 function describeForeign({ target, type, source }: Mount): string {
   const what = `"${target}" has a file system of type "${type}" from "${source}" mounted on it`;
-  // Recognise pmxcfs by its mount point, because it has neither a file system type nor a source of
-  // its own.
+  // Recognise pmxcfs by its mount point, because it has no distinctive file system type or source.
   const pmxcfs = type === "fuse" && source === "/dev/fuse" && target === "/etc/pve";
   return pmxcfs ? `${what}: pmxcfs of Proxmox VE; stop pve-cluster first` : what;
 }
 
 /**
- * Returns whether a server answers at a mount of pentad. statfs(2) always reaches the server, while
+ * Returns whether the server of a pentad mount responds. statfs(2) always reaches the server, while
  * the kernel may answer stat(2) from its cache long after the server died.
  */
 async function stateOf(path: string): Promise<"living" | "dead" | "silent"> {
@@ -189,7 +188,7 @@ async function makeFolder(path: string): Promise<boolean> {
 async function bounded<T>(call: Promise<T>, path: string): Promise<T> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {
-    const detail = `"${path}" does not answer: the file system there hangs`;
+    const detail = `"${path}" is not responding: its file system is hung`;
     timer = setTimeout(() => reject(new TargetError(failure("hung", detail))), CALL_MS);
   });
   try {

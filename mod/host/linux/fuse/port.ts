@@ -102,7 +102,7 @@ function mountFailure(target: string, code: number): FuseFailure {
     };
   }
   if (code === ENODEV) {
-    return { failure: "absent", detail: "This kernel has no FUSE file system" };
+    return { failure: "absent", detail: "This kernel does not support FUSE" };
   }
   return { failure: "io", detail: `Cannot mount on "${target}": ${errnoText(code)}` };
 }

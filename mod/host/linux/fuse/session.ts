@@ -4,7 +4,7 @@
  * Another thread waits for requests (poll(2)), so that timers, sockets and the watchdog keep
  * working. This thread reads them, because switching threads costs more than most requests. After
  * each request, the device is read for a moment longer, because a program's open, read and close
- * follow each other at once. However many requests are waiting, this thread handles them only for a
+ * come in quick succession. However many requests are waiting, this thread handles them only for a
  * limited time before the event loop continues: heartbeats come first.
  *
  * @module
@@ -33,10 +33,10 @@ export const TURN_MS = 2;
  * each of them, which occupies one of about 30 threads.
  */
 export const NOTICES_AT_ONCE_MAX = 4;
-/** Maximum number of notifications that wait to be written; more are dropped. */
+/** Maximum number of notifications waiting to be written; more are dropped. */
 export const NOTICES_MAX = 65_536;
 /**
- * Number of consecutive errors of read(2) that end the session. A single error may be false,
+ * Number of consecutive errors of read(2) that end the session. A single error may be spurious,
  * because other calls change errno, too.
  */
 const READ_ERRORS_MAX = 3;
@@ -65,10 +65,10 @@ export class LinuxFuseSession implements FuseSession {
   readonly #mount: Mount;
   readonly #handlers: FuseHandlers;
   readonly #now: () => number;
-  /** Notifications to the kernel that still wait to be written. */
+  /** Notifications to the kernel that are waiting to be written. */
   #notices: Uint8Array[] = [];
   readonly #writing = new Set<Promise<void>>();
-  /** Why the session ends; null while it runs. */
+  /** Why the session is ending; null while it runs. */
   #end: string | null = null;
   #ending: Promise<void> | null = null;
   #closed = false;

@@ -1,6 +1,6 @@
 /**
  * The daemon's client of the keeper (keeper_main.ts), which kills the node's resources when the
- * lease ends. It connects to the running keeper or starts a new one, repeats the node's whole state
+ * lease ends. It connects to the running keeper or starts a new one, resends the node's whole state
  * on each new connection, and notices when the keeper is lost.
  *
  * @module
@@ -23,7 +23,7 @@ import { nodeToken, runPaths } from "../process/run_directory.ts";
 /** How long the keeper may take to answer a request, except for `kill-all`. */
 const ANSWER_MS: Millis = 3000;
 /**
- * From this number of unanswered requests on, the client watches the keeper: if no answer arrives
+ * Once this many requests are unanswered, the client monitors the keeper: if no answer arrives
  * within ANSWER_MS, the keeper counts as hung, and is killed and replaced. The number alone does
  * not show that the keeper hangs, because a new connection starts with a request for each resource.
  */
@@ -84,7 +84,8 @@ export class Keeper {
   }
 
   /**
-   * Registers a function that is called when the keeper is lost. A new keeper is started at once.
+   * Registers a function that is called when the keeper is lost. A new keeper is started
+   * immediately.
    */
   onLost(listener: (why: string) => void): void {
     this.#losses.push(listener);
@@ -92,7 +93,8 @@ export class Keeper {
 
   /**
    * Resolves when a keeper is connected, or with null when none can be reached or started. `fresh`
-   * is true if the keeper has never received a lease, so no keeper has watched what runs here.
+   * is true if the keeper has never received a lease, so the resources on this host have not been
+   * supervised.
    */
   async connect(): Promise<{ readonly fresh: boolean } | null> {
     if (this.#link === null && !this.#closed) {
@@ -104,8 +106,8 @@ export class Keeper {
 
   /**
    * Sends a request; resolves with null for `ok`, else with the reason. A request that contains its
-   * own sending time is passed as a function, because the keeper may have to be started first,
-   * which takes seconds on a busy host.
+   * own send time is passed as a function, because the keeper may have to be started first, which
+   * takes seconds on a busy host.
    */
   async ask(
     ask: KeeperRequest | (() => KeeperRequest),
@@ -121,13 +123,13 @@ export class Keeper {
 
   /**
    * Sends a message without waiting for the answer. While no keeper is connected, the message is
-   * dropped, because the functions of {@link onConnect} will repeat it.
+   * dropped, because the functions of {@link onConnect} will resend it.
    */
   tell(ask: KeeperRequest): void {
     this.#link?.ask(ask, ANSWER_MS);
   }
 
-  /** Closes the connection. The keeper stays as long as it has something to watch. */
+  /** Closes the connection. The keeper keeps running as long as it has something to watch. */
   close(): void {
     this.#closed = true;
     this.#link?.close();
@@ -158,7 +160,7 @@ export class Keeper {
     const words = "ok" in answer ? /^(\d+) (\d+) (told|fresh)$/.exec(answer.ok) : null;
     if (words === null || this.#closed) {
       link.close();
-      // A keeper that does not even answer `hello` hangs and would protect nothing.
+      // A keeper that does not even answer `hello` is hung and would protect nothing.
       if ("no" in answer && answer.no === HUNG) this.#killHung();
       return false;
     }
@@ -247,7 +249,7 @@ class Link {
   }
 
   ask(ask: KeeperRequest, limitMs: Millis): Promise<Answer> {
-    if (this.#ended) return Promise.resolve({ no: "the keeper is lost" });
+    if (this.#ended) return Promise.resolve({ no: "the connection to the keeper was lost" });
     if (this.#pending.size >= UNANSWERED_MAX) this.#patience ??= this.#loseLater();
     const tag = ++this.#tag;
     const line = this.#encoder.encode(`${tag} ${printAsk(ask)}\n`);
@@ -297,7 +299,7 @@ class Link {
   }
 
   /**
-   * Starts the timer after which the keeper is given up unless it answers. If this process itself
+   * Starts the timer that declares the keeper lost unless it responds. If this process itself
    * was delayed, answers may be waiting unread, so they are read first.
    */
   #loseLater(): ReturnType<typeof setTimeout> {

@@ -4,7 +4,7 @@
  *
  * Each message carries the time at which it was sent. A message sent before the deadline counts
  * even if it is read late. One sent after the deadline does not undo the expiry, however soon it is
- * read: while daemon and keeper were both suspended, other nodes may have taken over.
+ * read: while the daemon and the keeper were both suspended, other nodes may have taken over.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { after, earliest, EPOCH, type Instant, type Millis, NEVER } from "../../
 import type { ProcessName } from "../process/proc.ts";
 
 /**
- * Pause after the first attempt to kill everything that failed, for example because a process could
+ * Pause after the first failed attempt to kill everything, for example because a process could
  * not be killed or a cleanup command failed.
  */
 const PAUSE_MS_MIN: Millis = 50;
@@ -62,7 +62,7 @@ export class KeeperDuty {
     return this.#lease !== null;
   }
 
-  /** Requests that everything is killed immediately. */
+  /** Requests that everything be killed immediately. */
   want(): void {
     this.#wanted++;
   }
@@ -76,14 +76,14 @@ export class KeeperDuty {
     if (!this.held(now) && !this.#lapses(now)) this.want();
   }
 
-  /** Records that a kill has ended everything. `seen`: what {@link begin} returned for it. */
+  /** Records that a kill has left nothing behind. `seen`: what {@link begin} returned for it. */
   killed(seen: number): void {
     this.#killed = Math.max(this.#killed, seen);
     this.#pauseMs = 0;
     this.#againAt = EPOCH;
   }
 
-  /** Records that a kill that ended at `now` has left something behind. */
+  /** Records that a kill that finished at `now` has left something behind. */
   failed(now: Instant): void {
     this.#pauseMs = Math.min(Math.max(PAUSE_MS_MIN, 2 * this.#pauseMs), PAUSE_MS_MAX);
     this.#againAt = after(now, this.#pauseMs);

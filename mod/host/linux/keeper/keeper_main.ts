@@ -53,7 +53,7 @@ const ENCODER = new TextEncoder();
 export async function keeperMain(args: readonly string[]): Promise<number> {
   const [folder] = args[0] === KEEPER_ARGUMENT ? args.slice(1) : args;
   if (folder === undefined) return 64;
-  // Ignore signals, because one sent to the daemon's process group must not end the keeper.
+  // Ignore signals, because one sent to the daemon's process group must not terminate the keeper.
   for (const name of ["SIGTERM", "SIGINT", "SIGHUP"] as const) Deno.addSignalListener(name, ignore);
   goFirst();
   try {
@@ -106,7 +106,10 @@ function listenAlone(folder: string, self: string): Deno.Listener<Deno.UnixConn>
 
 function ignore(): void {}
 
-/** Carries out the daemon's requests, and kills resources and daemon when that is due. */
+/**
+ * Carries out the daemon's requests, and kills the resources and the daemon when their deadlines
+ * expire.
+ */
 class Keeper {
   readonly #duty = new KeeperDuty();
   readonly #hunt: ProcessHunt;
@@ -126,7 +129,7 @@ class Keeper {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #looked = false;
   /**
-   * What could not be killed or cleaned up and is already in the log. Emptied when a kill leaves
+   * Kill and cleanup failures that have already been logged. Cleared when a kill leaves
    * nothing behind.
    */
   readonly #told = new Set<string>();
@@ -184,8 +187,8 @@ class Keeper {
     if (connection === null || this.#connection !== connection) return;
     this.#connection = null;
     connection.close();
-    // What the daemon was about to start is running by now, or will never be started. So if the
-    // lease has ended, kill everything once more.
+    // Any resource that the daemon was about to start is either running by now or will never start.
+    // So if the lease has ended, kill everything once more.
     if (this.#pending.size > 0 && !this.#duty.held(boottime())) this.#duty.want();
     this.#pending.clear();
     this.#turn();
@@ -352,8 +355,8 @@ class Keeper {
       : `found daemon ${daemon.pid} dead`;
     this.#write(`${what}; ${left.length} processes are left`);
     this.#pending.clear();
-    // Stay and try again while something is left. Another daemon may have connected by now, and
-    // wait for the answer to a `kill-all`.
+    // Keep retrying while anything is left. Another daemon may have connected by now and be waiting
+    // for the reply to a `kill-all`.
     for (let why = await this.#undoAll(); why !== null; why = await this.#undoAll()) {
       for (const done of this.#waiting.splice(0)) done(why);
       // deno-lint-ignore no-await-in-loop -- one attempt after the other

@@ -23,8 +23,8 @@ import { type Instant, instant, type Millis } from "../../../base/time.ts";
 import type { ProcessName } from "../process/proc.ts";
 
 /**
- * Version of this protocol. A keeper outlives its daemon, so an upgraded daemon may meet an older
- * keeper.
+ * Version of this protocol. A keeper outlives its daemon, so an upgraded daemon may encounter an
+ * older keeper.
  */
 export const KEEPER_PROTOCOL = 2;
 /**
@@ -38,7 +38,7 @@ export const KEEPER_ARGUMENT = "keeper";
 /** A keeper prints this once it listens; any other output is the reason why it cannot. */
 export const KEEPER_READY = "ready";
 
-/** A request of the daemon, as in the table at the top of this file. */
+/** A request from the daemon, as in the table at the top of this file. */
 export type KeeperRequest =
   | { readonly verb: "hello"; readonly protocol: number }
   | { readonly verb: "guard"; readonly until: Instant; readonly sentAt: Instant }
@@ -54,7 +54,7 @@ export type KeeperRequest =
   | { readonly verb: "pet"; readonly sentAt: Instant }
   | { readonly verb: "mount"; readonly daemon: ProcessName; readonly target: string };
 
-/** Formats a request, without tag and line end. */
+/** Formats a request, without the tag and the newline. */
 export function printAsk(ask: KeeperRequest): string {
   switch (ask.verb) {
     case "hello":
@@ -78,7 +78,7 @@ export function printAsk(ask: KeeperRequest): string {
   }
 }
 
-/** Parses a line of the daemon; null if it is invalid. */
+/** Parses a line from the daemon; null if it is invalid. */
 export function parseAsk(
   line: string,
 ): { readonly tag: number; readonly ask: KeeperRequest } | null {
@@ -137,7 +137,7 @@ function plain(word: string | undefined): string | null {
   }
 }
 
-/** Splits a stream of bytes into lines; a line that is too long ends the connection. */
+/** Splits a stream of bytes into lines; a line that is too long closes the connection. */
 export class LineReader {
   readonly #decoder = new TextDecoder();
   #rest = "";

@@ -18,16 +18,16 @@ export class ProcessWatchdogPort implements WatchdogPort {
 
   constructor(keeper: Keeper) {
     this.#keeper = keeper;
-    // A new keeper must be armed as well. It gets the full timeout, because how much of it was left
-    // at the old keeper is unknown.
+    // A new keeper must be armed as well. It gets the full timeout, because the time remaining in
+    // the old keeper is unknown.
     keeper.onConnect(() => this.#armed === null ? [] : [this.#arming(this.#armed.timeoutMs)]);
   }
 
   open(timeoutMs: Millis, done: (watchdog: Watchdog | null) => void): void {
     this.#keeper.ask(() => this.#arming(timeoutMs)).then((why) => {
       if (why !== null) {
-        // The keeper may only have answered too late. If it stayed armed, it would kill the daemon,
-        // which sends no keepalive.
+        // The keeper may simply have responded too late. If it stayed armed, it would kill the
+        // daemon, which sends no keepalive.
         this.#keeper.tell({ verb: "disarm" });
         return done(null);
       }

@@ -1,4 +1,4 @@
-/** Converts between addresses as people write them and as Deno expects them. @module */
+/** Converts between addresses as users write them and as Deno expects them. @module */
 import { type Address, parseAddress } from "../../../base/address.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 
@@ -17,9 +17,9 @@ export function formatAddress({ hostname, port }: Address): string {
   return hostname.includes(":") ? `[${hostname}]:${port}` : `${hostname}:${port}`;
 }
 
-/** Says why this program cannot listen at an address; `cause` is what was thrown. */
+/** Explains why this program cannot listen on an address; `cause` is what was thrown. */
 export function unboundText(local: string, cause: unknown): string {
   return cause instanceof Deno.errors.AddrInUse
-    ? `another program of this host uses "${local}"`
+    ? `another program on this host is using "${local}"`
     : `"${local}" cannot be bound: ${String(cause)}`;
 }

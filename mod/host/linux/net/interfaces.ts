@@ -19,7 +19,7 @@ export interface OwnInterface {
 const FRESH_MS = 1000;
 
 /**
- * Returns the IP address in `HOST:PORT`; null for a host name, a wildcard and a loopback address.
+ * Returns the IP address in `HOST:PORT`; null for a host name, a wildcard or a loopback address.
  */
 function outwardIp(address: string): Uint8Array | null {
   const ip = parseIp(parseAddress(address)?.hostname ?? "");

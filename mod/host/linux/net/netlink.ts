@@ -35,7 +35,7 @@ const IFLA_LINKINFO = 18;
 const IFLA_INFO_KIND = 1;
 const IFLA_AF_SPEC = 26;
 const IFLA_INET_CONF = 1;
-/** The setting promote_secondaries of an interface, from linux/ip.h. */
+/** The promote_secondaries setting of an interface, from linux/ip.h. */
 const IPV4_DEVCONF_PROMOTE_SECONDARIES = 20;
 /** Flags of interfaces, from linux/if.h. */
 const IFF_UP = 0x1;
@@ -77,7 +77,10 @@ export interface NetlinkNews {
   readonly addresses: AddressInfo[];
   /** 0 or an errno once the answer is complete; null while there is more to come. */
   readonly end: number | null;
-  /** True if something changed while the kernel made the list, so that entries may be missing. */
+  /**
+   * True if something changed while the kernel was building the list, so that entries may be
+   * missing.
+   */
   readonly torn: boolean;
 }
 
@@ -126,7 +129,7 @@ export function joinRequest(
 
 /**
  * Builds a request that makes an interface keep its other IPv4 addresses when one is removed. By
- * the kernel's default, the first address of a subnet takes all later ones with it.
+ * default, removing the first address of a subnet also removes all later ones.
  */
 export function keepOthersRequest(index: number, seq: number): Uint8Array<ArrayBuffer> {
   const setting = attribute(IPV4_DEVCONF_PROMOTE_SECONDARIES, u32(1));
@@ -134,7 +137,7 @@ export function keepOthersRequest(index: number, seq: number): Uint8Array<ArrayB
   return linkRequest({ index, flags: 0 }, spec, seq);
 }
 
-/** Builds a request that sets `flags` of an interface and changes what `attributes` says. */
+/** Builds a request that sets the `flags` and `attributes` of an interface. */
 function linkRequest(
   { index, flags }: { readonly index: number; readonly flags: number },
   attributes: Uint8Array,

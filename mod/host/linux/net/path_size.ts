@@ -29,7 +29,7 @@ const LONGEST_BYTES = 16_000;
  * of up to 9000 bytes.
  */
 const SIZES = 16;
-/** How often each packet size is sent in a round, because any packet may be lost. */
+/** How many times each packet size is sent in a round, because any packet may be lost. */
 const TRIES = 3;
 const TRY_MS = 200;
 const LOOK_MS = 10;
@@ -75,7 +75,7 @@ export async function measurePath(host: string): Promise<PathSize | null> {
   if (typeof socket === "number") return null;
   try {
     const to = socketAddress(family, address);
-    // Forbid fragmentation, whatever path MTU the kernel has learned.
+    // Forbid fragmentation, regardless of the path MTU that the kernel has learned.
     socket.set(family.level, family.discover, new Uint8Array(Int32Array.of(family.probe).buffer));
     if (socket.connect(to) !== 0) return null;
     const mtu = socket.get(family.level, family.mtu);
@@ -136,7 +136,8 @@ class Echoes {
   }
 
   /**
-   * Sends an echo with the packet size as its sequence number, so that the answer tells the size.
+   * Sends an echo with the packet size as its sequence number, so that the reply identifies the
+   * size.
    */
   #send(size: number): void {
     const bytes = new Uint8Array(Math.max(ECHO_BYTES, size - this.#family.headerBytes));

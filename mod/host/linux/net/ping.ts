@@ -1,4 +1,4 @@
-/** Asks ping(8) of iputils whether a host answers a packet of a given size. @module */
+/** Uses ping(8) from iputils to check whether a host answers a packet of a given size. @module */
 
 const WAIT_SECONDS = 1;
 

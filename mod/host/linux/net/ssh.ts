@@ -29,7 +29,7 @@ const SSH_FAILED = 255;
 const SSHD = "/usr/sbin/sshd";
 const SCAN_SECONDS = 5;
 const CONNECT_SECONDS = 10;
-/** Interval of keepalives. After three without an answer, the connection is given up. */
+/** Interval of keepalives. After three without an answer, the connection is dropped. */
 const ALIVE_SECONDS = 5;
 /** A master connection stays open this long after its last use. */
 const PERSIST_SECONDS = 60;
@@ -43,7 +43,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   "rsync": "rsync",
 };
 
-/** Arguments with which each program is run to see whether it is installed. */
+/** Arguments for a test run of each program, to check that it is installed. */
 const PROBES: Readonly<Record<string, readonly string[]>> = {
   ssh: ["-V"],
   "ssh-keygen": ["-?"],
@@ -71,8 +71,8 @@ export async function missingPrograms(): Promise<readonly { program: string; pac
 }
 
 /**
- * Returns the files in which sshd(8) of this host looks for root's keys, according to its own
- * configuration or the one in `file`; null if sshd does not say. Debian has two such files,
+ * Returns the files in which this host's sshd(8) looks for root's keys, according to its own
+ * configuration or the one in `file`; null if sshd does not report them. Debian has two such files,
  * `.ssh/authorized_keys` and `.ssh/authorized_keys2`; most other distributions have only the first.
  */
 export async function authorizedKeysFiles(file?: string): Promise<readonly string[] | null> {
@@ -98,7 +98,7 @@ export async function scanHostKeys({ host, port }: SshTarget): Promise<string> {
   return new TextDecoder().decode(stdout);
 }
 
-/** Creates an ed25519 key pair without passphrase; `path` must not exist. */
+/** Creates an ed25519 key pair without a passphrase; `path` must not exist. */
 export async function makeKeyPair(path: string, comment: string): Promise<void> {
   const args = ["-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", path];
   const { code, stderr } = await runProgram("ssh-keygen", args);
@@ -106,9 +106,8 @@ export async function makeKeyPair(path: string, comment: string): Promise<void> 
 }
 
 /**
- * One connection to a host. ssh(1) sends commands to whatever host a control socket leads to, and
- * checks no host key then. So each connection has a socket of its own, with a name that no other
- * connection ever has.
+ * One connection to a host. ssh(1) sends commands to whatever host a control socket leads to,
+ * without checking the host key. So each connection has its own socket, with a unique name.
  */
 export class Ssh {
   readonly #target: SshTarget;
@@ -151,9 +150,9 @@ export class Ssh {
   }
 
   /**
-   * Makes a full copy of a directory of the other host in a local directory, with files and
-   * directories only. Links, devices and modes are not copied, so that reading the copy never leads
-   * to a file outside it. Throws a ProblemError if copying fails.
+   * Recursively copies a directory from the other host to a local directory (files and directories
+   * only). Links, devices and modes are not copied, so that reading the copy never leads to a file
+   * outside it. Throws a ProblemError if copying fails.
    */
   async copy(from: string, to: string): Promise<void> {
     const { user, host, port } = this.#target;
@@ -169,12 +168,12 @@ export class Ssh {
     if (code === SSH_FAILED) throw wayFault(`${user}@${host}`, stderr);
     const why =
       /rsync: (?:command )?not found|rsync: No such file|rsync: Permission denied/.test(stderr)
-        ? `"${host}" has no rsync; install the package rsync there`
+        ? `"${host}" has no rsync; install the rsync package there`
         : lastLine(stderr);
     throw new ProblemError("join.copy", why);
   }
 
-  /** Closes the connection, at once, so that a signal handler can do it. Never throws. */
+  /** Closes the connection synchronously, so that a signal handler can call it. Never throws. */
   close(): void {
     const args = [...this.#options, "-O", "exit", "--", this.#target.host];
     try {

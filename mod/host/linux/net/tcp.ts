@@ -1,4 +1,4 @@
-/** Byte streams over TCP and Unix sockets of Linux. @module */
+/** Byte streams over TCP and Unix sockets on Linux. @module */
 import { parseAddress } from "../../../base/address.ts";
 import { concat } from "../../../base/codec/bytes.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
@@ -9,13 +9,13 @@ import { formatAddress, listenAddress, unboundText } from "./address.ts";
 /**
  * Maximum TCP segment size of connections that this host accepts: with its headers, a segment fits
  * into a packet of 1280 bytes, which every IPv6 path carries. Hosts with jumbo frames would send
- * longer packets. If a switch silently drops those, the connection hangs as soon as much data is
- * sent at once.
+ * longer packets. If a switch silently drops those, the connection hangs as soon as it carries a
+ * lot of data.
  */
 const SEGMENT_BYTES = 1280 - 40 - 20;
 /** Maximum number of bytes that are read from a socket at once. */
 const READ_BYTES = 64 * 1024;
-/** Short messages that wait to be sent are written together, up to this many bytes. */
+/** Short messages that are waiting to be sent are written together, up to this many bytes. */
 const WRITE_BYTES = 64 * 1024;
 /** Pause after a failed accept, for example when no file descriptor is left. */
 const FAULT_PAUSE_MS = 20;
@@ -30,7 +30,7 @@ export interface LinuxTcpListener extends TcpListener {
 
 type ListenArguments = Parameters<TcpPort["listen"]>;
 
-/** Opens and accepts TCP connections of this host. */
+/** Opens and accepts TCP connections on this host. */
 export function linuxTcp(): TcpPort & { listen(...args: ListenArguments): LinuxTcpListener } {
   return {
     listen: (local, onAccept) => new Listener(bind(local), onAccept),
@@ -102,7 +102,7 @@ type Socket = Deno.TcpConn | Deno.UnixConn;
 
 /**
  * A connection over TCP or a Unix socket. An exception in `events` is a bug: as an unhandled
- * rejection, it ends the process.
+ * rejection, it terminates the process.
  */
 class Connection implements TcpConnection {
   readonly #abort = new AbortController();
@@ -128,7 +128,7 @@ class Connection implements TcpConnection {
     return this.#queued;
   }
 
-  /** Closes the connection at once; data that has not been sent yet is dropped. */
+  /** Closes the connection immediately; data that has not been sent yet is dropped. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -203,7 +203,7 @@ class Connection implements TcpConnection {
           this.#queued = Math.max(0, this.#queued - length);
         }
       } catch {
-        // Closing also ends the read, which then reports that the connection is closed.
+        // Closing also aborts the read, which then reports that the connection is closed.
         this.close();
       }
     }

@@ -10,11 +10,11 @@ import type { UdpPort, UdpSocket } from "../../ports.ts";
  */
 const DATAGRAM_BYTES_MAX = 65_536;
 /**
- * Maximum number of datagrams that wait until the kernel accepts them. More are dropped, as a full
+ * Maximum number of datagrams waiting for the kernel to accept them. More are dropped, as a full
  * queue in the network would do.
  */
 const SENDING_MAX = 1024;
-/** Pause after a failed receive, so that a lasting fault does not keep a processor busy. */
+/** Pause after a failed receive, so that a persistent error does not keep a processor busy. */
 const FAULT_PAUSE_MS = 20;
 /**
  * Maximum number of parsed addresses that are cached: answers to unknown senders must not fill the
@@ -29,7 +29,7 @@ export interface LinuxUdpSocket extends UdpSocket {
   readonly address: string;
 }
 
-/** Sends and receives datagrams of this host. */
+/** Sends and receives datagrams on this host. */
 export function linuxUdp(): UdpPort & { open(...args: OpenArguments): LinuxUdpSocket } {
   return { open: (local, onPacket) => new Socket(bind(local), onPacket) };
 }
@@ -67,7 +67,7 @@ class Socket implements LinuxUdpSocket {
   constructor(connection: Deno.DatagramConn, onPacket: OnPacket) {
     this.#connection = connection;
     this.address = formatAddress(connection.addr as Deno.NetAddr);
-    // An exception in `onPacket` is a bug: as an unhandled rejection, it ends the process.
+    // An exception in `onPacket` is a bug: as an unhandled rejection, it terminates the process.
     void this.#receive(onPacket);
   }
 

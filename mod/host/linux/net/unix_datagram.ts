@@ -8,7 +8,9 @@ export interface DatagramsOptions {
   readonly own: string;
   /** Path of the service's socket; null to send nothing. */
   readonly to: string | null;
-  /** Maximum number of datagrams that wait while the service does not read; more are dropped. */
+  /**
+   * Maximum number of datagrams that are queued while the service is not reading; more are dropped.
+   */
   readonly waitingMax: number;
 }
 
@@ -75,6 +77,6 @@ function remove(path: string): void {
   try {
     Deno.removeSync(path);
   } catch {
-    // There is no socket: it was never there, or its directory was removed.
+    // There is no socket: it never existed, or its directory was removed.
   }
 }

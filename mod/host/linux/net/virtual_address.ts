@@ -31,15 +31,15 @@ const EADDRNOTAVAIL = 99;
 const PROBES = 3;
 const PROBE_EVERY_MS: Millis = 100;
 const PROBE_LOOK_MS: Millis = 10;
-/** How often a list is read again because something changed while the kernel made it. */
+/** Maximum number of attempts to read a list, which may change while the kernel is building it. */
 const LISTS_MAX = 10;
-/** Maximum number of datagrams in one answer of the kernel. */
+/** Maximum number of datagrams in one reply from the kernel. */
 const DATAGRAMS_MAX = 4096;
 /** Maximum number of frames that are read at a time while a probe waits for answers. */
 const FRAMES_MAX = 1024;
 
 /**
- * Socket filter that passes only neighbour discovery, which is ICMPv6 of the types 135 and 136.
+ * Socket filter that passes only neighbour discovery, which is ICMPv6 types 135 and 136.
  * Without it, the answer to a probe could be lost among other packets on a busy network. Each line
  * is a struct sock_filter { u16 code; u8 jt, jf; u32 k; } of linux/filter.h.
  */
@@ -204,13 +204,14 @@ function change(what: "add" | "remove", info: AddressInfo): number {
 }
 
 /**
- * Removes an address and leaves all others of the interface in place. Returns 0, or an errno.
+ * Removes an address and leaves the interface's other addresses in place. Returns 0, or an errno.
  *
- * The interface's setting promote_secondaries stays on: daemon and keeper may both be removing
- * addresses, and if one restored the setting, the other would remove neighbouring addresses.
+ * The interface's promote_secondaries setting stays on: the daemon and the keeper may both be
+ * removing addresses, and if one restored the setting, the other would remove neighbouring
+ * addresses.
  */
 function removeOnly(place: AddressInfo): number {
-  // If a kernel refuses the setting, the address is removed all the same: another node needs it.
+  // If a kernel refuses the setting, the address is removed anyway: another node needs it.
   if (place.address.length === 4) askKernel((seq) => keepOthersRequest(place.index, seq));
   return change("remove", place);
 }

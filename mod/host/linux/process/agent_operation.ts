@@ -1,6 +1,6 @@
 /**
- * Runs one operation of an agent until it ends. The output goes into a file: a pipe would break
- * when the daemon exits, and that would end the processes that the agent has left running.
+ * Runs one operation of an agent to completion. The output goes into a file: a pipe would break
+ * when the daemon exits, and that would kill the processes that the agent has left running.
  *
  * @module
  */
@@ -62,7 +62,7 @@ export async function runOperation(
   const refused = owner.refusal?.() ?? null;
   if (refused !== null) return failed(false, refused);
   const log = `${owner.logs}/${id}.${role}`;
-  // What a start left running still prints into the output of the start.
+  // Processes that a start operation left running still write to its output file.
   if (role === "look") boundLog(`${owner.logs}/${id}.start`);
   let child: Deno.ChildProcess;
   try {

@@ -1,8 +1,8 @@
 /**
  * Control groups of resources (cgroups(7), Documentation/admin-guide/cgroup-v2.rst). Child
- * processes stay in the group of their parent, unless a program with root's rights moves them on
- * purpose. So a child that left the session, cleared its environment and lost its parents is still
- * found.
+ * processes stay in the group of their parent, unless a program with root privileges deliberately
+ * moves them. So a child that left the session, cleared its environment and lost its parents is
+ * still found.
  *
  * If this process may not create groups (it is not root, or there is no cgroup2), the other marks
  * by which process_tracker.ts recognises processes have to suffice.
@@ -24,7 +24,7 @@ export type GroupKind = typeof GROUP_KINDS[number];
 const GROUP_KINDS = ["resource", "monitor", "undo"] as const;
 
 /**
- * The control groups for one kind of processes of one node, for example
+ * The control groups for one kind of process on one node, for example
  * `pentad/TOKEN/resource/exec:web`.
  */
 export class ControlGroups {
@@ -44,7 +44,7 @@ export class ControlGroups {
         Deno.mkdirSync(folder, { recursive: true });
         return new ControlGroups(folder);
       } catch {
-        // Try the next mount: this one is read-only, or belongs to somebody else.
+        // Try the next mount: this one is read-only, or belongs to another user.
       }
     }
     return null;

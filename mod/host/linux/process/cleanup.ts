@@ -69,7 +69,7 @@ export class Holdings {
     this.#since.set(id, kills);
     const why = refused === null
       ? this.refusal(id)
-      : `The keeper process gave no permission: ${refused}`;
+      : `The keeper process refused permission: ${refused}`;
     if (why !== null) this.free(id);
     return why;
   }
@@ -100,7 +100,7 @@ export class Holdings {
 
   /**
    * Called before all resources are killed. The node starts nothing more, so the keeper is told not
-   * to wait for resources whose start has not begun.
+   * to wait for resources that have not begun to start.
    */
   callOff(): void {
     for (const id of this.#unmade) this.#keeper.tell({ verb: "gone", id });

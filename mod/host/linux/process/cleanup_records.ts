@@ -1,7 +1,7 @@
 /**
  * Records in the run directory of what resources hold on this host besides processes. A record is
- * written before anything is created, so that daemon and keeper know how to undo it even after a
- * restart.
+ * written before anything is created, so that the daemon and the keeper know how to undo it even
+ * after a restart.
  *
  * @module
  */
@@ -21,13 +21,16 @@ const STEPS_MAX = 16;
 export const UNDO_LIMIT_MS = 10_000;
 const KILL_MS = 2000;
 /**
- * The environment variable that tells an OCF agent its timeout. Agents decide by it when to stop
- * waiting and use force, so it must be the actual limit.
+ * The environment variable that tells an OCF agent its timeout. Agents use it to decide when to
+ * stop waiting and use force, so it must be the actual limit.
  */
 const LIMIT_VARIABLE = "OCF_RESKEY_CRM_meta_timeout";
 
-/** Why nothing counts as cleaned up while the directory of the records cannot be read. */
-export const UNLISTED = "the records for cleaning up after the resources cannot be read";
+/**
+ * The failure that is reported while the records directory is unreadable: nothing counts as cleaned
+ * up then.
+ */
+export const UNLISTED = "the cleanup records of the resources cannot be read";
 
 /** The records of what the resources of one node hold besides processes. */
 export class HeldList {
@@ -67,7 +70,7 @@ export class HeldList {
       throw new Error(`The record for cleaning up "${held.id}" is too long`);
     }
     // No resource ID begins with a dot, so a temporary file that a crash leaves behind is never
-    // taken for a record.
+    // mistaken for a record.
     const temporary = `${this.#folder}/.${held.id}.new`;
     Deno.writeTextFileSync(temporary, text, { mode: 0o600 });
     Deno.renameSync(temporary, `${this.#folder}/${held.id}`);

@@ -1,7 +1,7 @@
 /**
- * Runs fence agents of this host. timeout(1) runs each one in its own process group, so that the
+ * Runs fence agents on this host. timeout(1) runs each one in its own process group, so that the
  * agent and everything that it started (`ipmitool`, `ssh`) are gone in time, even if this daemon
- * dies meanwhile.
+ * dies in the meantime.
  *
  * @module
  */
@@ -22,8 +22,8 @@ const ABSENT = 127;
 const KEPT_CHARACTERS = 4096;
 const PRINTED_BYTES_MAX = 1024 * 1024;
 /**
- * How long to wait for more output of an agent that has exited: processes that it left running may
- * keep the pipes open.
+ * How long to wait for more output from an agent that has exited: processes that it left running
+ * may keep the pipes open.
  */
 const OUTPUT_MS: Millis = 500;
 
@@ -75,14 +75,14 @@ async function runAgent(call: FenceCall, path: string): Promise<OperationResult>
   };
 }
 
-/** Writes the agent's input. An agent that exits at once does not read it. */
+/** Writes the agent's input. An agent that exits immediately does not read it. */
 async function tell(stdin: WritableStream<Uint8Array>, input: string): Promise<void> {
   const writer = stdin.getWriter();
   try {
     await writer.write(new TextEncoder().encode(input));
     await writer.close();
   } catch {
-    // Ignore the error: the agent's exit status says more.
+    // Ignore the error: the agent's exit status is more informative.
   }
 }
 

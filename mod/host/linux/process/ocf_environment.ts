@@ -23,13 +23,13 @@ const NAMES = [
 
 /**
  * The script that stands in for each of these Pacemaker programs. It stores attributes on this
- * node, for the agents of this node only. If only Pacemaker could answer, it fails with a message.
- * The options `-n` and `-N` have different meanings in different programs, so the script parses the
- * options of each program separately.
+ * node, for the agents of this node only. Queries that only Pacemaker could answer fail with a
+ * message. The options `-n` and `-N` have different meanings in different programs, so the script
+ * parses the options of each program separately.
  *
- * Promotable agents learn more, because pentad decides about their instances: PENTAD_WRITER is the
- * address of the one that writes. Agents ask `pacemakerd` for its version before they ask `crm_node`
- * for the name of this node.
+ * Promotable agents get more information, because pentad manages their instances: PENTAD_WRITER is
+ * the address of the writable instance. Agents ask `pacemakerd` for its version before they ask
+ * `crm_node` for the name of this node.
  */
 const STAND_IN = `#!/bin/sh
 # Made by pentad: a stand-in for a program of Pacemaker that OCF agents call.

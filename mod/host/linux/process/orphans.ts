@@ -1,6 +1,6 @@
 /**
  * Kills processes that were left behind when their run directory was lost. If the directory is lost
- * while the host keeps running (somebody removed it, or its file system was unmounted), the token
+ * while the host keeps running (it was deleted, or its file system was unmounted), the token
  * that identifies this node's processes is lost as well. The processes keep running, but a
  * restarted daemon would not find them and would start every resource a second time. So the token
  * is also recorded in the state directory, and processes with an outdated token are killed first.
@@ -29,8 +29,8 @@ const NOTE = "run-token";
 const LOOK_MS = 10;
 
 /**
- * Kills the processes that the previous run of the daemon has left, if their token is not that of
- * the run directory `run`. Throws if a process cannot be killed.
+ * Kills the processes that the previous run of the daemon left behind, if their token differs from
+ * the token of the run directory `run`. Throws if a process cannot be killed.
  */
 export async function endFormerIncarnation(run: string, state: string): Promise<void> {
   const path = `${state}/${NOTE}`;
@@ -76,8 +76,8 @@ function noted(path: string): readonly string[] {
 }
 
 async function end(token: string): Promise<void> {
-  // The old keeper is one of the marked processes. Kill it first, or it would go on working beside
-  // a new keeper.
+  // The old keeper is one of the marked processes. Kill it first, or it would keep running
+  // alongside a new keeper.
   for (const limit = performance.now() + KILL_LIMIT_MS;; await pause(LOOK_MS)) {
     const { marked: left, unread } = await markedBy(token);
     const isLate = performance.now() > limit;

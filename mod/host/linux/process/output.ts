@@ -54,7 +54,7 @@ export function lastLine(log: string): string {
     const lines = text.split(/[\r\n]+/).map((line) => oneLine(line, LINE_MAX).trim());
     return lines.findLast((line) => line !== "") ?? "";
   } catch {
-    // There is no log, or nobody may read it; the exit status says enough.
+    // There is no log, or it is unreadable; the exit status is enough.
     return "";
   }
 }

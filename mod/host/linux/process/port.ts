@@ -37,7 +37,7 @@ interface Entry {
   readonly adopted: boolean;
   /** See `ProcessPort.sumOf`. */
   readonly sum: string | undefined;
-  /** True if the end of the process is expected or has already been reported. */
+  /** True if the exit of the process is expected or has already been reported. */
   quiet: boolean;
 }
 
@@ -55,12 +55,12 @@ export class LinuxProcessPort implements ProcessPort {
   /** The last call for each resource. Calls for one resource run one after the other. */
   readonly #lanes = new Map<ResourceId, Promise<void>>();
   /**
-   * The last check of each resource. Checks have a queue of their own, because they must not wait
-   * until a start is finished. They wait for each other, because the end of a check kills whatever
-   * processes of the resource's checks are left.
+   * The last check of each resource. Checks have their own queue, because they must not wait
+   * until a start is finished. They wait for each other, because when a check finishes, all
+   * remaining check processes of that resource are killed.
    */
   readonly #looks = new Map<ResourceId, Promise<unknown>>();
-  /** Resolves when the processes that an earlier daemon left are known. */
+  /** Resolves when the processes that an earlier daemon left behind have been found. */
   readonly #adopted: Promise<void>;
   readonly #ready: Promise<void>;
   readonly #timer: ReturnType<typeof setInterval>;
@@ -246,7 +246,7 @@ export class LinuxProcessPort implements ProcessPort {
     this.#lanes.set(id, lane);
   }
 
-  /** Runs a check of a resource after the previous one has ended. */
+  /** Runs a check of a resource after the previous check has finished. */
   async #look<T>(id: ResourceId, run: () => Promise<T>): Promise<T> {
     const look = (this.#looks.get(id) ?? this.#ready).then(run);
     this.#looks.set(id, look);
@@ -283,7 +283,7 @@ export class LinuxProcessPort implements ProcessPort {
     const fault = await startFault(spec);
     if (fault !== null) return fault;
     const refused = await this.#keeper.ask({ verb: "add", id });
-    if (refused !== null) return `The keeper process gave no permission: ${refused}`;
+    if (refused !== null) return `The keeper process refused permission: ${refused}`;
     const failure = this.#launch(spec, kills);
     if (failure !== null) this.#keeper.tell({ verb: "gone", id });
     return failure;
@@ -384,7 +384,7 @@ export class LinuxProcessPort implements ProcessPort {
       ? Promise.resolve(null)
       : this.#keeper.ask({ verb: "kill-all" }, KEEPER_KILL_MS);
     const left = await this.#hunt.killAll({}, KILL_LIMIT_MS);
-    // Wait until the keeper has finished, so that it cannot kill what is started after this.
+    // Wait until the keeper has finished, so that it cannot kill anything that is started later.
     const why = await keeper;
     if (left.length > 0) {
       const living = new Set(left.map(({ id }) => id));

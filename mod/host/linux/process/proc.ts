@@ -143,13 +143,13 @@ export function valueOf(environment: string, prefix: string): string | null {
 let boot: string | null = null;
 
 /**
- * Id of this boot. Files that name processes contain it, because a reboot makes them invalid.
+ * The kernel's boot id. Files that name processes contain it, because a reboot makes them invalid.
  * Throws if it cannot be read: it is then unknown whether such a file is still valid.
  */
 export function kernelBoot(): string {
   try {
     return boot ??= Deno.readTextFileSync("/proc/sys/kernel/random/boot_id").trim();
   } catch (error) {
-    throw new Error("The id of this boot cannot be read", { cause: error });
+    throw new Error("The kernel's boot id cannot be read", { cause: error });
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Reads files of /proc whose read can block.
+ * Reads files in /proc that can block the reader.
  *
  * During execve(2), Linux closes the close-on-exec files of a process while it holds a lock
  * (exec_update_lock, fs/exec.c). A reader of /proc/PID/environ waits for that lock, and since 6.18
@@ -13,8 +13,8 @@
 import type { Millis } from "../../../base/time.ts";
 
 /**
- * Time limit for reading one file. A read takes microseconds, unless the process that is read is
- * locked during an execve(2).
+ * Time limit for reading one file. A read takes microseconds, unless the target process is locked
+ * during an execve(2).
  */
 const READ_LIMIT_MS: Millis = 250;
 /**
@@ -45,8 +45,8 @@ const GONE: readonly unknown[] = ["ENOENT", "ESRCH", "EACCES", "EPERM"];
 export async function readProcFile(path: string): Promise<string | null | typeof UNREAD> {
   if (reads >= READS_AT_ONCE_MAX) await new Promise<void>((resolve) => waiting.push(resolve));
   else reads++;
-  // From here on, this read takes up one of the places for simultaneous reads. At the end, it
-  // passes the place on to the next read.
+  // From here on, this read occupies one of the slots for concurrent reads. When it finishes, it
+  // passes the slot on to the next read.
   try {
     return late.has(path) || late.size >= LATE_MAX ? UNREAD : await readWithin(path);
   } finally {

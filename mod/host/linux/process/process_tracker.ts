@@ -1,10 +1,11 @@
 /**
- * Finds every process that belongs to a resource of this node, and kills no other.
+ * Finds every process that belongs to a resource of this node, and never kills any other process.
  *
  * A process is ours if it is in one of our control groups, was started with our token in its
  * environment, shares a session with one of ours, has a parent that is ours, or was found to be
  * ours before and is still the same process. So no process escapes by setsid(2), a cleared
- * environment or a dead parent alone; with control groups, not even by all three together.
+ * environment or a dead parent alone; with control groups, not even all three together let it
+ * escape.
  *
  * @module
  */
@@ -59,8 +60,8 @@ const LOOK_MS: Millis = 10;
  */
 const EMPTY_LOOKS = 2;
 /**
- * Maximum number of scans that wait until every process shows an environment. A process that never
- * shows one is not ours.
+ * Maximum number of scans spent waiting for every process to expose its environment. A process that
+ * never does is not ours.
  */
 const BLANK_LOOKS = 50;
 /** Age at which a process has certainly executed its program. */
@@ -92,14 +93,14 @@ export interface HuntScope {
 /** The result of one scan of /proc. */
 interface Look {
   readonly found: readonly OwnProcess[];
-  /** True if at least one process did not show whether it is ours. */
+  /** True if at least one process could not be classified as ours or foreign. */
   readonly blank: boolean;
 }
 
 /**
- * Shares scans of /proc, because many resources need one at once when they start or end together.
- * Each request is answered by the next scan that begins after it, and one scan serves all requests
- * that wait.
+ * Shares scans of /proc, because many resources need a scan at the same time when they start or
+ * stop together. Each request is answered by the next scan that begins after it, and one scan
+ * serves all waiting requests.
  */
 class SharedLook {
   readonly #read: () => Promise<Look>;
@@ -157,7 +158,7 @@ export class ProcessHunt {
 
   /**
    * Returns all living processes of this node's resources. If a scan with environments finds none,
-   * but some process did not show whether it is ours, the scan is repeated.
+   * but some process could not be classified as ours or foreign, the scan is repeated.
    */
   async find(scope: HuntScope): Promise<readonly OwnProcess[]> {
     for (let looks = 1;; looks++) {
@@ -241,7 +242,7 @@ export class ProcessHunt {
 
   /**
    * Remembers processes that are not ours. They never become ours, because a process has its marks,
-   * its session and its parent from the start. Young processes are left out: one that we start
+   * its session and its parent from the start. Young processes are skipped: a process that we start
    * shows our own environment until it executes its program.
    */
   #noteStrangers(
@@ -291,8 +292,8 @@ export class ProcessHunt {
   }
 
   /**
-   * Kills what a command that has exited left running for resource `id`. With control groups, this
-   * needs no scan if it left nothing.
+   * Kills the processes that a finished command of resource `id` left running. With control groups,
+   * no scan is needed if there are none.
    */
   async clearAway(id: ResourceId): Promise<void> {
     if (this.groups === null || this.groups.isBusy(id)) await this.killAll({ id }, CLEAR_MS);
@@ -300,8 +301,8 @@ export class ProcessHunt {
 }
 
 /**
- * True if the pid has been reused since the scan. Then what the scan has read may come from the new
- * process.
+ * True if the pid has been reused since the scan. In that case, the scan's data may come from the
+ * new process.
  */
 async function isAnother({ pid, start }: ProcessStat): Promise<boolean> {
   const now = await lookAt(pid);
@@ -331,7 +332,7 @@ export async function signalAll(processes: readonly ProcessName[], number: numbe
   }
 }
 
-/** Returns those of the processes that still exist, or may exist. */
+/** Returns the given processes that still exist, or may exist. */
 export async function livingOf(processes: readonly ProcessName[]): Promise<ProcessName[]> {
   const living = await Promise.all(processes.map(isAlive));
   return processes.filter((_, at) => living[at] !== false);

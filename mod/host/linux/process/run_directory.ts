@@ -19,7 +19,7 @@ export interface RunPaths {
   readonly records: string;
   readonly logs: string;
   /**
-   * Directory with one file for each resource, which says what the resource holds besides
+   * Directory with one file for each resource, which records what the resource holds besides
    * processes, and how to undo that.
    */
   readonly held: string;
@@ -63,8 +63,8 @@ export function nodeToken(folder: string, own: string | null = null): string {
   const temporary = `${token}.${random()}`;
   try {
     Deno.writeTextFileSync(temporary, fresh, { mode: 0o600, createNew: true });
-    // Create the file by a hard link: that fails if there already is a token, and never leaves half
-    // a token.
+    // Create the file with a hard link: that fails if a token already exists, and never leaves a
+    // partial token.
     Deno.linkSync(temporary, token);
     return fresh;
   } catch (error) {

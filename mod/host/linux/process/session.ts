@@ -1,5 +1,5 @@
 /**
- * Starts commands in sessions of their own, and keeps a list of the running resources, so that a
+ * Starts commands in their own sessions, and keeps a list of the running resources, so that a
  * restarted daemon finds them.
  *
  * @module
@@ -17,7 +17,7 @@ import { NODE_VARIABLE, pause, type ProcessHunt, VARIABLE_OF } from "./process_t
 const LOG_BYTES_MAX = 256 * 1024;
 /** Number of bytes from the end of a truncated log that are kept in a second file. */
 const LOG_BYTES_KEPT = 64 * 1024;
-/** Exit statuses by which shells and env(1) say that they could not run a command. */
+/** Exit statuses that shells and env(1) use to report that they could not run a command. */
 const NOT_RUN: readonly number[] = [126, 127];
 /** How long killed processes of a monitor command may take to exit. */
 const MONITOR_KILL_MS: Millis = 2000;
@@ -73,7 +73,7 @@ export async function startFault(
   const late = Promise.withResolvers<never>();
   const timer = setTimeout(() => {
     const [program] = spec.command;
-    late.reject(new Error(`the file system of "${program}" did not answer in ${limitMs} ms`));
+    late.reject(new Error(`the file system of "${program}" did not respond within ${limitMs} ms`));
   }, limitMs);
   try {
     return await Promise.race([faultOf(spec), late.promise]);
@@ -91,7 +91,7 @@ async function faultOf(spec: Omit<ProcessSpec, "id">): Promise<string | null> {
   } catch (error) {
     return `Cannot run in "${directory}": ${wordsOf(error)}`;
   }
-  // Do not print the variable's value: it may be a password, and this text is shown to everybody
+  // Do not print the variable's value: it may be a password, and this text is shown to every user
   // who may read the status.
   const [, variable] = /^([A-Za-z_]\w*)=/.exec(program) ?? [];
   if (variable !== undefined) {
@@ -270,12 +270,12 @@ async function isRunnable(
   return false;
 }
 
-/** Calls of stat(2) that have not ended, by path. */
+/** Pending stat(2) calls, by path. */
 const looks = new Map<string, Promise<Deno.FileInfo>>();
 
 /**
- * Like `Deno.stat`, but with at most one call at a time for each path: a call that never ends keeps
- * one of the runtime's few threads.
+ * Like `Deno.stat`, but with at most one call at a time for each path: a call that never returns
+ * ties up one of the runtime's few threads.
  */
 function infoOf(path: string): Promise<Deno.FileInfo> {
   const look = looks.get(path) ?? Deno.stat(path).finally(() => looks.delete(path));

@@ -35,7 +35,7 @@ export function processUsage(stat: string, statm: string): ProcessUsage | null {
   return { own: Math.max(0, own), shared: shared * PAGE_BYTES, seconds: ticks / TICKS_PER_SECOND };
 }
 
-/** Measures the resources of one node again and again. */
+/** Periodically measures the usage of one node's resources. */
 export class ResourceMeter {
   readonly #processes: () => ReadonlyMap<number, ResourceId>;
   readonly #read: (path: string) => Promise<unknown>;
@@ -59,8 +59,8 @@ export class ResourceMeter {
   }
 
   /**
-   * Returns what each resource uses. The processors' share covers the time since the last call, and
-   * is missing in the first one. `now` is in milliseconds.
+   * Returns what each resource uses. The CPU share covers the time since the last call, and is
+   * absent on the first call. `now` is in milliseconds.
    */
   async measure(now: number): Promise<readonly ResourceUsage[]> {
     const processes = [...this.#processes()];

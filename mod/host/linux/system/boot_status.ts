@@ -11,7 +11,7 @@ export function wasResetByWatchdog(folder = FOLDER): boolean {
       (Number(Deno.readTextFileSync(`${folder}/${name}/bootstatus`)) & WDIOF_CARDRESET) !== 0
     );
   } catch {
-    // There is no watchdog, or it has no file `bootstatus`: nothing is known.
+    // There is no watchdog, or it has no `bootstatus` file: nothing is known.
     return false;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Checks everything on this host that a node depends on. It only reads, except for one temporary
- * file that it writes to measure the disk. What cannot be determined is null.
+ * file that it writes to measure the disk. Values that cannot be determined are null.
  *
  * @module
  */
@@ -114,7 +114,7 @@ export function watchdogHost(root: string): WatchdogHost {
 }
 
 /**
- * True if this host can be suspended. A masked target of systemd is a link to /dev/null:
+ * True if this host can be suspended. A masked systemd target is a link to /dev/null:
  * systemctl(1).
  */
 function canSleep(root: string, states: string): boolean {

@@ -5,7 +5,7 @@ import { boottime } from "../../ffi/pidfd.ts";
 import type { ClockPort, TimerHandle } from "../../ports.ts";
 
 /**
- * Maximum duration of one sleep of a timer. The runtime's timers stand still while the host is
+ * Maximum duration of one sleep of a timer. The runtime's timers pause while the host is
  * suspended, but CLOCK_BOOTTIME does not. So when the host resumes, a timer is late by at most this
  * long.
  */

@@ -1,9 +1,9 @@
-/** Runs a program of this host for its output. @module */
+/** Runs a local program and captures its output. @module */
 
 /** Limits for one run of a program. */
 export interface RunBounds {
   readonly limitMs: number;
-  /** Maximum number of bytes that are kept of each output stream. */
+  /** Maximum number of bytes that are kept from each output stream. */
   readonly bytesMax: number;
   /** Added to the environment of this process. */
   readonly env?: Readonly<Record<string, string>>;
@@ -16,7 +16,7 @@ export interface BoundedResult {
   readonly err: string;
 }
 
-/** Runs a program to its end. Throws if this host does not have it, or if it takes too long. */
+/** Runs a program to completion. Throws if it is not installed, or if it takes too long. */
 export async function resultOf(
   [program = "", ...args]: readonly string[],
   { limitMs, bytesMax, env = {} }: RunBounds,
@@ -61,5 +61,5 @@ export async function textOf(
     bytes += chunk.length;
     if (bytes <= bytesMax) text += decoder.decode(chunk, { stream: true });
   }
-  return bytes > bytesMax ? `${text}\n(${bytes} bytes in all)\n` : text;
+  return bytes > bytesMax ? `${text}\n(${bytes} bytes in total)\n` : text;
 }

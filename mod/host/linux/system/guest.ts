@@ -74,7 +74,7 @@ export class LinuxGuestPort implements GuestPort {
     if (typeof link === "string") return `this host has no bridge "${bridge}"`;
     if (link.kind === "bridge") return null;
     return `"${bridge}" is not a Linux bridge${
-      link.kind === "" ? "" : `, but of type ${link.kind}`
+      link.kind === "" ? "" : `; its type is ${link.kind}`
     }`;
   }
 

@@ -38,9 +38,9 @@ export function hostAddress(): string | null {
 
 /**
  * Returns the first address of the interface that the default route uses, IPv4 before IPv6;
- * otherwise the first one that is neither loopback nor link-local. Temporary addresses are left
- * out, and so are deprecated ones, from which the host opens no connections, such as those of
- * resources.
+ * otherwise the first one that is neither loopback nor link-local. Skips temporary addresses, and
+ * deprecated ones (such as those of resources), which the host does not use for outgoing
+ * connections.
  */
 export function addressIn({ interfaces, route, ipv6_route, if_inet6 }: NetworkFacts) {
   const passing = if_inet6.split("\n").map((line) => line.trim().split(/\s+/))

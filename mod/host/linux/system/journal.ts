@@ -1,6 +1,6 @@
 /**
- * Sends log entries to journald: systemd.io/JOURNAL_NATIVE_PROTOCOL. Each entry has fields of its
- * own by which it can be found, for example with `journalctl -u pentad PENTAD_STREAM=ha`.
+ * Sends log entries to journald: systemd.io/JOURNAL_NATIVE_PROTOCOL. Each entry has custom fields
+ * that can be searched, for example with `journalctl -u pentad PENTAD_STREAM=ha`.
  *
  * @module
  */
@@ -9,22 +9,24 @@ import { Datagrams } from "../net/unix_datagram.ts";
 
 /** The socket on which journald listens. */
 export const JOURNAL_SOCKET = "/run/systemd/journal/socket";
-/** Maximum number of log entries that wait to be sent; in a burst, more are dropped. */
+/** Maximum number of log entries waiting to be sent; in a burst, more are dropped. */
 const WAITING_MAX = 256;
 /**
- * Maximum length of a field's value. A datagram can contain far more, and no message of a node is
- * nearly that long.
+ * Maximum length of a field's value. A datagram can contain far more, and no message from a node
+ * comes close to this limit.
  */
 const VALUE_BYTES_MAX = 16 * 1024;
 const NAME = /^[A-Z][A-Z0-9_]{0,63}$/;
 
-/** Fields of an entry by their names: capitals, digits, underscores (systemd.journal-fields(7)). */
+/**
+ * Fields of an entry, by name: uppercase letters, digits, underscores (systemd.journal-fields(7)).
+ */
 export type JournalFields = Readonly<Record<string, string>>;
 
 /** Encodes an entry for journald. No value can add a field, whatever it contains. */
 export function journalEntry(fields: JournalFields): Uint8Array {
   const named = Object.entries(fields).filter(([name]) => NAME.test(name));
-  // The usual case: short values of one line. No UTF-16 unit takes more than three bytes in UTF-8.
+  // The usual case: short single-line values. No UTF-16 unit takes more than three bytes in UTF-8.
   const plain = named.every(([, text]) => (
     3 * text.length <= VALUE_BYTES_MAX && !text.includes("\n")
   ));

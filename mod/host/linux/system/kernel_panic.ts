@@ -1,19 +1,20 @@
 /**
  * Finds out whether the kernel of this host has crashed. Where the firmware allows it, the kernel
- * stores its last messages there (pstore), and systemd moves them to its own folder at the next boot.
+ * stores its last messages there (pstore), and systemd moves them to its own directory at the next
+ * boot.
  *
  * @module
  */
 import { smallText } from "../fs/files.ts";
 
 const FOLDERS = ["/sys/fs/pstore", "/var/lib/systemd/pstore"] as const;
-/** Maximum number of files that are read: each crash leaves some. */
+/** Maximum number of files that are read: each crash leaves several. */
 const FILES_MAX = 64;
 const PANIC = /Kernel panic - not syncing: (.{1,200})/;
 
 /**
- * The message of a kernel panic that was stored since a time in milliseconds since 1970; null if none
- * is known.
+ * Returns the message of a kernel panic stored since the given time (in milliseconds since 1970);
+ * null if none is known.
  */
 export function kernelPanicSince(
   since: number,
@@ -25,13 +26,16 @@ export function kernelPanicSince(
       const [, message] = PANIC.exec(smallText(path)) ?? [];
       if (message !== undefined) return message.trim();
     } catch {
-      // The file was moved meanwhile, or is too long for a message of the kernel.
+      // The file was moved in the meantime, or is too long to be a kernel message.
     }
   }
   return null;
 }
 
-/** Files in a folder and, because systemd makes one folder for each crash, in those inside. */
+/**
+ * Lists the files in a directory and its subdirectories, because systemd creates one for each
+ * crash.
+ */
 function filesBelow(folder: string): readonly string[] {
   try {
     return [...Deno.readDirSync(folder)].flatMap(({ name, isDirectory }) => {

@@ -9,9 +9,11 @@ import type { ResourceMeter } from "../process/usage.ts";
 import type { FreeSpace } from "../fs/free_space.ts";
 import { readableText } from "../fs/readable.ts";
 
-/** Maximum number of characters that are used of each file. */
+/** Maximum number of characters that are used from each file. */
 const TEXT_LENGTH_MAX = 16 * 1024;
-/** Time between two measurements of the resources, which read files of every process. */
+/**
+ * Interval between measurements of resource usage; each measurement reads files for every process.
+ */
 const SIZES_MS = 60_000;
 
 /** Options of the load port. */
@@ -54,7 +56,7 @@ export class LinuxLoadPort implements LoadPort {
     queueMicrotask(() => done(sample));
   }
 
-  /** Starts to measure the sizes, if that is due; the next sample contains them. */
+  /** Starts measuring the sizes of the resources, if that is due; the next sample contains them. */
   #measure(): void {
     const { meter, processors: cores } = this.#options;
     const now = performance.now();

@@ -1,7 +1,7 @@
 /**
  * Identifies this host, so that a copied state directory is recognised as a copy. It uses
- * `/etc/machine-id` (machine-id(5)) and the product UUID of the firmware (SMBIOS 7.2.1), which is
- * new in each copy of a virtual machine. Both are hashed, because neither may be disclosed
+ * `/etc/machine-id` (machine-id(5)) and the product UUID of the firmware (SMBIOS 7.2.1), which
+ * differs in each clone of a virtual machine. Both are hashed, because neither may be disclosed
  * (machine-id(5)).
  *
  * @module

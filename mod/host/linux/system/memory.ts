@@ -1,10 +1,10 @@
 /**
- * Returns memory to the kernel that was needed only for the start or for a burst of work.
+ * Returns memory to the kernel that was needed only at startup or for a burst of work.
  *
- * After a burst, most of this memory is in V8's heap, which keeps freed memory until everything is
- * collected at once. Another part holds the runtime's own code and constants, which are mapped from
- * its file: pages that were never written can be dropped, and are read from the file again when
- * they are needed (madvise(2), MADV_DONTNEED). The rest was freed, but is kept by the C library
+ * After a burst, most of this memory is in V8's heap, which keeps freed memory until a full
+ * collection. Another part holds the runtime's own code and constants, which are mapped from its
+ * file: pages that were never written can be dropped, and are read from the file again when they
+ * are needed (madvise(2), MADV_DONTNEED). The rest was freed, but is kept by the C library
  * (malloc_trim(3)).
  *
  * @module
@@ -15,7 +15,7 @@ import { HERE } from "../../ffi/abi.ts";
 import { openLibc } from "../../ffi/libc.ts";
 
 /**
- * Minimum growth of the memory in use since memory was last returned. After less, returning it
+ * Minimum growth of the memory in use since memory was last returned. Below this, returning memory
  * again is not worthwhile.
  */
 const GROWN_BYTES = 12 * 2 ** 20;
@@ -26,7 +26,7 @@ const GROWN_BYTES = 12 * 2 ** 20;
 const REST_BYTES = 2 * 2 ** 20;
 /**
  * Processor time below which a process counts as idle. A busy one would need all of the memory
- * again at once.
+ * again immediately.
  */
 const REST_MS = 200;
 
@@ -45,7 +45,7 @@ const SYMBOLS = {
 export class MemoryWatch {
   #seen = 0;
   #spentMs = 0;
-  /** The least memory in use since memory was last returned. */
+  /** The lowest memory usage since memory was last returned. */
   #least = 0;
 
   /**
@@ -58,7 +58,7 @@ export class MemoryWatch {
     this.#spentMs = spentMs;
     this.#least = Math.min(this.#least, resident);
     if (!rests || resident < this.#least + GROWN_BYTES) return false;
-    // Let the next check set the new minimum: by then, the process uses the memory again that it
+    // Let the next check set the new minimum: by then, the process has reloaded the memory that it
     // still needs.
     this.#least = Infinity;
     return true;
@@ -117,6 +117,7 @@ export async function giveBackMemory(): Promise<void> {
       libc.madvise(from, to - from, HERE.MADV_DONTNEED);
     }
   } catch {
-    // This fails with an unknown C library, or if /proc reports less. Then memory stays as it is.
+    // This fails with an unknown C library, or if /proc lacks some information. Then memory stays
+    // as it is.
   }
 }

@@ -1,30 +1,31 @@
 /**
- * Finds what still knows after a restart whether the host was without power: its own drives, which count
- * their power cycles, and its management board, which keeps a log. `power_counters.ts` asks them.
+ * Finds the devices that can show after a reboot whether the host lost power: its local drives,
+ * which count their power cycles, and its management board, which keeps a log. `power_counters.ts`
+ * queries them.
  *
  * @module
  */
 
 /** The device of the management board. */
 export const BOARD = "/dev/ipmi0";
-/** The drives of one host lose their power together, so a few of them are enough. */
+/** The drives of one host lose power together, so a few of them are enough. */
 const DRIVES_MAX = 4;
 
 /** A drive inside this host. */
 export interface OwnDrive {
-  /** Its serial number or world-wide name: the name of its device may change at each start. */
+  /** Its serial number or world-wide name: the name of its device may change at each boot. */
   readonly id: string;
   readonly path: string;
   readonly kind: "nvme" | "sata";
 }
 
-/** The drives inside this host; disks that it reaches over a network are not among them. */
+/** The drives inside this host; network-attached disks are excluded. */
 export function ownDrives(sys = "/sys"): readonly OwnDrive[] {
   const read = (path: string): string => {
     try {
       return Deno.readTextFileSync(`${sys}/${path}`).trim();
     } catch {
-      // The kernel or the drive does not have this.
+      // The kernel or the drive does not provide this attribute.
       return "";
     }
   };
@@ -41,7 +42,7 @@ export function ownDrives(sys = "/sys"): readonly OwnDrive[] {
   return drives.filter(({ id }) => id !== "").slice(0, DRIVES_MAX);
 }
 
-/** True if anything on this host can say whether it was without power. */
+/** True if any device on this host can report whether the host lost power. */
 export function knowsPower(): boolean {
   return namesIn("/dev").includes(BOARD.slice("/dev/".length)) || ownDrives().length > 0;
 }

@@ -1,6 +1,6 @@
 /**
- * Asks drives and management board whether this host was without power. The calls block, and a drive that
- * hangs does not answer in time: only a Worker may make them.
+ * Queries the drives and the management board to find out whether this host lost power. The calls
+ * block, and a hung drive does not respond in time, so only a Worker may make them.
  *
  * @module
  */
@@ -15,15 +15,18 @@ import { BOARD, type OwnDrive, ownDrives } from "./own_drives.ts";
 const DRIVE_MS = 5000;
 const BOARD_MS = 2000;
 
-/** What drives and board say about the power of this host. */
+/** The power history of this host, as reported by its drives and its management board. */
 export interface PowerReading {
   /** The power cycles of each drive, by its id. */
   readonly cycles: Readonly<Record<string, number>>;
-  /** Null if there is no board, or no answer. */
+  /** Null if there is no board, or it does not respond. */
   readonly board: LogNews | null;
 }
 
-/** Asks drives and board. `since` is the newest known record of the board's log, or null. */
+/**
+ * Queries the drives and the management board. `since` is the newest known record of the board's
+ * log, or null.
+ */
 export function readPower(since: number | null): PowerReading {
   const cycles = ownDrives().flatMap((drive) => {
     const count = cyclesOf(drive);
@@ -40,7 +43,7 @@ export function readPower(since: number | null): PowerReading {
   }
 }
 
-/** Null if the drive does not say. */
+/** Returns a drive's power cycle count; null if it does not report one. */
 function cyclesOf({ path, kind }: OwnDrive): number | null {
   if (kind === "nvme") {
     const file = NvmeFile.open(path, READ_ONLY_FLAGS);

@@ -1,8 +1,8 @@
 /**
  * Random bytes from the kernel, requested with each call: getrandom(2). The runtime's own generator
  * is seeded once and then runs in the memory of the process. So two copies of a virtual machine
- * that resume from one snapshot would generate the same keys and tickets. The kernel mixes in what
- * differs between them.
+ * that resume from one snapshot would generate the same keys and tickets. The kernel mixes in
+ * entropy that differs between the copies.
  *
  * @module
  */

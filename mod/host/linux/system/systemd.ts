@@ -21,7 +21,7 @@ export async function systemctl(
   }
 }
 
-/** True if systemd runs this host. */
+/** True if this host was booted with systemd. */
 export function systemdRuns(): boolean {
   try {
     return Deno.statSync(BOOTED).isDirectory;
@@ -30,7 +30,10 @@ export function systemdRuns(): boolean {
   }
 }
 
-/** Maximum number of notifications that wait while systemd does not read them; more are dropped. */
+/**
+ * Maximum number of notifications that are queued while systemd is not reading them; more are
+ * dropped.
+ */
 const WAITING_MAX = 16;
 
 /**
@@ -49,7 +52,7 @@ export class ServiceNotifier {
     this.#way = new Datagrams({ own: `${folder}/notify.sock`, to, waitingMax: WAITING_MAX });
   }
 
-  /** Reports that the API answers. */
+  /** Reports that the API is ready for requests. */
   ready(): void {
     this.#send("READY=1");
   }
@@ -59,7 +62,7 @@ export class ServiceNotifier {
     this.#send("WATCHDOG=1");
   }
 
-  /** Sets the status line for people; sent only if it changed. */
+  /** Sets the human-readable status line; sent only if it changed. */
   status(line: string): void {
     if (line === this.#status) return;
     this.#status = line;

@@ -1,10 +1,10 @@
 /**
  * Manages the directories into which the single-file program unpacked itself, one for each version.
  *
- * Some directories stay: this version's, that of the version that was started last before it (a
- * rollback needs it), and each one whose runtime a living process uses. The launcher script in
- * front of the program holds a shared lock from before it checks a directory until that directory's
- * runtime is running, so that the directory cannot be removed in between. A cleanup holds the lock
+ * These directories are kept: this version's, the previously started version's (a rollback needs
+ * it), and any whose runtime is used by a running process. The launcher script in front of the
+ * program holds a shared lock from before it checks a directory until that directory's runtime is
+ * running, so that the directory cannot be removed in between. A cleanup holds the lock
  * exclusively, and never waits for it: the next start tries again.
  *
  * @module
@@ -12,7 +12,7 @@
 import { openLibc } from "../../ffi/libc.ts";
 
 /**
- * The descriptor under which the launcher script holds the lock, which the program inherits over
+ * The descriptor on which the launcher script holds the lock; the program inherits it across
  * execve(2).
  */
 const LOCK_FD = 9;
@@ -63,7 +63,8 @@ export function clearUnpacked(base: string, own: string): void {
   for (const { name } of others.slice(1)) {
     const folder = `${base}/${name}`;
     if (running.has(identityOf(`${folder}/deno`) ?? "none")) continue;
-    // Rename first: a start that gets the lock next must find no directory rather than half of one.
+    // Rename first: a start that gets the lock next must find no directory rather than a partial
+    // one.
     const away = `${base}/unpacking.${Deno.pid}.gone.${name}`;
     Deno.renameSync(folder, away);
     gone.push(away);
@@ -97,8 +98,8 @@ export function clearAllUnpacked(base: string): boolean {
 }
 
 /**
- * Lists the version directories, and what exited processes left unfinished. Links are skipped,
- * because pentad never creates any here.
+ * Lists the version directories, and the unfinished leftovers of processes that have exited. Links
+ * are skipped, because pentad never creates any here.
  */
 function listOf(base: string) {
   const entries = [...Deno.readDirSync(base)].filter(({ isSymlink }) => !isSymlink);

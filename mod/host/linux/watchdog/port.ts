@@ -28,7 +28,9 @@ const STUCK = "the watchdog of this host is unsuitable, and cannot be stopped";
 
 /** The state of the host's device, which all ports of this process share. */
 interface Device {
-  /** Resolves once the last attempt to arm a device has ended, and its caller knows the result. */
+  /**
+   * Resolves once the last attempt to arm a device has finished, and its caller knows the result.
+   */
   opened: Promise<void>;
   /**
    * Resolves once the last disarmed device has been closed, or its thread has decided to keep it

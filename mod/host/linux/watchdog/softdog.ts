@@ -39,24 +39,24 @@ const WHY_CHARACTERS_MAX = 200;
 export function softdogRefusal(root: string): string | null {
   const claim = watchdogClaim(root);
   if (claim !== null) return claim;
-  if (isContainer(root)) return "this is a container, which cannot load a watchdog of its own";
+  if (isContainer(root)) return "this is a container, which cannot load its own watchdog";
   // /proc/modules is missing if the kernel was built without support for modules: proc(5).
   if (infoAt(`${root}/proc/modules`) === null) return "this kernel cannot load modules";
   if (readableValue(`${root}/proc/sys/kernel/modules_disabled`) === "1") {
-    return "this kernel loads no further modules until the next boot (kernel.modules_disabled)";
+    return "this kernel cannot load any more modules until the next boot (kernel.modules_disabled)";
   }
   const release = readableValue(`${root}/proc/sys/kernel/osrelease`) ?? "";
   const modules = readableValue(`${root}/lib/modules/${release}/modules.dep`) ?? "";
   return /\/softdog\.ko(\.\w+)?:/.test(modules)
     ? null
-    : `the kernel ${release} has no module ${SOFTDOG}`;
+    : `kernel ${release} has no ${SOFTDOG} module`;
 }
 
 /**
  * Loads the module until the next boot; returns null, or why it is not loaded. modprobe refuses if
  * the administrator forbids the module (`install softdog /bin/false` in modprobe.d(5)). A
- * `blacklist` line does not forbid it: it only keeps the kernel from loading the module by itself,
- * and distributions have such a line for each watchdog.
+ * `blacklist` line does not forbid it: it only keeps the kernel from loading the module
+ * automatically, and distributions have such a line for each watchdog.
  */
 export async function loadSoftdog(): Promise<string | null> {
   const refusal = softdogRefusal("");

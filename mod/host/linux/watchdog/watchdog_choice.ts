@@ -51,7 +51,7 @@ export function watchdogsBelow(root: string): WatchdogFacts[] {
       ...{ name, identity, active: state === null ? null : state === "active" },
       nowayout: text("nowayout") === "1",
       idle: identity === ALARM_ONLY
-        ? "the device only alerts a management console, and resets nothing"
+        ? "the device only alerts a management console and cannot reset the host"
         : null,
       minSeconds: least > 0 ? least : null,
     };

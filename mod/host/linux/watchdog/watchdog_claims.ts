@@ -1,7 +1,7 @@
 /**
- * Finds other programs that use this host's watchdog, or will use it after the next boot. A device
- * has one user, and a program that keeps the watchdog alive would keep a dead node from being
- * reset. Only reads files. `root` is "" except in tests.
+ * Finds other programs that use this host's watchdog, or will use it after the next boot. Only one
+ * program can use a device, and a program that keeps the watchdog alive would keep a dead node from
+ * being reset. Only reads files. `root` is "" except in tests.
  *
  * @module
  */
@@ -42,12 +42,12 @@ export function watchdogClaim(root: string): string | null {
   if (seconds !== null) return `systemd uses the watchdog (RuntimeWatchdogSec=${seconds})`;
   const running = processNames(root);
   const there = CLAIMANTS.find(({ program }) => running.has(program));
-  if (there !== undefined) return `"${there.program}" is running, and may use the watchdog`;
+  if (there !== undefined) return `"${there.program}" is running and may use the watchdog`;
   const enabled = enabledUnits(root);
   const wanted = CLAIMANTS.find(({ program, units }) =>
     !isMasked(root, program) && units.some((unit) => enabled.has(unit) && !isMasked(root, unit))
   );
-  return wanted === undefined ? null : `"${wanted.program}" starts at boot, and uses the watchdog`;
+  return wanted === undefined ? null : `"${wanted.program}" starts at boot and uses the watchdog`;
 }
 
 /**

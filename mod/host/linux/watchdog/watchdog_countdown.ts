@@ -35,8 +35,8 @@ export class Countdown {
   }
 
   /**
-   * Restarts the countdown as decided at `decidedAt`. `newer` tells whether there is a later
-   * decision: it is carried out next, so this one need not be completed.
+   * Restarts the countdown as decided at `decidedAt`. `newer` reports whether a later restart has
+   * been requested; if so, that restart runs next, and this one need not be completed.
    */
   restart(decidedAt: Instant, newer: () => boolean): void {
     const left = () => Math.floor(this.#seconds - this.#age(decidedAt) / 1000);
@@ -46,12 +46,13 @@ export class Countdown {
       this.#device.keepAlive();
     } else {
       seconds = left();
-      // The countdown that is running ends in time.
+      // The current countdown already expires early enough.
       if (seconds < 1) return;
       this.#change(seconds);
     }
-    // A call that blocked may have restarted the countdown only at its end: then set the time that
-    // is left, counted from the decision. A device counts no less than a second.
+    // A call that blocked may have restarted the countdown only just before it returned. In that
+    // case, set the remaining time, counted from the decision. A device's timeout is at least one
+    // second.
     const end = this.#seconds * 1000 + LATE_MS;
     while (seconds > 1 && this.#age(decidedAt) + seconds * 1000 > end && !newer()) {
       seconds = Math.max(1, left());

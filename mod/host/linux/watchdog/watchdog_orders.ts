@@ -10,7 +10,7 @@ import type { Instant, Millis } from "../../../base/time.ts";
 const TURN = 0;
 /** Index of the flag that orders the thread to disarm the device. */
 const ENDED = 1;
-/** Index of the timeout in seconds with which a device is armed again. */
+/** Index of the timeout in seconds for rearming a device. */
 const SECONDS = 2;
 /** Byte offset of the time at which the last restart of the countdown was decided. */
 const DECIDED_AT = 16;
@@ -40,14 +40,17 @@ export class WatchdogOrders {
     this.#say();
   }
 
-  /** Orders the thread to arm again a device that was disarmed but kept open, decided at `now`. */
+  /**
+   * Orders the thread to rearm a device that was disarmed but kept open. `now` is the time of the
+   * decision.
+   */
   again(seconds: number, now: Instant): void {
     Atomics.store(this.#words, SECONDS, seconds);
     Atomics.store(this.#words, ENDED, 0);
     this.restart(now);
   }
 
-  /** The timeout in seconds with which the device is to be armed again. */
+  /** The timeout in seconds for rearming the device. */
   get seconds(): number {
     return Atomics.load(this.#words, SECONDS);
   }

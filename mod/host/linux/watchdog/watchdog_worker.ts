@@ -1,5 +1,5 @@
 /**
- * Operates a watchdog device in a thread of its own, because a board's controller (IPMI) may take
+ * Operates a watchdog device in a dedicated thread, because a board's controller (IPMI) may take
  * seconds to answer. The thread restarts the countdown only when the event loop tells it to, and
  * decides nothing itself.
  *
@@ -22,7 +22,7 @@ export interface WatchdogStart {
 }
 
 /**
- * Messages of the thread to the watchdog port. `armed`: a device is armed. `none`: no device is
+ * Messages from the thread to the watchdog port. `armed`: a device is armed. `none`: no device is
  * usable, and why. `stuck`: an unsuitable device runs and cannot be stopped. `kept`: the device was
  * disarmed but cannot be stopped, so the thread keeps it from resetting the host and can arm it
  * again. `closed` is always the last message.
@@ -140,8 +140,8 @@ function serve(orders: WatchdogOrders, countdown: Countdown): void {
 }
 
 /**
- * Keeps a device that cannot be stopped from resetting the host. No other node relies on it
- * meanwhile.
+ * Keeps a device that cannot be stopped from resetting the host. No other node relies on it during
+ * this time.
  */
 function hold(file: WatchdogFile, orders: WatchdogOrders, lasts: () => boolean): void {
   while (lasts()) {

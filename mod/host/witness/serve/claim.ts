@@ -9,8 +9,8 @@ export type ClaimOptions = Extract<Greeting, { kind: "claim" }> & {
 };
 
 /**
- * Records the claim durably before it returns. The secret in the claim replaces that of the ticket.
- * Repeating the same claim succeeds, because the first answer may have been lost.
+ * Records the claim durably before it returns. The secret in the claim replaces the ticket's
+ * secret. Repeating the same claim succeeds, because the first answer may have been lost.
  */
 export function claimVolume(files: VolumeFiles, id: string, ask: ClaimOptions): Welcome {
   const { cluster, name, node, address, secret } = ask;

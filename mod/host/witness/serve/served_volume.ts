@@ -12,7 +12,7 @@ import type { VolumeFiles } from "./volume_files.ts";
 
 /**
  * Maximum number of sessions: enough for 64 members, each with a daemon and a command that reads
- * the disk. One more ends the oldest session.
+ * the disk. Beyond that, the oldest session is closed.
  */
 const SESSIONS_MAX = 128;
 const MODEL = "pentad witness server";
@@ -37,7 +37,7 @@ export interface Session {
   readonly number: number;
   /** True if the session has made a change that is saved on disk. */
   wrote: boolean;
-  /** Ends the connection. */
+  /** Closes the connection. */
   end(): void;
 }
 
@@ -68,7 +68,7 @@ export class ServedVolume {
   }
 
   /**
-   * Starts to serve a connection. Once this resolves, no more calls from the previous connection of
+   * Starts serving a connection. Once this resolves, no more calls from the previous connection of
    * the same nexus are carried out. So a command that a node gave up on cannot take effect after
    * the node has reconnected.
    */
@@ -100,8 +100,8 @@ export class ServedVolume {
       const { nexus } = session;
       if (this.#sessions.get(nexus) !== session) return null;
       const { volume, result, durable } = perform(this.#volume, call, { nexus, model: MODEL });
-      // Save the first change of each session at once. Otherwise a crash could bring back a slot
-      // from an earlier incarnation of that node, which would look like a new pulse.
+      // Save the first change of each session immediately. Otherwise a crash could bring back a
+      // slot from an earlier incarnation of that node, which would look like a new pulse.
       const first = volume !== this.#volume && !session.wrote;
       if (durable || first) {
         const failure = await this.#save(volume);
@@ -122,7 +122,9 @@ export class ServedVolume {
     if (this.#sessions.get(session.nexus) === session) this.#sessions.delete(session.nexus);
   }
 
-  /** Must be called regularly: calls {@link flush} once the last save is long enough ago. */
+  /**
+   * Must be called regularly: calls {@link flush} once enough time has passed since the last save.
+   */
   async tend(now: number): Promise<string | null> {
     return now - this.#savedAt < SLOTS_MS ? null : await this.flush();
   }
@@ -134,7 +136,7 @@ export class ServedVolume {
     });
   }
 
-  /** Ends all connections. */
+  /** Closes all connections. */
   end(): void {
     for (const session of [...this.#sessions.values()]) this.#drop(session);
   }
@@ -171,7 +173,7 @@ export class ServedVolume {
   }
 
   async #save(volume: Volume): Promise<string | null> {
-    // Count failed attempts too, so that they are not repeated at once.
+    // Count failed attempts too, so that they are not retried immediately.
     this.#savedAt = performance.now();
     try {
       await this.#files.save(this.id, volume);

@@ -87,13 +87,13 @@ export class WitnessServer {
     this.#accepting = this.#accept();
   }
 
-  /** Ends all connections, and saves changes that are only in memory. */
+  /** Closes all connections, and saves changes that are only in memory. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
     clearInterval(this.#timer);
     this.#listener.close();
-    // The port is free only after the pending accept has ended.
+    // The port is free only after the pending accept has returned.
     await this.#accepting;
     for (const guest of [...this.#guests]) this.#end(guest);
     for (const volume of this.#volumes.values()) {
@@ -146,7 +146,7 @@ export class WitnessServer {
       const ask = { ...greeting, address: guest.address, at: new Date() };
       const welcome = claimVolume(this.#files, met.id, ask);
       if (welcome.kind === "claimed") {
-        this.#log(`cluster ${greeting.cluster} has claimed the volume ${met.id}`);
+        this.#log(`cluster ${greeting.cluster} has claimed volume ${met.id}`);
       }
       return await say(welcome);
     }
@@ -211,7 +211,7 @@ export class WitnessServer {
     }
   }
 
-  /** Ends connections that have timed out, and those of volumes that were removed. */
+  /** Closes connections that have timed out, and those of volumes that were removed. */
   #look(): void {
     const now = performance.now();
     for (const guest of [...this.#guests]) if (guest.until < now) this.#end(guest);
@@ -256,8 +256,8 @@ function listenAt(address: Address): Deno.TcpListener {
 }
 
 /**
- * Returns the keys of a volume: that of its cluster, then that of the used ticket. Without the
- * second key, a client with the used ticket could not be told that it was used.
+ * Returns the keys of a volume: the cluster's key, then the key of the used ticket. The second key
+ * is needed to tell a client that its ticket has already been used.
  */
 function keysOf(record: VolumeRecord | null): Uint8Array[] {
   return [record?.secret, record?.spent].flatMap((each) => each ? [witnessKey(each)] : []);

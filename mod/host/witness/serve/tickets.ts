@@ -1,4 +1,4 @@
-/** Creates volumes, each with a one-time ticket with which a cluster claims it. @module */
+/** Creates volumes, each with a one-time ticket that a cluster uses to claim it. @module */
 import { toHex } from "../../../base/codec/bytes.ts";
 import { randomBytes } from "../../linux/system/random.ts";
 import { printWitnessTicket } from "../server_ticket.ts";

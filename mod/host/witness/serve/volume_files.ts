@@ -202,8 +202,8 @@ export class VolumeFiles {
   }
 
   /**
-   * Opens a lock file, and creates it if it is missing. Follows no link: the server's user may put
-   * one here that leads to a file of root, who runs the other commands.
+   * Opens a lock file, and creates it if it is missing. Does not follow links: the other commands
+   * run as root, and the server's user could plant a link here to one of root's files.
    */
   #open(name: string): Deno.FsFile {
     const path = `${this.folder}/${name}`;
@@ -219,8 +219,9 @@ export class VolumeFiles {
   }
 
   /**
-   * Gives a file that root has just created here to the owner of the directory, which is the
-   * server's user. If that user has put a link in its place, only the link changes its owner.
+   * Transfers ownership of a file that root has just created here to the owner of the directory,
+   * which is the server's user. If that user has put a link in its place, only the link changes its
+   * owner.
    */
   #own(path: string): void {
     if (Deno.uid() !== 0) return;

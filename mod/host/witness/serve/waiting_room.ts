@@ -1,7 +1,7 @@
 /**
- * Holds connections that have not yet proved that they know a volume. A new connection is always
- * admitted: if there are too many, the source with the most connections loses its oldest one. So a
- * flood from a few addresses displaces only its own connections.
+ * Holds connections that have not yet proved that they know a volume's secret. A new connection is
+ * always admitted: if there are too many, the source with the most connections loses its oldest
+ * one. So a flood from a few addresses displaces only its own connections.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import { parseIp } from "../../../base/ip.ts";
 /** IPv6 connections are counted per /64 network, in which one host can use any address. */
 const NETWORK_BYTES = 8;
 
-/** Limits the number of connections that have not yet proved that they know a volume. */
+/** Limits the number of connections that have not yet proved that they know a volume's secret. */
 export class WaitingRoom<T> {
   readonly #max: number;
   readonly #bySource = new Map<string, Set<T>>();
@@ -21,7 +21,7 @@ export class WaitingRoom<T> {
     this.#max = max;
   }
 
-  /** Admits a connection; returns the one that must be closed in exchange, or null. */
+  /** Admits a connection; returns the one that must be closed to make room, or null. */
   enter(address: string, guest: T): T | null {
     const source = sourceOf(address);
     const there = this.#bySource.get(source) ?? new Set();
@@ -37,7 +37,7 @@ export class WaitingRoom<T> {
     return oldest;
   }
 
-  /** Removes a connection that has proved that it knows a volume, or that has ended. */
+  /** Removes a connection that has proved that it knows a volume's secret, or that has ended. */
   leave(address: string, guest: T): void {
     this.#remove(sourceOf(address), guest);
   }
