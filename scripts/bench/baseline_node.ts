@@ -65,7 +65,10 @@ class Disk {
   #at = 0;
 
   constructor(path: string) {
-    Deno.writeFileSync(path, this.#block);
+    // After one large write, the kernel would cache the file in large pages, and write them whole.
+    using file = Deno.openSync(path, { write: true, create: true });
+    for (let at = 0; at < BLOCKS; at++) file.writeSync(this.#block.subarray(0, BLOCK_BYTES));
+    file.syncSync();
     const name = encodeText(`${path}\0`);
     this.#file = fileLibrary().open(name, O_RDWR | O_DSYNC | O_CLOEXEC, 0);
   }

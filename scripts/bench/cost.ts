@@ -98,8 +98,9 @@ function memoryOf(sides: Sides): readonly (number | null)[] {
 /** Returns how long a command takes, in milliseconds. */
 async function timeOf([program = "", ...args]: readonly string[]): Promise<number> {
   const started = performance.now();
-  const { success } = await new Deno.Command(program, { args }).output();
-  if (!success) throw new Error(`${program} ${args.join(" ")} failed`);
+  const { stdout } = await new Deno.Command(program, { args }).output();
+  // The exit code of `status` tells how the cluster is, and this one has no watchdogs.
+  if (stdout.length === 0) throw new Error(`${program} ${args.join(" ")} printed nothing`);
   return performance.now() - started;
 }
 
@@ -107,7 +108,7 @@ async function status(socket: string): Promise<void> {
   const [own, bare] = [[], []] as [number[], number[]];
   for (let run = 0; run < STATUS_RUNS; run++) {
     own.push(await timeOf([...pentad(), "status", "--socket", socket]));
-    bare.push(await timeOf([Deno.execPath(), "eval", "0"]));
+    bare.push(await timeOf([Deno.execPath(), "eval", "console.log(0)"]));
   }
   compare("pentad status, ms", 0, [median(own), null, median(bare)]);
 }
