@@ -34,8 +34,8 @@ export const VM_DISK_MUTANTS: readonly Mutant[] = [
   {
     name: "a resource takes over the disk of a virtual machine",
     ...{ file: "ha/agents/disk/disk_driver.ts", shape: "tests/ha/agents/disk_driver_test.ts" },
-    find: "if (!isWriter(result)) return this.#take(spec, done);",
-    put: "if (result !== null) return this.#take(spec, done);",
+    find: "if (!isAlreadyWriter) return this.#take(spec, done);",
+    put: "if (failure === null) return this.#take(spec, done);",
     seeds: 1,
   },
   {

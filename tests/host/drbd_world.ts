@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { ALREADY_WRITER } from "../../mod/base/cluster/replicated_disk.ts";
 import { runPaths } from "../../mod/host/linux/process/run_directory.ts";
 import { must } from "./agent_world.ts";
 
@@ -29,7 +30,10 @@ secondary)
 *) exit 20 ;;
 esac
 `;
-const COPY = 'grep -q "$self" "$folder/current" || exit 6\n';
+const COPY = `
+grep -q "$self" "$folder/current" || exit 6
+[ "$(cat "$folder/$self")" = Secondary ] || exit ${ALREADY_WRITER}
+`;
 
 export class DrbdWorld {
   readonly #folder = Deno.makeTempDirSync({ prefix: "pentad-drbd-" });

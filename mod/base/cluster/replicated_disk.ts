@@ -19,6 +19,8 @@ export const DISKS_FOLDER = "ha/disks";
 export const ASK_COMMAND = "pentad-copy";
 /** Asks whether the copy of this node may be used. */
 export const PROMOTION = "before-promotion";
+/** The exit status that answers {@link PROMOTION} with yes if this node is already the writer. */
+export const ALREADY_WRITER = 8;
 
 /** A disk's name is also the name of its DRBD resource, so it appears in paths and commands. */
 const NAME = /^[A-Za-z][A-Za-z0-9_-]{0,31}$/;

@@ -6,6 +6,7 @@
  * @module
  */
 import {
+  ALREADY_WRITER,
   type PROMOTION,
   type ReplicatedDisk,
   unequalDevices,
@@ -172,7 +173,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
       ? { first: null, answer: judgePromotion(disk, self, state) }
       : judgeResync(disk, { self, target, now, isOverdue });
     if (answer === null) return null;
-    const status = answer === true ? 0 : answer;
+    const yes = event === "before-promotion" && isWriter ? ALREADY_WRITER : 0;
+    const status = answer === true ? yes : answer;
     if (first !== null) {
       const reason = event === "fence-peer"
         ? `${peer} is not responding`

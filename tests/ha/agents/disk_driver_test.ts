@@ -1,10 +1,12 @@
 /** The driver of replicated disks, with a DRBD that refuses. */
 import assert from "node:assert/strict";
+import { ALREADY_WRITER } from "../../../mod/base/cluster/replicated_disk.ts";
 import { resourceId } from "../../../mod/base/id.ts";
 import { type Done, NOT_FOUND } from "../../../mod/ha/agents/agent_driver.ts";
 import { DiskDriver } from "../../../mod/ha/agents/disk/disk_driver.ts";
 import type { ProcessPort } from "../../../mod/host/ports.ts";
 
+const ASK = "pentad-copy before-promotion data";
 const ACTION = { kind: "disk", disk: "data" } as const;
 const SPEC = { id: resourceId("disk:data"), node: "nodeA", timeoutMs: null, action: ACTION };
 
@@ -46,26 +48,22 @@ function stop({ driver }: ReturnType<typeof host>): string | null {
 Deno.test("a disk starts once the daemon has agreed, and how to give it back is recorded", () => {
   const node = host("Secondary/Secondary");
   assert.equal(start(node), null);
-  assert.deepEqual(node.ran, [
-    ...["drbdadm role data", "pentad-copy before-promotion data", "hold 1", "primary data"],
-  ]);
-  const old = host("Secondary/Primary", { "pentad-copy before-promotion data": 6 });
+  assert.deepEqual(node.ran, [ASK, "hold 1", "primary data"]);
+  const old = host("Secondary/Primary", { [ASK]: 6 });
   assert.match(start(old) ?? "", /copy of disk data on this node is old/);
   assert.ok(!old.ran.includes("hold 1"));
 });
 
 Deno.test("a disk that a virtual machine has brought is not taken over", () => {
-  const node = host("Primary/Secondary", { "secondary data": 11 });
+  const node = host("Primary/Secondary", { [ASK]: ALREADY_WRITER, "secondary data": 11 });
   assert.match(start(node) ?? "", /already in use on this node/);
-  assert.deepEqual(node.ran, ["drbdadm role data", "secondary data"]);
+  assert.deepEqual(node.ran, [ASK, "secondary data"]);
 });
 
 Deno.test("a disk that an interrupted start has left behind is taken", () => {
-  const node = host("Primary/Secondary");
+  const node = host("Primary/Secondary", { [ASK]: ALREADY_WRITER });
   assert.equal(start(node), null);
-  assert.deepEqual(node.ran.slice(0, 3), [
-    ...["drbdadm role data", "secondary data", "pentad-copy before-promotion data"],
-  ]);
+  assert.deepEqual(node.ran, [ASK, "secondary data", "hold 1", "primary data"]);
 });
 
 Deno.test("an adopted disk stays on the node that writes, without a change of its role", () => {

@@ -1,5 +1,6 @@
 /** What a node stores about its copies, what it tells DRBD, and in which order. */
 import assert from "node:assert/strict";
+import { ALREADY_WRITER } from "../../../mod/base/cluster/replicated_disk.ts";
 import {
   type CopyDecision,
   CopyDecisions,
@@ -116,6 +117,15 @@ Deno.test("a source that is not current is refused if the target never gives its
   assert.equal(barrier?.step, "barrier");
   assert.ok(answer?.step === "answer" && answer.status !== 0);
   assert.deepEqual(stepsOf(scene.ask("before-resync-source", "2")), [], "a new question waits");
+});
+
+Deno.test("the permission for a promotion says whether the node is already the writer", () => {
+  for (const [role, status] of [["Secondary", 0], ["Primary", ALREADY_WRITER]] as const) {
+    const scene = new Scene();
+    scene.show(role, "no", "Connected", "UpToDate", "UpToDate");
+    const [, answer] = stepsOf(scene.ask("before-promotion"));
+    assert.equal(answer?.step === "answer" && answer.status, status);
+  }
 });
 
 Deno.test("a copy that was given up overwrites nothing", () => {

@@ -32,11 +32,12 @@ export class DiskDriver implements KindDriver<DiskAction> {
   }
 
   start(spec: Starting<DiskAction>, done: Done): void {
-    this.#look(spec, (result) => {
-      if (!isWriter(result)) return this.#take(spec, done);
-      // A start that was interrupted may have left this node the writer. Whoever uses the disk keeps it:
-      // a stop would fail as long as he does, and end the whole node.
-      const { id, action: { disk } } = spec;
+    const { id, action: { disk } } = spec;
+    this.#drbd.ask(spec, disk, (failure, isAlreadyWriter) => {
+      if (failure !== null) return done(failure);
+      if (!isAlreadyWriter) return this.#take(spec, done);
+      // An interrupted start may have left this node the writer. But a disk that is in use stays with its
+      // user: stopping this resource would fail, and that would fence the whole node.
       const timeoutMs = KIND_TIMEOUTS.disk.stop ?? GRACE_MS;
       const command = changeOf("secondary", disk);
       this.#drbd.run({ id, command, timeoutMs, role: "undo" }, ({ status }) => {
@@ -58,13 +59,10 @@ export class DiskDriver implements KindDriver<DiskAction> {
 
   #take(spec: Starting<DiskAction>, done: Done): void {
     const { id, action: { disk } } = spec;
-    this.#drbd.ask(spec, disk, (failure) => {
-      if (failure !== null) return done(failure);
-      holdFor(this.#processes, { spec, undo: [this.#drbd.demotion(disk)] }, (refused) => {
-        if (refused !== null) return done(once(refused));
-        const timeoutMs = spec.timeoutMs ?? KIND_TIMEOUTS.disk.start ?? LOOK_MS;
-        this.#drbd.promote({ id, timeoutMs }, disk, done);
-      });
+    holdFor(this.#processes, { spec, undo: [this.#drbd.demotion(disk)] }, (refused) => {
+      if (refused !== null) return done(once(refused));
+      const timeoutMs = spec.timeoutMs ?? KIND_TIMEOUTS.disk.start ?? LOOK_MS;
+      this.#drbd.promote({ id, timeoutMs }, disk, done);
     });
   }
 

@@ -1,10 +1,10 @@
 /**
- * DRBD's own programs for a replicated disk, as drivers of resources use them. Whether the copy of this
- * node may be used is not decided here: the daemon says so (`mod/daemon/copies/`).
+ * Runs DRBD's commands for the resource drivers. Whether this node's copy of a disk may be used is
+ * decided not here but by the daemon (`mod/daemon/copies/`).
  *
  * @module
  */
-import { ASK_COMMAND, PROMOTION } from "../../../base/cluster/replicated_disk.ts";
+import { ALREADY_WRITER, ASK_COMMAND, PROMOTION } from "../../../base/cluster/replicated_disk.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { OperationResult, ProcessPort, Undo } from "../../../host/ports.ts";
 import { KIND_TIMEOUTS } from "../action.ts";
@@ -20,12 +20,12 @@ const STATUS = {
   notReady: 10,
   /**
    * The role cannot change now: the device is in use, which may last for a moment after its user has
-   * ended, or another node writes, which may be dead.
+   * exited, or DRBD still regards the other node as primary.
    */
   busy: 11,
   /**
-   * The state of the copy does not allow it. pentad asks only for a copy that may be used, so this lasts
-   * for a moment: the two hosts are just connecting.
+   * The state of the copy does not allow the change. pentad promotes only a copy that may be used, so
+   * this is transient: the two hosts are still connecting.
    */
   unusable: 17,
 } as const;
@@ -47,7 +47,7 @@ export function untilDone(again: readonly Status[], fine: readonly Status[] = []
     `case $status in ${cases.join("")}*) exit "$status" ;; esac; done; `;
 }
 
-/** A command about a replicated disk, for the resource `id`. */
+/** A command that is run on behalf of the resource `id`. */
 interface Command {
   readonly id: StartSpec["id"];
   readonly command: readonly string[];
@@ -63,23 +63,28 @@ export class Drbd {
   }
 
   /**
-   * Fails unless the daemon says that the copy of this node may be used. For a scheduled copy, it first
-   * has the last changes sent here.
+   * Fails unless the daemon confirms that this node's copy may be used. For a scheduled copy, the daemon
+   * first fetches the latest changes. `done` also learns whether this node is already the writer, which
+   * saves a takeover the time for one more program.
    */
-  ask({ id }: Pick<StartSpec, "id">, disk: string, done: Done): void {
+  ask(
+    { id }: Pick<StartSpec, "id">,
+    disk: string,
+    done: (failure: Failure | null, isWriter?: boolean) => void,
+  ): void {
     const command = [ASK_COMMAND, PROMOTION, disk];
     const timeoutMs = KIND_TIMEOUTS.disk.start ?? LOOK_MS;
     this.run({ id, command, timeoutMs, role: "look" }, ({ status, failure }) => {
-      if (status === 0) return done(null);
+      if (status === 0 || status === ALREADY_WRITER) return done(null, status !== 0);
       if (status !== null) {
         return done({ why: `the copy of disk ${disk} on this node is old`, scope: "node" });
       }
-      const why = `nobody says whether the copy of disk ${disk} may be used: ${failure?.why}`;
+      const why = `cannot determine whether the copy of disk ${disk} may be used: ${failure?.why}`;
       done({ why, scope: failure?.absent ? "node" : "once" });
     });
   }
 
-  /** Lets this node write. The caller has recorded {@link demotion} with the resource. */
+  /** Makes this node the writer. The caller has recorded {@link demotion} with the resource. */
   promote(
     { id, timeoutMs }: Pick<StartSpec, "id"> & { readonly timeoutMs: Millis },
     disk: string,
@@ -90,7 +95,7 @@ export class Drbd {
     });
   }
 
-  /** The step that takes back {@link promote}. */
+  /** The step that undoes {@link promote}. */
   demotion(disk: string): Undo {
     return {
       undo: "command",
@@ -111,7 +116,7 @@ export class Drbd {
   }
 }
 
-/** A node that has no copy gives nothing back. */
+/** Returns the command that changes a disk's role. Demotion succeeds on a node without a copy. */
 export function changeOf(verb: "primary" | "secondary", disk: string): readonly string[] {
   const script = verb === "primary"
     ? untilDone(["notReady", "busy", "unusable"])
