@@ -41,6 +41,11 @@ export class LeaselessNodes {
       now - first < UNSTEADY.withinMs;
   }
 
+  /** Forgets how often a node has lost its lease. Called when an administrator sends a resource there. */
+  trust(node: NodeId): void {
+    this.#losses.delete(node);
+  }
+
   /** Records whether a node is known to hold no lease. */
   set(node: NodeId, isLeaseless: boolean, now: Instant): void {
     if (!isLeaseless) this.#since.delete(node);

@@ -298,6 +298,7 @@ export class Manager {
     const seen = this.#seen();
     const unseen = new Map<ResourceId, Instant>();
     const asked = read.flatMap(({ command }) => command ?? []);
+    for (const each of asked) if (each.order === "migrate") this.#leaseless.trust(each.node);
     const print = this.#isTreeFull ? printBare : printInSlices;
     const situation = this.#situation(knowledge, asked, unseen);
     const next = yield* planInSlices(this.#balanced(situation, knowledge));

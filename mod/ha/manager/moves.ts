@@ -67,6 +67,11 @@ export function orderedMove(
   const refuse = (why: string) => ({ refused: reason("ha.order-refused", { id, node: to, why }) });
   const fault = unfit(situation, draft, order.node) ?? unable(situation, id, order.node);
   if (fault !== null) return refuse(`${to} ${fault}`);
+  // Placement would send the resource back, but only after it has been stopped.
+  if (situation.currentCopies?.get(id)?.includes(to) === false) {
+    return refuse(`the copy on ${to} is not current`);
+  }
+  if (situation.unsteady?.(order.node) === true) return refuse(`${to} keeps losing its lease`);
   const closed = closedTo(situation, draft, { id, when: "now" })({ id: order.node, name: to });
   if (closed !== null) return refuse(`rule "${closed.rule}": ${closed.why}`);
   const room = roomFor(situation, draft, id)(order.node);
