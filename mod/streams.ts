@@ -103,9 +103,9 @@ export type HeartbeatFact =
   | { readonly fact: "heartbeat.proof"; readonly provenAt: Instant }
   /**
    * This node may keep its resources for one lease from `provenAt` on: the send time of its newest
-   * heartbeat that no majority can have missed. It is never earlier than in `heartbeat.proof`.
-   * `majority`: a majority heard from this node within the last lease; false if only half of an
-   * even number of votes did.
+   * heartbeat that at least one member of every possible majority has received. It is never earlier
+   * than in `heartbeat.proof`. `majority` is true if a majority heard from this node within the
+   * last lease period, and false if only nodes with exactly half of the votes did.
    */
   | { readonly fact: "heartbeat.lease"; readonly provenAt: Instant; readonly majority: boolean }
   /** Whether a majority is known to use the newest cluster spec; false until this is published. */
@@ -114,7 +114,7 @@ export type HeartbeatFact =
   | { readonly fact: "heartbeat.rewound"; readonly because: Reason }
   /**
    * Two hosts send heartbeats with the identity of one node. `twin` is the incarnation on the
-   * second host; null if that incarnation is gone.
+   * second host, or null once that incarnation has disappeared.
    */
   | { readonly fact: "heartbeat.twin"; readonly node: NodeId; readonly twin: BootId | null };
 
@@ -201,8 +201,8 @@ export interface Position {
 /** What the config core publishes. */
 export type ConfigFact =
   /**
-   * The cluster spec in force, published at start and at each commit. `forced`: an administrator
-   * forced the change.
+   * The cluster spec in force, published at startup and whenever a new one is committed. `forced`
+   * is set if an administrator forced the change.
    */
   | {
     readonly fact: "config.spec";
@@ -216,8 +216,8 @@ export type ConfigFact =
    */
   | { readonly fact: "config.open"; readonly specs: readonly ClusterSpec[] }
   /**
-   * Index of the newest cluster spec in this node's log. `settled`: the spec is known to be
-   * committed, and the log is complete. Published before any other node learns that the log
+   * Index of the newest cluster spec in this node's log. `settled` is true if the spec is known to
+   * be committed, and the log is complete. Published before any other node learns that the log
    * contains it.
    */
   | { readonly fact: "config.description"; readonly index: number; readonly settled: boolean }
@@ -242,7 +242,10 @@ export type ConfigFact =
     readonly ok: boolean;
     readonly index: number;
   }
-  /** Commits need both nodes of a pair again, so the witness vote is no longer needed. */
+  /**
+   * In a two-node cluster, commits are again being replicated to both nodes, so the witness vote is
+   * no longer needed.
+   */
   | { readonly fact: "config.shared" }
   | { readonly fact: "config.diverged"; readonly node: NodeId; readonly because: Reason }
   /** Answers `config.verify`; `report` is null if the database could not be verified. */
@@ -339,14 +342,14 @@ export type StorageFact =
   /** `by` has read the pulse that we began to write at `issuedAt`: a sign of life over the disk. */
   | { readonly fact: "storage.echo"; readonly by: NodeId; readonly issuedAt: Instant }
   /**
-   * While this node held the witness vote, a pulse that it began to write at `issuedAt` was written
-   * under its registration.
+   * A pulse that this node began to write at `issuedAt`, while it held the witness vote, has been
+   * written to the witness, so the node was still registered there.
    */
   | { readonly fact: "storage.witness-heard"; readonly issuedAt: Instant }
   /**
    * This node won or lost the witness vote. `register` is the content of the witness register when
-   * the vote was won. `idle`: until then, the other voter did not rely on the witness vote;
-   * otherwise this node would have seen its pulses on the witness.
+   * the vote was won. `idle` is set if the other voter's last pulse on the witness shows that it
+   * could reach the witness but did not hold the vote.
    */
   | {
     readonly fact: "storage.witness";
@@ -355,7 +358,10 @@ export type StorageFact =
     readonly register: WitnessRegister | null;
     readonly because: Reason;
   }
-  /** Another node removed our registration or sent a poison pill: all resources here must stop. */
+  /**
+   * Another node has removed this node's registration from a shared disk, or left it a poison pill
+   * (an order to stop): all resources here must stop.
+   */
   | { readonly fact: "storage.lost"; readonly because: Reason }
   /**
    * Answers `storage.swap`. `register` is what was written or, if nothing was written, the current
@@ -368,9 +374,9 @@ export type StorageFact =
     readonly register: WitnessRegister | null;
   }
   /**
-   * PREEMPT AND ABORT removed the key of `node` from `disks`, so that node can no longer write to
-   * them. Once this is so for all shared disks that this node has, a second fact with `disks` null
-   * follows; other nodes may have more disks.
+   * SCSI PREEMPT AND ABORT has removed the reservation key of `node` from `disks`, so that node can
+   * no longer write to them. Once the key has been removed from all shared disks that this node
+   * has, a second fact with `disks` null follows; other nodes may have more disks.
    */
   | {
     readonly fact: "storage.fenced";
@@ -385,8 +391,8 @@ export type StorageFact =
     readonly because: Reason;
   }
   /**
-   * The last words of `node`, which this node found on a shared disk or the witness. `node` may be this
-   * node: then an earlier incarnation left them.
+   * The problem events that `node` wrote to a shared disk or the witness just before its lease
+   * expired. If `node` is this node, an earlier incarnation wrote them.
    */
   | {
     readonly fact: "storage.distress";
@@ -432,16 +438,16 @@ export type Request =
   | { readonly request: "config.change-spec"; readonly tag: Tag; readonly change: SpecChange }
   | { readonly request: "config.barrier" | "config.verify"; readonly tag: Tag }
   /**
-   * Transfer the leadership to the node `to`; if null, to the best voter. Answered by
-   * `config.outcome`.
+   * Transfer leadership to the node `to`, or to the most suitable voter if `to` is null. Answered
+   * by `config.outcome`.
    */
   | { readonly request: "config.transfer"; readonly tag: Tag; readonly to: NodeId | null }
   /** Continue as a single node because an administrator forces it. Answered by `config.forced`. */
   | { readonly request: "config.force-single"; readonly tag: Tag; readonly ask: ForceOptions }
   /**
    * Replace the witness register if its version is `expect`. This node must be registered on the
-   * witness disk. `held`: it must also hold the witness vote (to vote, or to shrink the commit
-   * set).
+   * witness disk. If `held` is true, it must also hold the witness vote, which is required to cast
+   * that vote or to reduce the set of nodes needed for a commit.
    */
   | {
     readonly request: "storage.swap";
@@ -451,8 +457,9 @@ export type Request =
     readonly register: WitnessRegister;
   }
   /**
-   * Remove the key of `node` from `disks` (if null, from all), which proves that the node can no
-   * longer write there. Also leave a poison pill for that node.
+   * Remove the reservation key of `node` from `disks`, or from all shared disks if `disks` is null,
+   * which proves that the node can no longer write there. Also leave that node a poison pill, which
+   * orders it to stop its resources.
    */
   | {
     readonly request: "storage.fence";
@@ -460,9 +467,9 @@ export type Request =
     readonly disks: readonly string[] | null;
   }
   /**
-   * This node's last words: its most recent trouble events. The storage core writes them to the
+   * This node's most recent problem events. The storage core writes them to the
    * shared disks when the lease is about to expire. After the first such request, it also reads the
-   * last words of other nodes.
+   * events that other nodes have left there.
    */
   | { readonly request: "storage.distress"; readonly words: Uint8Array }
   /** Shut down cleanly: stop our resources, release the manager lock, write the shutdown marker. */

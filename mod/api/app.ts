@@ -1,5 +1,5 @@
 /**
- * The local HTTP API as a function from request to answer. It uses the node only through an
+ * The local HTTP API as a function from request to response. It uses the node only through an
  * interface, so tests need no server: `createApp(node).request("/v1/status")`.
  *
  * @module
@@ -24,8 +24,8 @@ import type { RunningNode, Stamp } from "./node/running_node.ts";
  */
 const KEEP_ALIVE_MS = 15_000;
 /**
- * If the client of an event stream accepts no data for this long, it is gone or will never catch
- * up, and is disconnected.
+ * If the client of an event stream accepts no data for this long, the server disconnects it: the
+ * client is either gone or will never catch up.
  */
 const STALL_MS = 60_000;
 /**
@@ -158,9 +158,9 @@ async function handle(each: Route, context: Context, shared: Shared): Promise<Re
 }
 
 /**
- * Returns the ID of the request: the client's own, which the client repeats in a retry, or a new
- * one. `X-Request-Id` does not count: clients and proxies send the same one with several different
- * requests, and all changes with one ID are applied only once.
+ * Returns the ID of the request: the client's `Idempotency-Key`, which stays the same in a retry,
+ * or else a new ID. `X-Request-Id` is not used, because clients and proxies reuse its value for
+ * different requests, and a second change with the same ID would be dropped as a duplicate.
  */
 function requestIdOf(request: Request): { id: string; own: boolean } {
   const given = request.headers.get("Idempotency-Key");
@@ -195,7 +195,8 @@ function reasonOf(request: Request): string {
 type Access = Pick<AppOptions, "token" | "readToken" | "readOnly">;
 
 /**
- * Why an `Authorization` header grants no access, not even read access; null if it grants access.
+ * Returns null if an `Authorization` header grants at least read access, and otherwise the reason
+ * why it is rejected.
  */
 export function accessFault(header: string | null, { token, readToken }: Access): Problem | null {
   if (token === undefined) return null;
@@ -209,8 +210,9 @@ function mayChange(header: string | null, { token, readOnly = false }: Access): 
 }
 
 /**
- * Why an `Authorization` header does not match the token; null if it does. Compares digests, so
- * that the duration of the comparison reveals neither the length nor the content of the token.
+ * Returns null if an `Authorization` header matches the token, and otherwise the reason why it does
+ * not. Compares digests, so that the duration of the comparison reveals neither the length nor the
+ * content of the token.
  */
 function tokenFault(header: string | null, token: string): Problem | null {
   const sent = /^Bearer +(\S+) *$/i.exec(header ?? "")?.[1];
@@ -219,7 +221,7 @@ function tokenFault(header: string | null, token: string): Problem | null {
   }
   const why = sent === undefined
     ? "the request contains no token"
-    : "the token differs from the one in the settings";
+    : "the token does not match the one in the settings";
   return problem("api.unauthorized", why);
 }
 

@@ -1,5 +1,7 @@
 /**
- * Refuses resources whose agents promote instances, unless pentad has a record of the instances.
+ * Validates resources that are replicated databases. Their OCF agent promotes one node's instance
+ * to be the writer, so pentad must know which nodes have an instance; `pentad database add` records
+ * that.
  *
  * @module
  */
@@ -13,9 +15,9 @@ import { engineOf, ENGINES, filesOf, readResources } from "../ha/mod.ts";
 import type { RunningNode } from "./node/running_node.ts";
 
 /**
- * Throws if the resource `id` is a database that has no record of its instances, has more instances
- * than its server can keep current, or shares files with another database on the same node. `text`
- * is the resources file, including this resource.
+ * Throws if the resource `id` is a replicated database whose nodes have not been recorded, that has
+ * more instances than its database server can keep in sync, or that shares files with another
+ * database on the same node. `text` is the resources file, including this resource.
  */
 export function checkDatabase(
   node: Pick<RunningNode, "read">,
@@ -39,8 +41,8 @@ export function checkDatabase(
     throw new ProblemError("ha.database-unreplicated", why);
   }
   if (isNew && own.nodes.length > own.instancesMax) {
-    const why =
-      `its server waits for only one follower, so it is limited to ${own.instancesMax} nodes`;
+    const why = `its server waits for only one follower to confirm a write, so it is limited to ` +
+      `${own.instancesMax} nodes`;
     throw new ProblemError("ha.database-unready", why);
   }
   for (const other of databases) {

@@ -35,11 +35,14 @@ export interface Rehearsed {
 /** When to rehearse. */
 export interface DrillSchedule {
   readonly every: "week" | "month";
-  /** Day of the month, at most 28 because every month has it, or day of the week: 1 is Monday. */
+  /**
+   * Day of the month, at most 28 so that it exists in every month, or day of the week (1 is
+   * Monday).
+   */
   readonly day: number;
   /** Minutes after midnight, in local time. */
   readonly minute: number;
-  /** When this was set: milliseconds since 1970. */
+  /** When the schedule was set, in milliseconds since 1970. */
   readonly since: number;
   readonly last: Rehearsed | null;
 }
@@ -50,7 +53,7 @@ const BYTES_MAX = 4096;
 const SAID_MAX = 500;
 const LAST = /^(\S+) (\S+) (worked|failed|skipped) (.+)$/;
 
-/** Reads the file; null if it is missing or invalid, so that nothing is scheduled. */
+/** Reads the file; returns null if it is missing or invalid, in which case nothing is scheduled. */
 export function parseSchedule(bytes: Uint8Array | null): DrillSchedule | null {
   const text = bytes === null || bytes.length > BYTES_MAX ? null : decodeText(bytes);
   if (text === null) return null;
@@ -128,7 +131,8 @@ export function nextInTurn(nodes: readonly string[], last: string | null): strin
 
 /**
  * The node that carries out the rehearsal: the manager or, if the manager's failure is rehearsed,
- * another online node. This lets a host that would take over check its installed software.
+ * another online node. The rehearsal checks the software on the host where it runs, so it should
+ * run on a host that would take over.
  */
 export function rehearserOf(
   victim: string,

@@ -32,7 +32,10 @@ export interface DeviceEdit {
   readonly device: FenceDevice;
 }
 
-/** Adds a fence device. If this request may be a retry, the same device may already exist. */
+/**
+ * Adds a fence device. If the request may be a retry, it is not an error if an identical device
+ * already exists.
+ */
 export function addDevice(
   text: string,
   name: string,
@@ -99,9 +102,9 @@ function changed(old: Section, change: DeviceChange): { section: Section; device
 }
 
 /**
- * Returns the parameters of a section with the changes; null if none are left. The old parameters
- * are used even if the rest of the section has errors, so that correcting an error keeps the
- * password.
+ * Returns the parameters of a section after applying the changes; null if none are left. The old
+ * parameters are used even if the rest of the section has errors, so that correcting an error keeps
+ * the password.
  */
 function changedParameters(
   old: Section,

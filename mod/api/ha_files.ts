@@ -46,8 +46,8 @@ export const COMMANDS_MAX = 1000;
 export interface WrittenResource {
   readonly id: string;
   /**
-   * The properties in force, in the order of the file; if none were ever in force, those in the
-   * file.
+   * The properties in force, in file order. If the definition has never been valid, these are the
+   * properties as written in the file.
    */
   readonly properties: ReadonlyMap<string, string>;
   /** The desired state, from the definition in force; null if no definition is in force. */
@@ -67,8 +67,9 @@ interface Read {
 const READ = new WeakMap<object, Read>();
 
 /**
- * Returns what `read` finds in the HA files. The status document contains it, so there is an answer even
- * when there are no files, for example while the node stops.
+ * Applies `read` to the HA files, to build a list for the status document. A status request must
+ * always succeed, so this returns an empty list if the files cannot be read, for example while the
+ * node is stopping.
  */
 export async function forStatus<T>(
   node: Pick<RunningNode, "contents" | "overview">,
@@ -102,8 +103,8 @@ export async function haFilesOf(
   const found = await node.contents(asks);
   const versions = found.map(({ entry }) => entry?.version ?? 0);
   if (before !== undefined && isSame(versions)) return before.files;
-  // The stored contents and the new ones may be from different moments and be inconsistent, so
-  // read all files again in one request.
+  // The request above returned only the files that have changed. Mixing them with cached files
+  // could give an inconsistent state, so read all files again in one request.
   const contents = before === undefined
     ? found
     : await node.contents(SECTION_PATHS.map((path) => ({ path })));
@@ -178,11 +179,11 @@ function* writtenInSlices(files: SectionFiles): Sliced<ReadonlyMap<string, Writt
 
 const WRITTEN = new WeakMap<Definitions, Promise<ReadonlyMap<string, WrittenResource>>>();
 
-/** A change of properties; a property that is null or an empty string is removed. */
+/** Changes to properties; a property that is null or an empty string is removed. */
 export type PropertyChange = Readonly<Record<string, string | number | null | undefined>>;
 
 /**
- * Returns the new text of `ha/resources.cfg` after the change of one resource. Throws if the file
+ * Returns the new text of `ha/resources.cfg` after changing one resource. Throws if the file
  * does not define the resource, or if the manager would ignore the changed definition.
  */
 export function changeResource(
@@ -225,7 +226,10 @@ function changedParams(old: Section, { params }: PropertyChange, changes: string
   return withChangedWords(String(before ?? ""), words);
 }
 
-/** Throws if any resource other than `removed` would count as removed after the change. */
+/**
+ * Throws if any resource other than `removed` would disappear from the configuration as a result of
+ * the change.
+ */
 function mustKeep(
   { text, next, record }: {
     readonly text: string;
@@ -248,9 +252,10 @@ export function justWritten(text: string, id: string): WrittenResource {
 }
 
 /**
- * Returns the files to write so that a resource counts as removed; `record` contains the last valid
- * definitions. Throws if an unreadable line may have defined a resource, because then no resource
- * counts as removed.
+ * Returns the files to write in order to remove a resource; `record` contains the last valid
+ * definitions. Throws if the resources file has an unreadable line that may have defined a
+ * resource: as long as such a line exists, the manager keeps every resource that is missing from
+ * the file.
  */
 export function removeResource(
   text: string,
@@ -278,8 +283,9 @@ export function removeResource(
 }
 
 /**
- * Returns the record of a file's last valid definitions without one section. If the section stayed
- * in the record, an error elsewhere in the file could keep in force what a user has removed.
+ * Removes one section from the saved copy of a file's last valid definitions. The manager falls
+ * back on that copy when the file has an error, which would otherwise bring back a definition that
+ * the user has removed.
  */
 export function forgotten(
   path: string,
@@ -325,14 +331,17 @@ export function addResource(
   );
 }
 
-/** Properties that define which programs run, and could therefore be unsafe. */
+/**
+ * Properties that determine which programs run. Changing one of them triggers a check that pentad
+ * can still stop the resource's processes.
+ */
 const SAYS_HOW: readonly string[] = ["command", "cleanup", "agent", "params"];
 
 /**
  * Throws if the manager would ignore the section, or if processes of its command would outlive the
- * resource or start again without pentad. If the existing command is of that kind, other properties
- * can still be changed. `faulty` is the line of the section if it was already invalid before the
- * change, otherwise null.
+ * resource or start again without pentad. An existing command with that problem does not prevent
+ * changes to other properties. `faulty` is the line of the section if it was already invalid before
+ * the change, otherwise null.
  */
 function mustHold(section: Section, change: PropertyChange, faulty: number | null): void {
   const changesHow = Object.keys(change).some((key) => SAYS_HOW.includes(key));

@@ -1,6 +1,7 @@
 /**
- * Turns an import into one transaction: the HA files with the new sections, and all other files. A
- * name that already exists is refused, because it may refer to something different.
+ * Turns an import into one transaction: the HA files with the new sections, and all other files.
+ * The import is refused if one of its names is already in use, because the existing item may be an
+ * unrelated one.
  *
  * @module
  */

@@ -1,6 +1,7 @@
 /**
  * Checks the resources and rules that an import creates, and formats them as sections of the HA
- * files. The command line uses it without a daemon, and the API before it writes anything.
+ * files. The CLI uses this module when there is no daemon, and the API uses it before writing
+ * anything.
  *
  * @module
  */
@@ -97,7 +98,10 @@ function sectionOf(
   return { type, id, lines, at: 1 };
 }
 
-/** A line break in a value would begin another property, or even another section. */
+/**
+ * Rejects control characters in values: a line break would start another property, or even another
+ * section, in the file.
+ */
 function valueFault(properties: Readonly<Record<string, string>>): string | null {
   const odd = Object.entries(properties).find(([, value]) => /\p{Cc}/u.test(value));
   return odd === undefined
@@ -105,7 +109,10 @@ function valueFault(properties: Readonly<Record<string, string>>): string | null
     : `"${odd[0]}" contains a line break or another control character`;
 }
 
-/** The resources of `ha/resources.cfg`, and those that are being taken over. */
+/**
+ * All resources in `ha/resources.cfg`, and those among them that are being adopted from another
+ * cluster manager.
+ */
 export interface Adoption {
   readonly all: readonly string[];
   readonly marked: readonly string[];
@@ -125,8 +132,9 @@ export function adoptionIn(text: string): Adoption {
 }
 
 /**
- * Returns `ha/resources.cfg` as it is after everything has been taken over: command resources,
- * which were waiting for this, may start. Null if nothing was being taken over.
+ * Returns `ha/resources.cfg` with the adoption from another cluster manager completed: the `adopt`
+ * marks are removed, and `exec` resources, which were kept stopped until now, may start. Returns
+ * null if no adoption was in progress.
  */
 export function finishedAdoption(text: string): string | null {
   const file = parseSections(text);
@@ -142,8 +150,9 @@ export function finishedAdoption(text: string): string | null {
 }
 
 /**
- * Returns `ha/resources.cfg` with one resource set to started and marked for adoption from
- * `former`; null means that the adoption is complete.
+ * Returns `ha/resources.cfg` with one resource set to started and marked for adoption from the
+ * cluster manager `former`. If `former` is null, the mark is removed, because the adoption is
+ * complete.
  */
 export function withAdoption(text: string, id: string, former: FormerManager | null): string {
   const file = parseSections(text);

@@ -6,8 +6,8 @@ type Properties = Readonly<Record<string, unknown>>;
 
 /**
  * Returns the properties of a resource as they are to be written. For a container, this node checks
- * whether it could run the container, and looks up the digest of its image. Throws a problem if it
- * cannot.
+ * whether it could run the container, and looks up the digest of its image. Throws a ProblemError
+ * if either step fails.
  */
 export async function withDigest<Given extends Properties>(
   node: Pick<RunningNode, "prepareContainer">,

@@ -2,10 +2,10 @@
 import { ProblemError } from "../base/problem/problem.ts";
 import type { Point } from "../config/mod.ts";
 
-/** A time in the format of RFC 3339, with a time zone; the seconds are optional. */
+/** A time in RFC 3339 format, with a time zone; the seconds are optional. */
 const TIME = /^\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?([Zz]|[+-]\d\d:\d\d)$/;
 
-/** Parses the number of a transaction. Throws `api.bad-request` if the text is invalid. */
+/** Parses a transaction number. Throws `api.bad-request` if the text is invalid. */
 export function txnOf(text: string): number {
   const txn = parseTxn(text);
   if (txn !== null && txn > 0) return txn;

@@ -1,4 +1,4 @@
-/** The groups of resources, as the API shows them. @module */
+/** Resource groups, as presented by the API. @module */
 import { groupId, groupsIn, readRules, RULES_FILE, type SectionFiles } from "../ha/mod.ts";
 import type { GroupMembers, Overview } from "../node/view.ts";
 import { forStatus } from "./ha_files.ts";

@@ -1,5 +1,5 @@
 /**
- * Describes a route as data: its input, its answer and its problems. Both the HTTP server and the
+ * Describes a route as data: its input, its response and its problems. Both the HTTP server and the
  * OpenAPI document are generated from these descriptions, so neither can have a route that the
  * other lacks.
  *
@@ -53,26 +53,26 @@ export interface Call<Query, Body> extends Shared {
 }
 
 /**
- * Maximum age, in milliseconds, of the state that the node last reported to the API thread; it is
- * older only if the node hangs.
+ * Maximum age, in milliseconds, of the state that the node last reported to the API thread; this
+ * age is exceeded only if the node hangs.
  */
 export const REPORTED_MS = 3000;
 
 /** The declaration of a route; `Query` and `Body` are the types that its schemas produce. */
 export interface RouteSpec<Query extends z.ZodType, Body extends z.ZodType> {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
-  /** The path in the notation of OpenAPI; `{path}` at the end stands for any number of segments. */
+  /** The path in OpenAPI notation; `{path}` at the end stands for any number of segments. */
   readonly path: string;
   readonly summary: string;
   readonly query?: Query;
   /**
-   * The schema of the request body. `bytes`: the handler reads the body itself. Absent: the request
-   * has no body.
+   * The schema of the request body. With `bytes`, the handler reads the body itself. If this field
+   * is absent, the request has no body.
    */
   readonly body?: Body | "bytes";
   readonly headers?: Readonly<Record<string, string>>;
   /**
-   * Status and content of a successful answer; the content is a schema for JSON, or a media type.
+   * Status and content of a successful response; the content is a schema for JSON, or a media type.
    */
   readonly answer: {
     readonly status: number;
@@ -81,11 +81,12 @@ export interface RouteSpec<Query extends z.ZodType, Body extends z.ZodType> {
     readonly also?: string;
   };
   /**
-   * How old the state of the node in the answer's headers may be, in milliseconds; if absent, it is
-   * no older than the request. With {@link REPORTED_MS}, the answer need not wait for the node.
+   * Maximum age, in milliseconds, of the node status in the response headers; by default, the
+   * status is no older than the request. With {@link REPORTED_MS}, the response need not wait for
+   * the node.
    */
   readonly stampAgeMs?: number;
-  /** Problems that this route may report, in addition to those of every route. */
+  /** Problems that this route may report, in addition to those common to all routes. */
   readonly problems?: readonly ProblemCode[];
   handle(call: Call<z.infer<Query>, z.infer<Body>>): Promise<Response> | Response;
 }
@@ -94,8 +95,8 @@ export interface RouteSpec<Query extends z.ZodType, Body extends z.ZodType> {
 export type Route = RouteSpec<z.ZodType, z.ZodType>;
 
 /**
- * Declares a route. Returns its argument, and exists only to give the types of query and body to
- * the handler.
+ * Declares a route. Returns its argument, and exists only so that the handler's query and body
+ * types are inferred.
  */
 export function route<Query extends z.ZodType = z.ZodObject, Body extends z.ZodType = z.ZodObject>(
   spec: RouteSpec<Query, Body>,
@@ -103,7 +104,7 @@ export function route<Query extends z.ZodType = z.ZodObject, Body extends z.ZodT
   return spec as unknown as Route;
 }
 
-/** The media types of a route's answers. */
+/** The media types of a route's responses. */
 export function mediaTypesOf({ answer: { content, also } }: Route): string[] {
   return [typeof content === "string" ? content : JSON_TYPE, ...(also === undefined ? [] : [also])];
 }
@@ -111,10 +112,10 @@ export function mediaTypesOf({ answer: { content, also } }: Route): string[] {
 /** A query or a body without any fields. */
 export const NOTHING = z.strictObject({});
 
-/** The answer to a change when there is nothing else to report. */
+/** The response to a change when there is nothing else to report. */
 export const DONE = z.strictObject({ schema: z.literal("pentad.done/1"), done: z.literal(true) });
 
-/** Returns an HTTP answer that contains `value` as JSON. */
+/** Returns an HTTP response that contains `value` as JSON. */
 export function json(
   value: unknown,
   status = 200,
@@ -124,7 +125,7 @@ export function json(
   return new Response(text, { status, headers: { ...headers, "Content-Type": JSON_TYPE } });
 }
 
-/** Returns the answer that {@link DONE} describes. */
+/** Returns the response that {@link DONE} describes. */
 export function done(status = 200): Response {
   return json({ schema: "pentad.done/1", done: true }, status);
 }

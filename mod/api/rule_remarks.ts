@@ -1,5 +1,5 @@
 /**
- * Remarks about HA files that are in force as they are written, but may contain a mistake: rules that
+ * Remarks about entries in the HA files that are valid but may be mistakes: rules that
  * name a node or a resource that does not exist, and resources with nearly the same name.
  *
  * @module
@@ -75,6 +75,6 @@ function remarksIn(files: SectionFiles, overview: Overview): readonly FileFault[
   if (next === undefined) return found;
   const why = `${
     found.length - REMARKS_MAX
-  } more unknown names from this line on; list them with pentad ha rules check`;
+  } more unknown names, starting at this line; list them with pentad ha rules check`;
   return [...found.slice(0, REMARKS_MAX), { ...next, why }];
 }

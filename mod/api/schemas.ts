@@ -1,6 +1,6 @@
 /**
- * The JSON answers of the API as zod schemas, for the OpenAPI document. The compiler checks that
- * they match the TypeScript types of the answers.
+ * The JSON responses of the API as zod schemas, for the OpenAPI document. The compiler checks that
+ * they match the TypeScript types of the responses.
  *
  * @module
  */
@@ -23,7 +23,9 @@ const NODE = z.strictObject({
   name: z.string(),
   id: z.int(),
   self: z.boolean(),
-  boot: z.string().nullable().meta({ description: "Incarnation: the current run of its daemon" }),
+  boot: z.string().nullable().meta({
+    description: "Incarnation: identifies the current run of the node's daemon",
+  }),
   role: z.enum(["voter", "learner"]),
   state: z.string(),
   vote: z.int(),
@@ -41,12 +43,12 @@ const NODE = z.strictObject({
     description: "How often this node lost contact with the member in the last ten minutes",
   }),
   clock_s: z.number().nullable().meta({
-    description: "Seconds by which its clock is ahead of this node's clock",
+    description: "How many seconds the member's clock is ahead of this node's",
   }),
   dead_in_ms: z.number().nullable().meta({
     description:
-      "Time until the node's silence proves it dead; null: it is not silent, or its silence " +
-      "proves nothing",
+      "Time until the node's silence proves it dead; null if the node is not silent, or if " +
+      "silence alone cannot prove its death",
   }),
   proofs: z.array(z.strictObject({
     proof: z.enum(["wait", "clean-stop", "self-fenced", "fence-agent", "storage", "confirmed"]),
@@ -55,9 +57,11 @@ const NODE = z.strictObject({
     description:
       "If the node is silent: the automatic ways to prove it dead, and the time remaining for each",
   }),
-  touches: z.array(z.string()).meta({ description: "Members that exchange heartbeats with it" }),
+  touches: z.array(z.string()).meta({
+    description: "Members that exchange heartbeats with the node",
+  }),
   rtt_ms: z.number().nullable(),
-  silent_ms: z.number().nullable().meta({ description: "Time since its last sign of life" }),
+  silent_ms: z.number().nullable().meta({ description: "Time since the node's last sign of life" }),
   disk_pulse_s: z.number().nullable(),
   armed: z.boolean().nullable(),
   load: z.number().nullable(),
@@ -73,7 +77,8 @@ const NODE = z.strictObject({
     }),
     free_bytes: z.number().meta({
       description:
-        "Usable memory that no resource on the node needs; negative if there is too little",
+        "Usable memory minus what the node's resources need; negative if they need more than " +
+        "is available",
     }),
   }).optional().meta({ description: "Missing if the node has not reported its size" }),
   resources: z.array(z.string()),
@@ -92,7 +97,7 @@ export const RESOURCE = z.strictObject({
   reason: z.string(),
   running_s: z.number().nullable().optional()
     .meta({ description: "How long this node has seen the resource running without interruption" }),
-  detail: z.string().meta({ description: "Error message of its last failure" }),
+  detail: z.string().meta({ description: "Error message from the resource's last failure" }),
   size: z.strictObject({ memory_bytes: z.number(), cores: z.number() }).optional()
     .meta({ description: "The resource's requirements; 0 means unknown" }),
   standby: z.string().optional()
@@ -106,7 +111,7 @@ export const GROUP_MEMBERS = z.strictObject({
   }),
 });
 
-/** An error in a file of the replicated tree that users edit. */
+/** An error in a user-edited file in the replicated tree. */
 export const FAULT = z.strictObject({
   file: z.string(),
   line: z.int(),
@@ -152,7 +157,9 @@ export const STATUS = z.strictObject({
     term: z.int(),
     index: z.int(),
     crc32: z.string(),
-    content: z.string().meta({ description: "Hash of the tree and the locks at that index" }),
+    content: z.string().meta({
+      description: "Hash of the replicated tree and its locks at this log index",
+    }),
     writable: z.boolean(),
     free_bytes: z.int().nullable().meta({
       description: "Free space on the file system of the state directory",
@@ -216,8 +223,8 @@ export const STATUS = z.strictObject({
   databases: z.array(z.strictObject({
     name: z.string(),
     writer: z.string().nullable().meta({
-      description: "The node that most recently became the writer; its resource shows " +
-        "whether it is writing",
+      description: "The node that most recently became the writer; the state of the database " +
+        "resource shows whether it is currently running",
     }),
     nodes: z.array(z.string()),
     current: z.array(z.string()),
@@ -225,12 +232,14 @@ export const STATUS = z.strictObject({
     kept_apart: z.array(z.string()),
     faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
   })).optional().meta({
-    description: "Databases that one node writes to, and which nodes have every transaction",
+    description: "Replicated databases, each with its writer and the nodes that have every " +
+      "transaction",
   }),
   failed_boot_tests: z.array(z.strictObject({
     ...{ id: z.string(), node: z.string(), at: z.string(), said: z.string() },
   })).optional().meta({
-    description: "Virtual machines whose copy on another node did not start in its latest test",
+    description: "Virtual machines that failed their latest test boot from the disk copy on " +
+      "another node",
   }),
   scheduled_copies: z.array(z.strictObject({
     name: z.string(),
@@ -269,7 +278,7 @@ export const STATUS = z.strictObject({
         "names differ only in letter case",
     }),
     misnamed: z.array(MISNAMED).optional().meta({
-      description: "Files that nothing reads, and the name that was probably meant",
+      description: "Files that pentad ignores, each with the file name that was probably intended",
     }),
     fence_devices: z.array(
       z.strictObject({ name: z.string(), node: z.string(), why: z.string() }),
@@ -283,7 +292,10 @@ export const STATUS = z.strictObject({
   }),
   interfaces: z.array(
     z.strictObject({ address: z.string(), name: z.string().nullable(), up: z.boolean() }),
-  ).meta({ description: "Network interfaces of this node's links; up: enabled, with a carrier" }),
+  ).meta({
+    description:
+      "Network interfaces used by this node's links; up means enabled and with a carrier",
+  }),
 });
 
 export const EVENT = z.strictObject({
@@ -297,16 +309,17 @@ export const EVENT = z.strictObject({
 });
 
 export const PAST_EVENT = z.strictObject({
-  seq: z.int().meta({ description: "Sequence number in this node's event record" }),
+  seq: z.int().meta({ description: "Sequence number in this node's event history" }),
   at: z.string().meta({ format: "date-time" }),
   node: z.string().nullable().meta({
-    description: "The member that reported this about itself; null if this node did",
+    description: "The other member that reported this event about itself; null for this " +
+      "node's own events",
   }),
   stream: z.enum([...STREAMS, "node"]),
   text: z.string(),
   code: z.string().nullable(),
   args: z.record(z.string(), z.union([z.string(), z.number()])).meta({
-    description: "The values used in the text of the reason, by name",
+    description: "The values that appear in the event's text, by name",
   }),
 });
 
@@ -316,7 +329,7 @@ export const STORY_LINE = z.strictObject({
   author: z.string(),
   about: z.enum(["resource", "node", "order", "definition"]),
   text: z.string(),
-  code: z.string().nullable().meta({ description: "Code of the reason" }),
+  code: z.string().nullable().meta({ description: "Reason code" }),
   why: z.string(),
   cause: z.int().nullable().meta({
     description: "Index, in this list, of the line that caused this one",
@@ -350,13 +363,13 @@ export const VERIFIED = z.strictObject({
   rows: z.strictObject({
     ...{ log: z.int(), tree: z.int(), locks: z.int(), requests: z.int(), history: z.int() },
   }),
-  applied: z.int().meta({ description: "Index of the state that was read" }),
+  applied: z.int().meta({ description: "Log index of the state that was verified" }),
   damaged: z.array(z.strictObject({
     part: z.enum(VERIFIED_PARTS),
-    at: z.int().nullable().meta({ description: "Index or inode" }),
+    at: z.int().nullable().meta({ description: "Log index or inode number of the damaged row" }),
     why: z.string(),
   })),
-  count: z.int().meta({ description: "Total number of damaged parts; the list may be shorter" }),
+  count: z.int().meta({ description: "Total number of damaged rows; the list may be shorter" }),
 });
 
 export const MEMBER = z.strictObject({
@@ -384,7 +397,7 @@ export const FILE_DIFF = z.strictObject({
     description: "Unified diff; null if the content is not text",
   }),
 });
-/** The fields that every answer with differences contains. */
+/** The fields that every response with differences contains. */
 export const DIFFS = {
   files: z.array(FILE_DIFF),
   omitted: z.int().meta({ description: "Number of additional paths that are not listed" }),

@@ -12,7 +12,7 @@ import { TcpFront } from "./http/tcp_front.ts";
 
 /**
  * How long closing the server waits for requests in progress. A client that has not received its
- * answer by then is cut off.
+ * response by then is cut off.
  */
 const CLOSE_LIMIT_MS = 3000;
 /** How often the server checks that its sockets still exist. */
@@ -24,11 +24,11 @@ export interface ApiPlace {
   readonly token: string;
   /** A second token, which allows read requests only. */
   readonly readToken?: string | undefined;
-  /** For TLS; without it, the connections are not encrypted. */
+  /** The TLS certificate and key; without them, connections are not encrypted. */
   readonly tls?: CertificatePaths | undefined;
 }
 
-/** On which sockets to serve the API, from the settings. */
+/** The sockets on which to serve the API, as configured in the settings. */
 export interface ServeOptions {
   readonly socket: string;
   readonly api?: ApiPlace | null;
@@ -51,13 +51,14 @@ export interface ApiServer {
 /**
  * Starts serving the API. Throws a ProblemError if another daemon is listening on the socket, or if
  * the socket cannot be created there. The other listeners are opened later if they are not
- * available yet, because no other program on this host may keep the node from working.
+ * available yet, so that another program that occupies their address cannot keep the node from
+ * starting.
  */
 export async function serveApi(node: RunningNode, options: ServeOptions): Promise<ApiServer> {
   const { socket, api = null, readers = null, closeLimitMs = CLOSE_LIMIT_MS, lookMs = LOOK_MS } =
     options;
-  // Without a token, anyone who can reach the port could control the cluster, so there is no TCP
-  // access then.
+  // Without a token, anyone who can reach the port could control the cluster, so TCP access
+  // requires one.
   if (api !== null && api.token.length < TOKEN_CHARACTERS_MIN) {
     const why = `"api.token" must have at least ${TOKEN_CHARACTERS_MIN} characters`;
     throw new ProblemError("api.cannot-listen", why);
@@ -112,7 +113,10 @@ class Doors {
   #inner = "";
   #openInner: (() => void) | null = null;
   #front: TcpFront | null = null;
-  /** Fronts that accept no more connections, but still forward those that are open. */
+  /**
+   * TCP listeners that have been replaced: they no longer accept connections, but still forward
+   * those that are open.
+   */
   readonly #formerFronts: TcpFront[] = [];
   /**
    * Starts listening for TCP connections if there is no listener yet, or if the certificate was
@@ -165,8 +169,8 @@ class Doors {
     this.#openInner();
     const certificate = tls === undefined ? null : new CertificateWatch(tls);
     const host = place.hostname.includes(":") ? `[${place.hostname}]` : place.hostname;
-    // If any port will do, a renewed certificate must not change the port that clients already
-    // know.
+    // If the system chose the port (port 0), reuse it when the listener is reopened after a
+    // certificate renewal, because clients already know it.
     let { port } = place;
     let used: Certificate | null = null;
     this.#keepFront = () => {
@@ -190,9 +194,9 @@ class Doors {
     try {
       this.#keepFront();
     } catch (error) {
-      // Do not fail if the address is missing or in use, or the certificate cannot be read: neither a
-      // network card that is broken, or not up yet, nor another program may keep the node from
-      // working.
+      // Do not fail if the address is missing or in use, or the certificate cannot be read: the
+      // node must keep working even if a network card is broken or not up yet, or another program
+      // is using the port.
       const { AddrInUse, AddrNotAvailable } = Deno.errors;
       const isTransient = error instanceof AddrInUse || error instanceof AddrNotAvailable ||
         error instanceof ProblemError;
@@ -210,8 +214,8 @@ class Doors {
 
   /**
    * Recreates the API's sockets if they have been removed: without them, the daemon could not
-   * receive any command, not even to stop. Any other file at their path is left alone. If anything
-   * fails, the next check tries again; the other sockets do not wait for that.
+   * receive any command, not even to stop. Any other file at their path is left alone. If one
+   * socket cannot be recreated, the others are still handled, and the next check tries again.
    */
   async look(): Promise<void> {
     const attempts = [
@@ -245,8 +249,8 @@ class Doors {
     const timer = setTimeout(late.resolve, limitMs);
     await Promise.race([Promise.all(this.#underWay), late.promise]);
     clearTimeout(timer);
-    // A request is counted as completed when its answer has been handed over to the server, but the
-    // answer is sent only in the next turn of the event loop.
+    // A request is counted as completed when its response has been handed over to the server, but
+    // the response is sent only in the next turn of the event loop.
     await new Promise((resolve) => setTimeout(resolve, 0));
     await this.end();
   }

@@ -1,4 +1,4 @@
-/** Refuses resources that no node is large enough for. @module */
+/** Refuses resources that are too large for any node. @module */
 import { ProblemError } from "../base/problem/problem.ts";
 import { formatBytes, parseSize } from "../base/size.ts";
 import type { NodeStatus } from "../node/view.ts";

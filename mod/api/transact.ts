@@ -11,12 +11,12 @@ import type { ChangeRequest } from "./node/running_node.ts";
  * Maximum number of attempts to change an HA file while other clients change it at the same time.
  */
 export const UPDATE_TRIES_MAX = 8;
-/** Hex digits of a request id. */
+/** Number of hex digits in a request ID. */
 const REQUEST_DIGITS = 16;
 
 /**
- * How long a change waits until this node is in contact with a majority: a node that has just
- * started soon will be.
+ * How long a change waits for this node to gain a quorum; a node that has just started needs a
+ * moment to contact the others.
  */
 const QUORUM_MS = 2000;
 const LOOK_MS = 100;
@@ -48,15 +48,15 @@ export function writeWhole(path: string, data: Uint8Array, exists: boolean): Ope
   return data.length === 0 ? [first] : [first, { op: "write", path, offset: 0, data }];
 }
 
-/** A text file of the tree and the new content to write to it. */
+/** A text file in the tree, and the new content to write to it. */
 export interface TextUpdate {
   readonly path: string;
   readonly text: string;
 }
 
 /**
- * Reads a text file of the tree, changes it and writes it back. If another client changes the file
- * in the meantime, the write fails and is tried again with the new content. `update` throws a
+ * Reads a text file from the tree, changes it and writes it back. If another client changes the
+ * file in the meantime, the write fails and is tried again with the new content. `update` throws a
  * ProblemError to refuse the change, and returns null if there is nothing to change. It can also
  * return several files, which are written in one transaction: `path`, and any of the files in
  * `others`.
@@ -77,7 +77,8 @@ export async function updateFile(
     const updated = update(readText(call, path));
     if (updated === null) {
       if (isNewest) return;
-      // This replica may lag behind, and the change may still be necessary.
+      // There seems to be nothing to change, but this node's copy may be out of date, so catch up
+      // with the cluster and check again.
       await node.barrier();
       isNewest = true;
       continue;
@@ -135,14 +136,14 @@ export function removeOnce<T>(
 }
 
 /**
- * Throws if this node has no contact with a majority, because the change could not be committed.
+ * Throws if this node is not in contact with a majority, because the change could not be committed.
  * While a new leader is being elected there is still a majority, so the change waits for that
  * leader.
  */
 async function mustHaveQuorum({ node }: AnyCall): Promise<void> {
   const end = performance.now() + QUORUM_MS;
-  // With many clients, the node has answered some call recently, so do not ask it again for each
-  // change.
+  // Accept a recently cached status: under load there always is one, which saves a call to the
+  // node's thread for each change.
   while (!node.stamp(LOOK_MS).quorate) {
     // If the node has failed or the host is not a member, let the node refuse the change: its error
     // message is more specific than one about a missing majority.
@@ -156,7 +157,7 @@ async function mustHaveQuorum({ node }: AnyCall): Promise<void> {
   }
 }
 
-/** Returns a text file of the tree; empty if it does not exist. */
+/** Returns the content of a text file in the tree; empty if it does not exist. */
 export function readText(call: Pick<AnyCall, "node">, path: string): string {
   const bytes = call.node.read(path);
   const text = bytes === null ? "" : decodeText(bytes);

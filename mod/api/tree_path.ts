@@ -1,5 +1,5 @@
 /**
- * Validates paths of the replicated tree that clients send in a URL, before any other code uses
+ * Validates the replicated-tree paths that clients send in a URL, before any other code uses
  * them.
  *
  * @module

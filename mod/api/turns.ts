@@ -1,6 +1,6 @@
 /**
- * Divides long work for one client into short slices, so that the requests of other clients are
- * answered in between.
+ * Divides long work for one client into short slices, so that requests from other clients are
+ * served in between.
  *
  * @module
  */

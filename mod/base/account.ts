@@ -1,6 +1,6 @@
-/** Users of the host. @module */
+/** User accounts on the host. @module */
 
-/** A user and the user's primary group. */
+/** A user account and its primary group. */
 export interface Account {
   readonly uid: number;
   readonly gid: number;

@@ -22,8 +22,8 @@ export function parseAddress(text: string, anyPort = false): Address | null {
     return null;
   }
   if (match[1] !== undefined) return parseIp(hostname) === null ? null : { hostname, port };
-  // Digits and dots alone must form an IPv4 address: "1.2.3" or "300.1.1.1" is a typo, not a host
-  // name.
+  // A host made up of only digits and dots must be a valid IPv4 address: "1.2.3" or "300.1.1.1" is
+  // a typo, not a host name.
   return /^[\d.]+$/.test(hostname) && !isIpv4(hostname) ? null : { hostname, port };
 }
 

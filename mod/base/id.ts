@@ -1,4 +1,4 @@
-/** Identifiers, as branded types so that one kind cannot be passed for another. @module */
+/** Identifiers, as branded types so that one kind cannot be passed in place of another. @module */
 import { assert } from "./assert.ts";
 
 /** A node's permanent number, 1 to 65535. It is never reused for another host. */
@@ -12,7 +12,10 @@ export type RequestId = string & { readonly RequestId: unique symbol };
 /** A resource, as `kind:name`; for example `exec:web` or `vm:100`. */
 export type ResourceId = string & { readonly ResourceId: unique symbol };
 
-/** Identifies an event in the whole cluster: the node, the run of its daemon, and a counter. */
+/**
+ * Identifies an event uniquely across the cluster by the node, the run of its daemon, and a
+ * counter.
+ */
 export interface EventId {
   readonly node: NodeId;
   readonly boot: BootId;
@@ -57,8 +60,8 @@ export function isResourceId(text: string): text is ResourceId {
 }
 
 /**
- * Returns a message saying that a text is not a resource id. The example in the message is derived
- * from the text, because the usual mistake is to omit the kind.
+ * Returns a message saying that `text` is not a resource id. The example in the message is derived
+ * from `text`, because the usual mistake is to omit the kind.
  */
 export function resourceIdFault(text: string): string {
   const kind = /^\d+$/.test(text) ? "vm" : "exec";

@@ -1,4 +1,4 @@
-/** Opens several local addresses, some of which may not exist yet. @module */
+/** Listens on several local addresses, some of which may not exist yet. @module */
 import { after, type Instant, type Millis, NEVER } from "./time.ts";
 
 /**

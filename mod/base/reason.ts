@@ -1,6 +1,7 @@
 /**
  * The registry of reasons for everything that the cluster does on its own, each with a sentence
- * that explains it. Effects and facts carry a `Reason`; `status`, `events` and `ha log` print it.
+ * that explains it. The cores attach a `Reason` to their decisions, and `status`, `events` and `ha
+ * log` print it.
  *
  * @module
  */
@@ -11,15 +12,15 @@ export const REASONS = {
   "heartbeat.heard": "{node} is reachable on {links} of {all} links",
   "heartbeat.silent": "no heartbeat from {node} for {ms} ms; more than {max} in a row are missing",
   "heartbeat.isolated":
-    "no heartbeat from {node} for {ms} ms, but it still writes to the witness or shared disk",
+    "no heartbeat from {node} for {ms} ms, but it is still writing to the witness or shared disk",
   "heartbeat.heard-elsewhere":
-    "no heartbeat from {node} for {ms} ms here, but another member receives them",
+    "no heartbeat from {node} for {ms} ms, but another member is still receiving its heartbeats",
   "heartbeat.unheard":
     "{node} is alive, but a majority has not heard from it for {ms} ms, so it must not run " +
     "anything",
   "heartbeat.rebooted": "{node} has restarted",
   "heartbeat.rewound":
-    "{node} received heartbeat {theirs} from this node, which has sent only {ours}: this " +
+    "{node} received heartbeat {theirs} from this node, which has only sent up to {ours}: this " +
     "host's memory was reverted to an earlier state",
   "heartbeat.twin":
     "two hosts are running as {node} at the same time (incarnations {boot} and {other})",
@@ -39,8 +40,8 @@ export const REASONS = {
   "config.follows": "{node} is the leader in term {term}",
   "config.no-leader": "no contact with a leader for {ms} ms",
   "config.cascade":
-    "{node} may have transactions that are missing here: according to the witness, only {set} " +
-    "may commit",
+    "{node} may have transactions that are missing here: according to the witness, only " +
+    "{set} may commit changes",
   "config.diverged": "{node} has checksum {theirs} at index {index}, but this node has {mine}",
   "config.odd":
     "{node} has a different checksum than most other nodes, so it is no longer the leader",
@@ -50,18 +51,19 @@ export const REASONS = {
     "majority to decide which is wrong",
   "config.damaged": "{what}; {count} of {rows} rows are damaged on the disk",
   "config.mended":
-    "{rows} rows of the tree, and the log after index {index}, were rewritten from memory",
+    "{rows} rows of the configuration and the log entries after index {index} were rewritten " +
+    "from memory",
   "config.own-damage": "this node's own verification failed: {what}",
   "config.snapshot-needed":
     "the log of {node} ends before index {base}, where this node's log begins",
   "config.snapshot-installed":
-    "{node} sent its state at index {index}; the log continues from there",
+    "{node} sent its state as of index {index}; the log continues from there",
   "config.rebuilds":
     "{node} differs from the other nodes and is being rebuilt from this node's state",
-  "config.rebuilt-by": "{node} detected the mismatch and is sending its state at index {base}",
+  "config.rebuilt-by": "{node} detected the mismatch and is sending its state as of index {base}",
   "config.bad-snapshot": "{node} sent an invalid snapshot: {why}",
   "config.recovering":
-    "this node does not vote until it has recovered its data from the other nodes: {why}",
+    "this node will not vote until it has recovered its data from the other nodes: {why}",
   "config.recovered": "{node} has resent everything up to index {index}",
   "config.unproven": "the database may have been restored from an older copy: {why}",
   "config.peer-recovers": "{node} lost its data and is receiving it again",
@@ -77,13 +79,13 @@ export const REASONS = {
     "{node} is too slow to vote: each of {rounds} catch-up rounds took more than {ms} ms",
   "config.removed": "{node} was removed from the cluster at index {index}",
   "config.said-removed": "{node} says that this node was removed from the cluster at index {index}",
-  "config.forced": "{author} accepted the possible loss of data: {node} continues alone",
+  "config.forced": "{author} accepted the possible loss of data: {node} is continuing alone",
   "config.shared": "{node} has caught up, so commits need both nodes again",
   "config.write-lost": "the write to {path} was not committed: {why}",
   "config.wal-refused":
     "SQLite cannot share a write-ahead log on the mounted tree; use journal_mode=DELETE for " +
     "{path}",
-  "config.filling": "the tree contains {used} of at most {max} {what}",
+  "config.filling": "the tree is using {used} of {max} {what}",
   "config.lock-expired":
     "the lock {path} has not been renewed for {ms} ms, and another node is waiting for it",
   "ha.elected-dc": "{node} took the manager lock with epoch {epoch}",
@@ -93,28 +95,27 @@ export const REASONS = {
     "nodes with half of the votes received this node's heartbeat {ms} ms ago, so no majority " +
     "can take over its resources",
   "ha.guard-lapsed":
-    "no majority has received this node's heartbeats for {ms} ms; all its resources are " +
-    "killed",
+    "no majority has received this node's heartbeats for {ms} ms; all its resources are being killed",
   "ha.guard-storage-lost":
-    "this node is no longer registered on the shared disk; all its resources are killed",
+    "this node is no longer registered on the shared disk; all its resources are being killed",
   "ha.guard-stuck":
     "some killed resources have not exited yet; until they have, this node must not run anything",
   "ha.placed": "{id} → {node}, which has the highest score: {candidates}",
   "ha.squeezed":
-    "{id} → {node}, although it needs {needed} of memory and only {free} is free there: no " +
-    "node has more free",
+    "{id} → {node}, although it needs {needed} of memory and only {free} is free there; no " +
+    "other node has more",
   "ha.power-low":
     "{id} is stopping: no node has mains power, and the battery of {node} is low; it will " +
     "restart when power returns",
-  "ha.rebalanced": "{id} moves from {from} to {node}, to balance the load: {gain}",
+  "ha.rebalanced": "{id} is moving from {from} to {node} to balance the load: {gain}",
   "ha.sent": "{id} → {node}, as requested; scores: {candidates}",
   "ha.returned": "{id} → {node}, where it ran before; scores: {candidates}",
   "ha.barred":
-    "{id} stays on {node}: it failed on {others}, where it belongs; once that is fixed, move " +
-    "it back with pentad ha relocate",
+    "{id} is staying on {node}: it failed on {others}, where it belongs; once that is fixed, " +
+    "move it back with pentad ha relocate",
   "ha.owned": "{id} → {node}, which has its definition",
-  "ha.owner-asked": "{id} moves to {to} as soon as {node} reports that it is not running there",
-  "ha.given": "the definition of {id} moves from {from} to {node}; the resource stays stopped",
+  "ha.owner-asked": "{id} will move to {to} as soon as {node} reports that it is not running there",
+  "ha.given": "the definition of {id} is moving from {from} to {node}; the resource stays stopped",
   "ha.no-node": "no node can run {id}: {why}",
   "ha.requested": "the wanted state of {id} is {state}",
   "ha.file-fault": "{file} line {line}: {why}",
@@ -125,64 +126,65 @@ export const REASONS = {
   "ha.start-failed": "{id} failed to start on {node}: {why}",
   "ha.stop-failed": "{id} failed to stop on {node}: {why}",
   "ha.stop-fenced":
-    "{id} failed to stop on {node}, so everything there is killed; if something survives " +
-    "that, the watchdog resets the host",
+    "{id} failed to stop on {node}, so all resources there are being killed; if anything " +
+    "survives, the watchdog will reset the host",
   "ha.monitor-failed": "{id} failed on {node}: {why}",
   "ha.check-failed": "{id} failed check {misses} of {max} on {node}: {why}",
-  "ha.restarted": "{id} restarts on {node}, attempt {tries} of {max}",
+  "ha.restarted": "{id} is restarting on {node}, attempt {tries} of {max}",
   "ha.restarted-alone":
-    "{id} restarts on {node}, attempt {tries}: without a quorum, no other node can take it over",
+    "{id} is restarting on {node}, attempt {tries}: without a quorum, no other node can take " +
+    "it over",
   "ha.outdated":
-    "{id} still runs on {node} with its old definition; to apply the new one, run pentad ha " +
-    "stop {id}, " +
-    "then pentad ha start {id}",
+    "{id} is still running on {node} with its old definition; to apply the new one, run pentad " +
+    "ha stop {id}, then pentad ha start {id}",
   "ha.look-failed": "{node} cannot tell whether {id} is already running there: {why}",
   "ha.adopted": "{id} was already running on {node}, and is now managed by pentad",
   "ha.node-fail": "{node} is down; {id} is waiting for proof that the node is dead",
   "ha.fence-wait":
-    "{node} is considered dead: it has been unreachable for {ms} ms, so its lease has ended and " +
-    "its watchdog has had time to fire",
+    "{node} is considered dead: it has been unreachable for {ms} ms, so its lease has expired " +
+    "and its watchdog has had time to fire",
   "ha.fence-unarmed":
     "{node} had no watchdog, so only an administrator or the shared disk can prove its death",
   "ha.fence-shot":
-    "the resources of {node} are waiting for proof that it is dead; fence devices: {devices}",
+    "the resources on {node} are waiting for proof that the node is dead; fence devices: {devices}",
   "ha.fence-failed": "fence device {device} has not confirmed that {node} is off: {why}",
   "ha.fence-off": "{node} is considered dead: its fence device reports that the power is off",
-  "ha.fence-on": "fencing had switched the node off",
+  "ha.fence-on": "the node had been powered off by fencing",
   "ha.fence-found-off": "its fence device reported that the power was off",
-  "ha.fence-device": "fence device {device} cannot control the power of {node}: {why}",
-  "ha.fence-device-well": "fence device {device} can control the power of {node} again",
+  "ha.fence-device": "fence device {device} cannot control power to {node}: {why}",
+  "ha.fence-device-well": "fence device {device} can control power to {node} again",
   "ha.clean-stop": "{node} reported that it is no longer running anything",
   "ha.self-fenced": "{node} reported that it fenced itself",
   "ha.node-failed": "{node} reported a failure: {why}",
   "ha.storage-proof": "{node} can no longer write: its key was removed from every disk",
   "ha.confirmed-dead": "an administrator confirmed that {node} is dead",
   "ha.takeover": "takeover: {id} from {from} to {node}, reason={why}",
-  "ha.migrated": "{id} moves from {from} to {node}: {why}",
+  "ha.migrated": "{id} is moving from {from} to {node}: {why}",
   "ha.handed-over": "{id} was live-migrated from {from} to {node}",
-  "ha.migration-failed": "{id} keeps running on {node}, because it could not be migrated: {why}",
+  "ha.migration-failed": "{id} is still running on {node} because it could not be migrated: {why}",
   "ha.migration-refused": "{node} refused the migration of {id}: {why}",
-  "ha.rule-moved": '{id} moves from {from} to {node}: rule "{rule}": {why}',
-  "ha.failback": '{id} moves back from {from} to {node}, which rule "{rule}" prefers',
-  "ha.drained": "{id} moves from {from} to {node}: {from} is in maintenance",
-  "ha.kept": "{id} stays on {node}, which is in maintenance: {why}",
+  "ha.rule-moved": '{id} is moving from {from} to {node}: rule "{rule}": {why}',
+  "ha.failback": '{id} is moving back from {from} to {node}, which rule "{rule}" prefers',
+  "ha.drained": "{id} is moving from {from} to {node}: {from} is in maintenance",
+  "ha.kept": "{id} is staying on {node}, which is in maintenance: {why}",
   "ha.parting": "{node} is shutting down; its resources: {parting}",
   "ha.reboot": "a reboot was requested, and {node} is no longer running anything",
-  "ha.parted": "{id} moves from {from} to {node}: {from} is shutting down",
-  "ha.home": "{id} moves back from {from} to {node}, where it ran before",
+  "ha.parted": "{id} is moving from {from} to {node}: {from} is shutting down",
+  "ha.home": "{id} is moving back from {from} to {node}, where it ran before",
   "ha.frozen": "{id} is waiting for {node}, which was shut down, to return",
-  "ha.thawed": "{node} is back, so {id} stays there",
-  "ha.waits-for": '{id} starts after {other}, by rule "{rule}"',
+  "ha.thawed": "{node} is back, so {id} will stay there",
+  "ha.waits-for": '{id} will start after {other}, as required by rule "{rule}"',
   "ha.perhaps-renamed":
-    "{id} may duplicate {other}, which was removed, so it starts once {other} has stopped",
-  "ha.renamed": "{id} duplicates {other}, which was removed, so it starts once {other} has stopped",
-  "ha.needs": '{id} runs only while {other} runs, by rule "{rule}"',
-  "ha.stops-after": '{id} stops after {other}, by rule "{rule}"',
+    "{id} may duplicate {other}, which was removed, so it will not start until {other} has stopped",
+  "ha.renamed":
+    "{id} duplicates {other}, which was removed, so it will not start until {other} has stopped",
+  "ha.needs": '{id} may run only while {other} is running, as required by rule "{rule}"',
+  "ha.stops-after": '{id} will stop after {other}, as required by rule "{rule}"',
   "ha.order-refused": "{id} is not moved to {node}: {why}",
-  "ha.order-dropped": 'the command "{order}" is ignored: {why}',
+  "ha.order-dropped": 'the command "{order}" was ignored: {why}',
   "ha.disarmed":
-    "HA was disarmed: nothing is started, stopped, moved or fenced until it is armed again",
-  "ha.disarmed-refused": 'the command "{order}" is ignored: HA is disarmed',
+    "HA was disarmed: nothing will be started, stopped, moved or fenced until it is armed again",
+  "ha.disarmed-refused": 'the command "{order}" was ignored: HA is disarmed',
   "ha.disarm-refused": "HA cannot be disarmed now: {why}",
   "ha.arming": "HA will be armed again once every node reports that it holds its lease",
   "ha.armed": "every node that is not dead reported that it holds its lease",
@@ -197,7 +199,7 @@ export const REASONS = {
   "storage.ready": "disk {disk} has the cluster's label, and this node is registered on it",
   "storage.disk-lost": "disk {disk} is not responding: {why}",
   "storage.pulse-seen": "{node} is writing its disk heartbeat",
-  "storage.pulse-silent": "{node} has written no disk heartbeat for {ms} ms",
+  "storage.pulse-silent": "{node} has not written a disk heartbeat for {ms} ms",
   "storage.head-start":
     "{node} holds {theirs} disk locks and this node {ours}, so {node} may claim the witness " +
     "vote {ms} ms earlier",
@@ -208,35 +210,37 @@ export const REASONS = {
   "storage.claim-alone": "this node has the witness vote: no other node is registered",
   "storage.claim-lost": "the claim failed: {why}",
   "storage.registration-lost":
-    "another host removed this node's registration from disk {disk}, as the winner of a " +
-    "tie-break does",
+    "another host removed this node's registration from disk {disk}, which is what the " +
+    "winner of a tie-break does",
   "storage.forgotten":
     "disk {disk} lost every registration: it was reset, or the registrations were cleared",
   "storage.unfence-waits":
-    "this node is not registered on disk {disk}; it will register as soon as no resource runs " +
-    "here, or the other nodes hear from it",
+    "this node is not registered on disk {disk}; it will register once no resources are " +
+    "running here, or once the other nodes hear from it",
   "storage.witness-out":
-    "a node has not reached the witness {disk} for {seconds} s, so the witness no longer " +
-    "counts, and each node keeps its own resources running if the other fails",
+    "a node has been unable to reach the witness {disk} for {seconds} s, so the witness's " +
+    "vote no longer counts, and each node will keep its own resources running if the other fails",
   "storage.witness-in": "both nodes can reach the witness {disk}, so its vote counts",
   "storage.witness-released":
-    "both nodes take part in commits again, so the witness vote is released",
+    "both nodes are taking part in commits again, so the witness vote was released",
   "storage.tested": "disk {disk} passed its self-test",
   "storage.tested-short": "the self-test of disk {disk} could not confirm that {what}",
   "storage.no-abort":
-    "disk {disk} has not confirmed that it aborts the writes of a removed node, so they may " +
-    "still reach the disk",
+    "disk {disk} has not confirmed that it aborts the writes of a removed node, so such " +
+    "writes may still reach it",
   "storage.fenced": "{node} can no longer write to disk {disk}",
   "storage.pill-left":
-    "this node left {node} a command on the disk to stop its resources, in case it is still alive",
+    "in case {node} is still alive, this node left a command on the disk telling it to stop " +
+    "its resources",
   "storage.pill-read":
-    "{node} left a command on the disk for this node to stop its resources; all of them are killed",
+    "{node} left a command on the disk telling this node to stop its resources; all of them " +
+    "are being killed",
   "join.invited": "a single-use join ticket was created; it is valid for {ms} ms",
   "join.revoked": "an administrator revoked the ticket",
   "join.key": "the cluster key was renewed: this node now uses key {id}",
   "join.key-strange": "this node does not have the cluster key {id}: it missed a renewal",
   "join.denied": 'the host "{node}" may not join: {why}',
-  "join.learner": "{node} joins as a learner",
+  "join.learner": "{node} is joining as a learner",
   "join.promoted": "{node} has caught up and is now a voter",
 } as const satisfies Readonly<Record<string, string>>;
 

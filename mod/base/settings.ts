@@ -38,11 +38,11 @@ export type WatchdogChoice = "auto" | "process" | "none";
 export interface Settings {
   /** This node's name; a DNS label. */
   readonly name: string;
-  /** Directory for keys and database; private. */
+  /** Private directory for the keys and the database. */
   readonly state: string;
   /** Directory for sockets and locks. */
   readonly run: string;
-  /** UDP addresses at which peers reach this node's heartbeat. */
+  /** UDP addresses at which this node receives heartbeats from its peers. */
   readonly links: readonly string[];
   /** TCP address at which peers reach this node. */
   readonly peer: string;
@@ -59,32 +59,35 @@ export interface Settings {
     /** Paths of the certificate and its key, for TLS. */
     readonly tls?: { readonly certificate: string; readonly key: string } | undefined;
   } | null;
-  /** Group of this host whose members have read access; null if there is none. */
+  /** Local user group whose members have read access; null if there is none. */
   readonly readers: string | null;
   /** Paths of the shared disks. */
   readonly disks: readonly string[];
   /**
    * `auto`: /dev/watchdog if there is one; `process`: a process that simulates a watchdog; `none`:
-   * nothing.
+   * no watchdog.
    */
   readonly watchdog: WatchdogChoice;
   /** With `auto`: load the kernel's software watchdog if the host has no other. */
   readonly softdog: boolean;
   /** The profile that `init` uses by default. */
   readonly profile: ProfileName;
-  /** How much of the configuration's history is kept; whichever limit is reached first applies. */
+  /** How much configuration history is kept; whichever limit is reached first applies. */
   readonly history: {
-    /** Maximum size of the transactions and of the content that they replaced, in MiB. */
+    /**
+     * Maximum size of the history in MiB, including the file contents that its transactions
+     * replaced.
+     */
     readonly megabytes: number;
     readonly days: number;
   };
-  /** Scheduled backups into the directory `backup` in `state`. */
+  /** Scheduled backups, which are stored in `backup/` under the state directory. */
   readonly backup: {
     readonly when: BackupTime;
     /** Number of backups to keep; the oldest is deleted. */
     readonly keep: number;
   };
-  /** Mount point of the replicated tree; `off`: not mounted. */
+  /** Mount point of the replicated tree, or `off` to leave it unmounted. */
   readonly mount: string;
 }
 
@@ -130,9 +133,10 @@ const FILE = z.strictObject({
   state: PATH.default("/var/lib/pentad")
     .describe("private directory for the node's identity, keys and database"),
   run: PATH.default("/run/pentad")
-    .describe("directory for sockets and locks; its content is lost when the host reboots"),
+    .describe("directory for sockets and locks; its contents are lost when the host reboots"),
   links: LINKS.describe(
-    "UDP addresses (HOST:PORT) at which the other nodes reach this node's heartbeat, one per network",
+    "UDP addresses (HOST:PORT) at which this node receives heartbeats from the other nodes, " +
+      "one per network",
   ),
   peer: REACHABLE.describe(
     "TCP address (HOST:PORT) at which the other nodes reach this node; if that network fails, they " +
@@ -143,7 +147,7 @@ const FILE = z.strictObject({
       differ,
       "must not contain duplicate addresses",
     )
-      .describe("one address for each entry of links, in the same order"),
+      .describe("one address for each entry in links, in the same order"),
     peer: ADDRESS.describe('address to listen on instead of the one in "peer"'),
   }).optional().describe("addresses to listen on, if they differ from links and peer"),
   socket: PATH.optional().describe(
@@ -153,7 +157,7 @@ const FILE = z.strictObject({
     listen: z.string().refine((text) => parseAddress(text, true) !== null, "must be HOST:PORT")
       .describe("address to listen on (HOST:PORT)"),
     token: TOKEN.describe(
-      "secret that each request must contain; it grants full access",
+      "secret that must be sent with each request; it grants full access",
     ),
     read_token: TOKEN.optional().describe(
       "a second secret, for monitoring; it grants read access to status, nodes and events",
@@ -172,8 +176,8 @@ const FILE = z.strictObject({
     "must be the name or number of a group",
   )
     .optional().describe(
-      "group of this host whose members have read access to status, nodes and events, through a " +
-        "socket beside the run directory (RUN-readers/api.sock)",
+      "local user group whose members have read access to status, nodes and events through a " +
+        "socket next to the run directory (RUN-readers/api.sock)",
     ),
   disks: z.array(PATH).max(DISKS_MAX).refine(differ, "must not contain duplicate paths").default([])
     .describe("paths of the shared disks"),
@@ -194,7 +198,7 @@ const FILE = z.strictObject({
       "transactions older than this many days are deleted",
     ),
   }).prefault({}).describe(
-    "how much of the configuration's history is kept; the limit that is reached first applies",
+    "how much configuration history is kept; whichever limit is reached first applies",
   ),
   backup: z.strictObject({
     when: z.string().refine(
@@ -206,12 +210,14 @@ const FILE = z.strictObject({
     keep: z.int().min(1).max(1000).default(7).describe(
       "number of backups to keep; the oldest is deleted",
     ),
-  }).prefault({}).describe("scheduled backups, in backup/ below the state directory"),
+  }).prefault({}).describe("scheduled backups, stored in backup/ under the state directory"),
   profile: z.enum(INITIAL_PROFILES).default("standard")
     .describe("the timing profile that pentad init uses by default"),
   mount: z.union([z.literal("off"), PATH], {
     error: 'must be an absolute path, or "off"',
-  }).default("/etc/pve").describe('mount point of the replicated tree; "off": not mounted'),
+  }).default("/etc/pve").describe(
+    'mount point of the replicated tree, or "off" to leave it unmounted',
+  ),
 });
 
 /** The format of the file as a JSON Schema. Keys that may be omitted are optional in it. */

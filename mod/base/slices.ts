@@ -1,21 +1,21 @@
 /**
- * Long computations that can pause. A generator yields between two slices of its work, and its
+ * Long computations that can pause. A generator yields between slices of its work, and its
  * caller decides what to do in between. The result is the same whether the work is done in one turn
  * of the event loop or in several.
  *
  * @module
  */
 
-/** Work that yields between two slices and returns its result. */
+/** A computation that yields between slices of its work and finally returns its result. */
 export type Sliced<Result> = Generator<void, Result>;
 
 /** Number of items per slice when a large collection is processed. */
 export const SLICE_ITEMS = 256;
 
-/** What to do at each pause in the current turn of the event loop. */
+/** The callback that runs whenever long-running work calls `pause()`; set by `withPauses`. */
 let meanwhile: () => void = nothing;
 
-/** Runs `turn` and calls `then` at each pause in it. */
+/** Runs `turn`, and calls `then` whenever `turn` calls {@link pause}. */
 export function withPauses<Result>(then: () => void, turn: () => Result): Result {
   const before = meanwhile;
   meanwhile = then;
@@ -26,12 +26,12 @@ export function withPauses<Result>(then: () => void, turn: () => Result): Result
   }
 }
 
-/** A point in long work at which urgent tasks may run. */
+/** Marks a point in a long computation at which urgent tasks may run. */
 export function pause(): void {
   meanwhile();
 }
 
-/** Completes the work in the current turn of the event loop. */
+/** Runs all remaining slices of the work without returning to the event loop. */
 export function finish<Result>(work: Sliced<Result>): Result {
   for (;;) {
     const slice = work.next();
@@ -50,7 +50,7 @@ export function* pausing<Item>(items: Iterable<Item>): Iterable<Item> {
 }
 
 function nothing(): void {
-  // Outside of `withPauses`, nothing needs to run during the work.
+  // The default pause callback: outside `withPauses`, there are no urgent tasks to run.
 }
 
 /** Visits all items, and yields after each slice. */

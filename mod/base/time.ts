@@ -15,7 +15,10 @@ export const NEVER = Infinity as Instant;
 /** An instant before all others. */
 export const EPOCH = -Infinity as Instant;
 
-/** Brands a clock reading in milliseconds. Only ports and tests may call this. */
+/**
+ * Converts a clock reading in milliseconds to an `Instant`. Only code that reads the host's clock,
+ * and tests, may call this.
+ */
 export function instant(ms: number): Instant {
   return ms as Instant;
 }
@@ -25,12 +28,12 @@ export function after(at: Instant, ms: Millis): Instant {
   return (at + ms) as Instant;
 }
 
-/** The earliest of several instants; `NEVER` for none. */
+/** The earliest of several instants; `NEVER` if there are none. */
 export function earliest(...instants: readonly Instant[]): Instant {
   return Math.min(...instants) as Instant;
 }
 
-/** The latest of several instants; `EPOCH` for none. */
+/** The latest of several instants; `EPOCH` if there are none. */
 export function latest(...instants: readonly Instant[]): Instant {
   return Math.max(...instants) as Instant;
 }

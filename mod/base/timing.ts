@@ -1,5 +1,6 @@
 /**
- * All timeouts of pentad, derived from a few inputs per profile. Assertions check how they relate.
+ * All of pentad's timeouts, derived from a few inputs per profile. Assertions check that they are
+ * consistent.
  *
  * Safety depends on timing, and on one inequality in particular. A node may act until `lease` after
  * it sent its last confirmed heartbeat. A watchdog that was reset at the end of that time fires
@@ -7,7 +8,7 @@
  * after that heartbeat. The other nodes start counting when they consider the node DOWN, which is
  * at least `dead` after the same heartbeat.
  *
- * `lease` is longer than `dead` (the DESIGN.md of heartbeat explains why): the surviving node of a
+ * `lease` is longer than `dead` (`mod/heartbeat/DESIGN.md` explains why): the surviving node of a
  * pair must be able to win the tie-break on the disk between DOWN and the end of its own lease.
  * Otherwise it would kill its own resources whenever its peer dies.
  *
@@ -34,8 +35,8 @@ export function profileNamed(name: string | undefined): ProfileName {
 /** A node is DOWN if more than this many heartbeats in a row are lost. */
 export const BEAT_LOSS_MAX = 5;
 /**
- * Number of heartbeat intervals from the time when a node is DOWN until the survivor's lease ends.
- * The tie-break must be decided in this time. It starts up to two intervals late: silence is
+ * Number of heartbeat intervals from the moment a node is declared DOWN until the survivor's lease
+ * ends. The tie-break must be decided in this time. It starts up to two intervals late: silence is
  * checked once per interval, and the silent node's last pulse on the disk may be read one interval
  * after the last of our heartbeats that it confirmed.
  */
@@ -45,7 +46,10 @@ const LATE_BEATS = 2;
 export const CLOCK_DRIFT_RATIO = 0.001;
 /** Allowance for a timer that fires late and for the time that a kill takes. */
 export const LATENESS_MS = 150;
-/** Clients wait as if heartbeats were at least this far apart: they must outlast an election. */
+/**
+ * Client timeouts are multiples of the heartbeat interval. This is the smallest interval that they
+ * are based on, because they must outlast a leader election.
+ */
 const CLIENT_BEAT_MIN_MS = 200;
 
 interface Inputs {
@@ -88,18 +92,21 @@ export interface Timing {
   /** The minimum for `fenceWaitMs`: until then, the silent node may still be running something. */
   readonly fenceWaitMinMs: Millis;
   readonly slackMs: Millis;
-  /** How long the node with fewer disk locks waits before it claims the witness vote. */
+  /**
+   * In a tie-break, how long the node whose resources depend less on shared disks waits before it
+   * claims the witness vote.
+   */
   readonly headStartMs: Millis;
-  /** How long a claim on the disk may take before it counts as lost. */
+  /** How long a node's attempt to claim the witness vote may take before it counts as failed. */
   readonly claimMs: Millis;
   /** Interval at which a running watchdog is reset. */
   readonly petMs: Millis;
-  /** Timeout of one disk call, after which the disk counts as hung. */
+  /** Timeout for a single disk operation, after which the disk counts as hung. */
   readonly diskCallMs: Millis;
   readonly raftBeatMs: Millis;
   /** Election timeouts are random, between this value and twice this value. */
   readonly electionMinMs: Millis;
-  /** Interval at which the HA manager and the agents check everything again. */
+  /** Interval at which the manager and each node's HA agent re-evaluate all resources. */
   readonly haRoundMs: Millis;
   /** How long a client's write may wait for a leader and a majority. */
   readonly proposeMs: Millis;
@@ -107,7 +114,7 @@ export interface Timing {
   readonly fuseCallMs: Millis;
 }
 
-/** Derives all timeouts of a profile and checks how they relate. */
+/** Derives all timeouts for a profile and checks that they are consistent. */
 export function timingOf(profile: ProfileName): Timing {
   const { beatMs, watchdogMs, recoveryMs, raftBeatMs, electionMinMs } = INPUTS[profile];
   const deadMs = (BEAT_LOSS_MAX + 1) * beatMs;
@@ -149,7 +156,7 @@ export const LOCK_EXPIRY_MS: Millis = 120_000;
  */
 export const LOCK_RETRY_MS: Millis = 1000;
 
-/** Checks the relations on which safety and liveness depend. */
+/** Checks the inequalities between timeouts that safety and liveness depend on. */
 export function assertTiming(timing: Timing): void {
   assert(
     timing.fenceWaitMs >= timing.fenceWaitMinMs,
@@ -206,7 +213,7 @@ export function timingTable(timing: Timing): readonly TimingRow[] {
     row("raftBeatMs", "input"),
     row(
       "electionMinMs",
-      "input; each election timeout is random, from this value to twice this value",
+      "input; each election timeout is chosen at random between this value and twice this value",
     ),
     row("haRoundMs", "2 × beatMs"),
     row("proposeMs", `12 × max(beatMs, ${CLIENT_BEAT_MIN_MS})`),

@@ -1,11 +1,11 @@
 /**
- * Paths in the tree that the command line uses too. They are defined here, so that the command line
- * need not load the HA core.
+ * Paths in the replicated tree that both the HA core and the CLI use. They are defined here, so
+ * that the CLI need not load the HA core.
  *
  * @module
  */
 
-/** The file of users' commands that the manager has not carried out yet. */
+/** The file that holds the user commands that the manager has not carried out yet. */
 export const COMMANDS_FILE = "ha/crm_commands";
 
 /** The definitions of all resources. */

@@ -8,20 +8,20 @@ import { type Instant, instant } from "./time.ts";
 const JUMP_SECONDS = 0.5;
 
 /**
- * Converts instants of the monotonic clock to seconds since 1970. The code that can read both
- * clocks keeps this object up to date.
+ * Converts instants of the monotonic clock to seconds since 1970. The owner keeps it up to date by
+ * calling `follow`.
  */
 export class Wall {
   #ahead: number;
 
-  /** `seconds` and `now` are readings of both clocks at the same moment. */
+  /** `seconds` and `now` are simultaneous readings of the wall clock and the monotonic clock. */
   constructor(seconds = 0, now: Instant = instant(0)) {
     this.#ahead = seconds - now / 1000;
   }
 
   /**
-   * Takes a later reading of both clocks, because an administrator or a time server may have set
-   * the time of day.
+   * Resynchronizes with a new reading of the wall clock and the monotonic clock, because an
+   * administrator or a time server may have changed the time of day.
    */
   follow(seconds: number, now: Instant): void {
     const ahead = seconds - now / 1000;

@@ -1,6 +1,6 @@
 /**
- * Decodes captured messages and removes what must not leave the node: the content of files, and
- * keys. Paths, sizes and everything else in the messages are kept as sent.
+ * Decodes captured messages and removes what must not leave the node: file contents and keys.
+ * Paths, sizes and everything else in the messages are kept as sent.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import { DISK_MESSAGE } from "./disk_call.ts";
 import type { Exchange } from "./exchange.ts";
 
 /**
- * The layouts of all messages, by name. The number of a layout in this list is part of the capture,
+ * The layouts of all messages, by name. A layout's index in this list is stored in capture files,
  * so new ones may only be added at the end.
  */
 export const LAYOUTS = {
@@ -58,7 +58,8 @@ const HA_LAYOUTS: readonly (Layout | undefined)[] = [
 ];
 
 /**
- * The entries in an append message have an encoding of their own, so they are cleaned separately.
+ * Zeroes the file contents and keys in a Raft message. The log entries in an append message have
+ * their own encoding, so each is decoded, zeroed and encoded again.
  */
 function cleanMessage(message: Value): Value {
   if (message["kind"] !== "append") return blanked(message) as Value;

@@ -1,4 +1,9 @@
-/** How a capture represents a call on a shared disk, which has no wire format. @module */
+/**
+ * The encoding of shared-disk operations in a capture. Unlike network messages, they have no wire
+ * format of their own.
+ *
+ * @module
+ */
 import { clipText } from "../base/codec/bytes.ts";
 import {
   choice,
@@ -34,7 +39,7 @@ const RESULT_BYTES_MAX = 300;
 
 export const DISK_MESSAGE = struct({
   call: choice(CALLS),
-  /** Identifies the call; its answer has the same tag. */
+  /** Identifies the disk operation; its result has the same tag. */
   tag: u64,
   /** Human-readable name of the disk area at this offset. */
   area: text(63),
@@ -45,7 +50,7 @@ export const DISK_MESSAGE = struct({
   victim: text(16),
   /** Number of registered keys. */
   keys: u32,
-  /** `done`, or why the call failed; empty for a call. */
+  /** In a result, `done` or the reason why the operation failed; empty in a request. */
   result: text(RESULT_BYTES_MAX),
   /** The pulses that are written or read. */
   pulses: list(
@@ -54,14 +59,14 @@ export const DISK_MESSAGE = struct({
   ),
 });
 
-/** A call on a disk, or the answer to one. */
+/** A request for a disk operation, or its result. */
 export type DiskMessage = Infer<typeof DISK_MESSAGE>;
 
 const NOTHING: Omit<DiskMessage, "call" | "tag"> = {
   ...{ area: "", offset: 0, length: 0, key: "", victim: "", keys: 0, result: "", pulses: [] },
 };
 
-/** Encodes a call. */
+/** Encodes a request for a disk operation. */
 export function encodeCall(tag: number, call: DiskCall): Uint8Array {
   const written = "bytes" in call ? call.bytes : new Uint8Array(0);
   return encode(DISK_MESSAGE, {
@@ -77,7 +82,7 @@ export function encodeCall(tag: number, call: DiskCall): Uint8Array {
   });
 }
 
-/** Encodes the answer to a call; for a read, `offset` is where it started. */
+/** Encodes the result of a disk operation; for a read, `offset` is where the read started. */
 export function encodeResult(tag: number, answer: DiskResult, offset: number): Uint8Array {
   const message: DiskMessage = { ...NOTHING, call: "answer", tag, result: "done" };
   if (answer.result === "failed") {

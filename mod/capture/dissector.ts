@@ -1,6 +1,6 @@
 /**
- * The dissector for Wireshark, in Lua: it shows the fields of every captured message. The layouts of
- * the messages are generated from the schemas that encode and decode them.
+ * The Wireshark dissector, written in Lua: it shows the fields of every captured message. The
+ * layouts of the messages are generated from the schemas that encode and decode them.
  *
  * @module
  */

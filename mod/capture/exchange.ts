@@ -1,6 +1,6 @@
 /**
- * What a node sends and receives, as the node's thread hands it to a capture: decrypted, but not
- * decoded, because that thread has more urgent work.
+ * The messages that a node sends and receives, in the form in which the node's thread passes them
+ * to a packet capture: decrypted, but not decoded, because that thread has more urgent work.
  *
  * @module
  */
@@ -17,7 +17,7 @@ import {
   u32,
 } from "../base/codec/schema.ts";
 
-/** What kind of message it is. `unknown`: it could not be decrypted. */
+/** The kinds of captured messages. `unknown` means that the message could not be decrypted. */
 const FORMS = [
   ...["unknown", "heartbeat", "config", "ha", "storage", "join-hello", "join-answer"] as const,
 ] as const;
@@ -32,10 +32,10 @@ const END = struct({
 });
 
 export const EXCHANGE = struct({
-  /** Milliseconds since 1970, with a fraction. */
+  /** When the message was captured, in fractional milliseconds since 1970. */
   at: f64,
   form: choice(FORMS),
-  /** What carries the message: `link 0`, `peer channel`, or the path of a disk. */
+  /** The medium that carried the message: `link 0`, `peer channel`, or the path of a disk. */
   medium: text(1024),
   /** True if the capturing node sent this message. */
   sent: bool,
@@ -49,7 +49,7 @@ export const EXCHANGE = struct({
 /** One message between two nodes, or between a node and a disk. */
 export type Exchange = Infer<typeof EXCHANGE>;
 
-/** Maximum number of exchanges in one chunk. */
+/** Maximum number of captured messages in one chunk. */
 export const CHUNK_MAX = 4096;
 
 /** One batch of captured messages. `lost`: the number of messages that are missing before it. */
@@ -58,7 +58,7 @@ export const CHUNK = struct({
   exchanges: list(bytes(EXCHANGE_BYTES_MAX + 8192), CHUNK_MAX),
 });
 
-/** Decodes the exchanges of a chunk. */
+/** Decodes the captured messages in a chunk. */
 export function exchangesIn(chunk: Uint8Array): { lost: number; exchanges: readonly Exchange[] } {
   const { lost, exchanges } = decode(CHUNK, chunk) ?? { lost: 0, exchanges: [] };
   return { lost, exchanges: exchanges.flatMap((each) => decode(EXCHANGE, each) ?? []) };

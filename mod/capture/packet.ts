@@ -49,7 +49,7 @@ export interface Packet {
   readonly length: number;
 }
 
-/** Returns an exchange as a packet. */
+/** Wraps a captured message in a UDP packet. */
 export function packetOf(exchange: Exchange, decoded: Decoded): Packet {
   const line = clipText(lineOf(exchange, decoded), LINE_BYTES_MAX);
   const { layout } = decoded;
@@ -69,7 +69,10 @@ interface End {
   readonly port: number;
 }
 
-/** A disk and a joining host have no address here; they get the unspecified address. */
+/**
+ * Returns the packet's source and destination. A disk or a joining host has no address in the
+ * capture, so it gets the unspecified address (all zeros).
+ */
 function endsOf({ from, to }: Exchange): readonly [End, End] {
   const [a, b] = [endOf(from.address), endOf(to.address)];
   const [first, second] = [a ?? b, b ?? a];
@@ -97,7 +100,7 @@ function udp(from: End, to: End, body: Uint8Array): Uint8Array {
   return clear;
 }
 
-/** RFC 791, section 3.1. */
+/** Wraps a datagram in an IPv4 packet (RFC 791, section 3.1). */
 function ipv4(from: End, to: End, datagram: Uint8Array): Uint8Array {
   const header = new Writer(V4_HEADER_BYTES).u8(0x45).u8(0)
     .u16(V4_HEADER_BYTES + datagram.length).u32(0).u8(TTL).u8(UDP).u16(0)
@@ -106,13 +109,13 @@ function ipv4(from: End, to: End, datagram: Uint8Array): Uint8Array {
   return concat(header, datagram);
 }
 
-/** RFC 8200, section 3. */
+/** Wraps a datagram in an IPv6 packet (RFC 8200, section 3). */
 function ipv6(from: End, to: End, datagram: Uint8Array): Uint8Array {
   const header = new Writer(40).u32(0x6000_0000).u16(datagram.length).u8(UDP).u8(TTL);
   return concat(header.bytes(from.ip).bytes(to.ip).finish(), datagram);
 }
 
-/** RFC 1071. */
+/** Computes the Internet checksum (RFC 1071). */
 function checksum(bytes: Uint8Array): number {
   let sum = 0;
   for (let at = 0; at < bytes.length; at += 2) {

@@ -1,6 +1,7 @@
 /**
  * Writes captures in the pcapng format (draft-ietf-opsawg-pcapng), which Wireshark, tshark and
- * tcpdump read. Each link, the peer channel and each disk is a separate interface.
+ * tcpdump read. Each heartbeat link, the TCP channel between peers and each disk appear as separate
+ * interfaces.
  *
  * @module
  */
@@ -64,7 +65,7 @@ function padded(bytes: Uint8Array): Uint8Array {
   return concat(bytes, new Uint8Array((4 - bytes.length % 4) % 4));
 }
 
-/** Numbers are in the byte order that the section declares: little-endian. */
+/** Numbers are in the byte order declared in the pcapng section header: little-endian. */
 function u16(value: number): Uint8Array {
   return Uint8Array.of(value & 0xff, value >>> 8);
 }

@@ -30,7 +30,7 @@ export interface Wiring {
 export interface DaemonFlags {
   /** True if this host replaces the one on which the node was created. */
   readonly acceptMachine: boolean;
-  /** Where the node's inputs are recorded; null if they are not. */
+  /** Where the daemon records the events that the node processes; null if recording is off. */
   readonly recordings: string | null;
 }
 
@@ -45,7 +45,7 @@ export interface Globals {
   readonly wait?: number | undefined;
 }
 
-/** Default limit for how long a change may take; `--wait` overrides it. */
+/** Default time limit for a change; `--wait` overrides it. */
 const WAIT_SECONDS = 60;
 
 /** One run of the program, with everything that commands use. */
@@ -82,12 +82,14 @@ export class Cli {
     return (this.#globals.wait ?? WAIT_SECONDS) * 1000;
   }
 
-  /** True if `--wait` was given: then a command also waits for the effect of its change. */
+  /**
+   * True if `--wait` was given, in which case a command also waits for its change to take effect.
+   */
   get waits(): boolean {
     return this.#globals.wait !== undefined;
   }
 
-  /** True if commands go to the daemon of this host, rather than over TCP to an arbitrary node. */
+  /** True if commands go to the local daemon, rather than over TCP to an arbitrary node. */
   get isHere(): boolean {
     return this.#target().kind === "socket";
   }
@@ -165,7 +167,7 @@ export class Cli {
     if (url !== undefined && this.#globals.socket === undefined) {
       const token = this.io.env("PENTAD_TOKEN");
       if (token === undefined) {
-        throw new ProblemError("cli.usage", "--api needs the token in PENTAD_TOKEN");
+        throw new ProblemError("cli.usage", "--api requires a token in PENTAD_TOKEN");
       }
       // Validate the token here, with an error message that does not quote it, because it is
       // secret. Otherwise, an invalid character would later cause an error whose message quotes the
@@ -182,7 +184,7 @@ export class Cli {
       return { kind: "tcp", url: url.replace(/\/+$/, ""), token };
     }
     const path = this.#globals.socket ?? this.io.env("PENTAD_SOCKET") ?? usualSocket();
-    if (path === "") throw new ProblemError("cli.usage", "the socket's path is empty");
+    if (path === "") throw new ProblemError("cli.usage", "the socket path is empty");
     return { kind: "socket", path };
   }
 }

@@ -1,4 +1,8 @@
-/** The terminal and the files that a command uses; tests pass in their own. @module */
+/**
+ * A command's access to the terminal and to files; tests substitute their own implementation.
+ *
+ * @module
+ */
 import { concat } from "../base/codec/bytes.ts";
 import { ProblemError } from "../base/problem/problem.ts";
 
@@ -28,7 +32,7 @@ export interface Io {
 
 const COLUMNS_DEFAULT = 100;
 const READ_BYTES = 65_536;
-/** The permission of other users to read a file (stat(2)). */
+/** The mode bit that lets other users read a file (stat(2)). */
 const OTHERS_READ = 0o004;
 
 /** The terminal, files and environment of this process. */
@@ -46,8 +50,8 @@ export function realIo(): Io {
       using file = await Deno.open(path);
       return await readAtMost(file, bytesMax);
     },
-    // Opening a file descriptor that a shell has passed (`<(…)`) never blocks, so it is not
-    // special.
+    // A pipe from a shell's process substitution (`<(…)`) does not count as a special file, because
+    // opening it never blocks.
     isSpecial(path) {
       if (/^\/(dev\/stdin$|(dev|proc\/self)\/fd\/)/.test(path)) return false;
       const { isFile, isDirectory } = Deno.statSync(path);

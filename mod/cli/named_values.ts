@@ -14,7 +14,10 @@ export function parametersIn(words: readonly string[]): Record<string, string> {
   }));
 }
 
-/** Reads one parameter from each line of standard input, if it is `wanted`. */
+/**
+ * Reads one NAME=VALUE parameter from each line of standard input; reads nothing unless `wanted` is
+ * true.
+ */
 export async function secretsOf(
   cli: Cli,
   wanted: true | undefined,

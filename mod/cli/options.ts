@@ -1,4 +1,4 @@
-/** Validates the values of options. @module */
+/** Validates option values. @module */
 import { InvalidArgumentError } from "@commander-js/extra-typings";
 import { ProblemError } from "../base/problem/problem.ts";
 import { formatMillis, type Millis } from "../base/time.ts";
@@ -22,8 +22,8 @@ export function reason(text: string): string {
 const LOCAL = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d))?)?$/;
 
 /**
- * Converts a point in the history to the format of the API. A local time gets its time zone here,
- * because only this host knows it.
+ * Converts a point in the configuration history to the API's format. The time zone is added to a
+ * local time here, because the daemon does not know the user's time zone.
  */
 export function point(text: string): string {
   const local = LOCAL.exec(text.trim())?.slice(1).map((digits) => Number(digits ?? 0));
@@ -35,7 +35,7 @@ export function point(text: string): string {
   throw new ProblemError("cli.usage", `"${text}" is not a valid time`);
 }
 
-/** Validates the number of a transaction, which becomes one segment of a URL. */
+/** Validates a transaction number, which becomes one segment of a URL. */
 export function txnSegment(text: string): string {
   if (/^(0x[0-9a-f]+|\d+)$/i.test(text)) return text;
   throw new ProblemError(

@@ -68,7 +68,7 @@ export async function parse(cli: Cli, argv: readonly string[]): Promise<void> {
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.exitCode === 0) return;
-    // A command without its subcommand prints its help and counts as a usage error.
+    // If a required subcommand is missing, the help is printed, and this counts as a usage error.
     if (error.code === "commander.help") cli.exit = EXIT.usage;
     else throw new ProblemError("cli.usage", sentence(error.message));
   }

@@ -80,7 +80,7 @@ async function explained(cli: Cli, error: unknown): Promise<Problem> {
     };
   }
   const why =
-    `the daemon runs pentad ${there}, but this program is ${manifest.version}: use the program ` +
-    `of that version, or restart the daemon (systemctl restart pentad)`;
+    `the daemon is running pentad ${there}, but this program is ${manifest.version}: use ` +
+    `the same version as the daemon, or restart the daemon (systemctl restart pentad)`;
   return { code: "node.strange-answer", why };
 }

@@ -6,12 +6,12 @@ import type { Settings } from "../base/settings.ts";
 import { type Io, unreadable } from "./io.ts";
 
 /**
- * Maximum number of bytes to read: a longer file cannot be valid (`SETTINGS_BYTES_MAX`), and a
- * device may never end.
+ * Maximum number of bytes to read: a longer file cannot be valid (`SETTINGS_BYTES_MAX`), and
+ * reading from a device might never end.
  */
 const FILE_BYTES_MAX = 1024 * 1024;
 
-/** The option `--settings` of a command. */
+/** Creates the `--settings` option for a command. */
 export function settingsOption() {
   return new Option("--settings <file>", "the settings file").default("/etc/pentad/settings.json");
 }

@@ -128,8 +128,8 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
 
   step(event: ConfigEvent, now: Instant): ConfigEffect[] {
     const raft = this.#raft;
-    // These facts arrive with every heartbeat and affect only `.rrd` and the hand-over of the
-    // leadership, so the rest of the step is skipped.
+    // Load and health reports arrive with every heartbeat. They affect only the virtual file `.rrd`
+    // and leadership handover, so skip the processing that follows other events.
     if (event.kind === "fact" && event.fact.fact === "ha.vitals") {
       this.#mount.onVitals(event.fact.vitals, now);
       return [];
@@ -206,8 +206,9 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
   /**
    * Serves the mount of a node that has stopped because it can no longer write to its database.
    * Programs can read the last tree that this node applied; their writes fail immediately. `bytes`
-   * is a request from the kernel; null if only time has passed. After the first call, `step` must
-   * not be called again, because this replica must not accept anything that it cannot store.
+   * is a request from the kernel, or null if the call is due to a timer. After the first call,
+   * `step` must not be called again, because this replica must not accept anything that it cannot
+   * store.
    */
   serveEnded(bytes: Uint8Array | null, now: Instant): readonly FuseEffect[] {
     this.#ended = true;
@@ -348,10 +349,10 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     const raft = this.#raft;
     const progress = raft.progress.get(from);
     if (raft.role === "leader" && message.term === raft.term && progress) {
-      // If a member's log does not connect to ours, it may hold committed entries that we lack. A
-      // majority cannot distinguish that from a diverged replica, so skip the divergence check. A
-      // two-node cluster is checked regardless: it has no majority to decide, and the other replica
-      // must be compared before a snapshot overwrites it.
+      // Check a member for divergence only if its log connects to ours. Otherwise it may hold
+      // committed entries that we lack, and a comparison with the majority would wrongly mark it as
+      // diverged. In a two-node cluster, always check: no majority can tell which replica is right,
+      // so the other replica must be compared before a snapshot overwrites it.
       const continues = message.ok && raft.log.chainAt(message.index) !== undefined;
       if (continues || raft.isSettledPair) this.#twins.judge(raft, from, message);
       if (message.ok && message.index > progress.match) {
@@ -433,8 +434,9 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
       const { changes } = step;
       const applied = appliedOf(step, { index, term: stored.term, stateCrc, content });
       const described = entry.kind === "spec" || entry.kind === "forced";
-      // Do not delay the write of a committed cluster spec: until this node knows that a change of
-      // several votes is committed, it needs two majorities.
+      // Persist the commit of a cluster spec immediately. If the spec changes several votes and
+      // this node restarts without knowing that it is committed, the node needs a majority of both
+      // the old and the new voters.
       raft.persist({ applied }, { lazy: !described });
       if (described) {
         this.#standing.tellSpec();

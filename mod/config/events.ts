@@ -25,8 +25,8 @@ export type ConfigEvent =
   | CommonEvent
   | FuseEvent
   /**
-   * One decrypted frame of the peer channel. Its sender is an authenticated member; its content is
-   * still untrusted.
+   * One decrypted frame from the peer channel. Its sender is an authenticated member; its content
+   * is still untrusted.
    */
   | { readonly kind: "frame"; readonly from: NodeId; readonly bytes: Uint8Array }
   /**
@@ -60,8 +60,9 @@ export type ConfigEffect =
   /**
    * A write to the database, and a barrier: the effects after it, in this and in later lists, wait
    * until it is durable (except for eager frames). Writes are numbered consecutively. The driver
-   * may combine waiting writes into one transaction. `lazy`: nothing waits for this write. If all
-   * of its data can be rebuilt from the log, later log entries may become durable before it.
+   * may combine waiting writes into one transaction. If `lazy` is set, nothing waits for this
+   * write, and if all of its data can be rebuilt from the log, later log entries may become durable
+   * before it.
    */
   | {
     readonly kind: "persist";
@@ -78,7 +79,7 @@ export interface ConfigOptions {
    * replace it.
    */
   readonly spec: ClusterSpec;
-  /** What the database held at start; empty on a new node. */
+  /** What the database held at startup; empty on a new node. */
   readonly stored: DatabaseContent;
   /** Seed for election timeouts and for request ids of the mount. */
   readonly seed: number;
@@ -116,8 +117,8 @@ export interface ConfigView {
   readonly recovering: string | null;
   readonly quorate: boolean;
   /**
-   * While the witness replaces the votes of other nodes: the only nodes that must hold an entry
-   * before it is committed. Otherwise null.
+   * The only nodes that must store an entry for it to be committed, while the witness's vote stands
+   * in for the other nodes; null at all other times.
    */
   readonly commitSet: readonly NodeId[] | null;
   readonly peers: readonly {
@@ -139,7 +140,7 @@ export interface ConfigView {
      */
     readonly snapshot: { readonly index: number; readonly chunks: number } | null;
   }[];
-  /** The node to which the leadership is being transferred; null if there is no transfer. */
+  /** The target of the leadership transfer in progress; null if there is no transfer. */
   readonly transferTo: NodeId | null;
   /**
    * True if this node is no longer a member, or if a member reports its removal while this node is
@@ -147,9 +148,9 @@ export interface ConfigView {
    */
   readonly removed: boolean;
   /**
-   * Why this node does not take part in the cluster; null if it does. Examples are its removal, or
-   * a cascade, in which another node may be the only one that holds every committed entry (see
-   * `DESIGN.md`).
+   * Why this node does not take part in the cluster; null if it does. For example, it has been
+   * removed, or the other node ran alone and then failed, and may be the only one that holds every
+   * committed entry (see "Cascade" in `DESIGN.md`).
    */
   readonly blocked: string | null;
 }

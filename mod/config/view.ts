@@ -3,8 +3,7 @@ import type { ConfigView } from "./events.ts";
 import type { Raft } from "./raft/state.ts";
 
 /** Explains why a replica that differs from its peers is blocked. */
-const DIVERGED =
-  "this replica differs from its peers; the node is rebuilding it from the leader's state";
+const DIVERGED = "this replica differs from its peers; it is being rebuilt from the leader's state";
 
 /** Builds the view of a replica; `rest` holds the fields that cannot be read from `raft`. */
 export function viewOf(

@@ -1,6 +1,6 @@
 /**
- * The daemon: one interface for a host that is not yet a member and for the running member of a
- * cluster.
+ * The daemon. It offers the same interface whether the host is a running cluster member or has not
+ * joined a cluster yet.
  *
  * @module
  */
@@ -228,7 +228,7 @@ export class Daemon implements RunningNode {
 
   /**
    * False if the cores have been idle for longer than they ever are in normal operation, which
-   * means that their loop hangs.
+   * means that their event loop is hung.
    */
   isAlive(): boolean {
     const runtime = this.#running?.runtime;
@@ -410,7 +410,7 @@ export class Daemon implements RunningNode {
     this.#incident.note(told);
   }
 
-  /** Logs an event of the node itself, about its API or its event loop. */
+  /** Logs an event that concerns the node itself, such as its API or its event loop. */
   note(text: string): void {
     this.#recorder.write({ stream: "node", text, routine: false, code: null });
   }
@@ -422,8 +422,9 @@ export class Daemon implements RunningNode {
     const { disk, with: others } = ask;
     if (disk !== null) { for (const each of [disk, ...others]) this.#mustKnow(each); }
     await this.#become(async () => {
-      // Create the database first: if the state directory cannot be written, no disk is labelled
-      // for a cluster that is never created. No other cluster would accept such a disk.
+      // Create the database before labelling any disk. Otherwise an unwritable state directory
+      // would leave a disk labelled for a cluster that never existed, and no other cluster would
+      // accept that disk.
       onDisk(() => makeDatabase(this.#settings.state));
       const identity = { node: FOUNDER, clusterKey: randomBytes(KEY_BYTES), spec };
       if (disk === null) return { identity };
@@ -473,7 +474,8 @@ export class Daemon implements RunningNode {
     } catch (error) {
       const rest = this.#running === null ? "" : await stay();
       if (this.#failed === null) {
-        // If the node cannot restart here, exit: the next daemon may be able to start it.
+        // If the node cannot be restarted within this process, exit: a fresh daemon may be able to
+        // start it.
         await this.#beginAnew().catch((why) => this.#onEnd(1, String(why)));
       }
       throw withRest(error, rest);
@@ -512,8 +514,8 @@ export class Daemon implements RunningNode {
     let stays = false;
     await this.#outlasting;
     if (this.#running !== null) {
-      // A node that has failed has already stopped, but while HA is disarmed its resources keep
-      // running.
+      // A failed node has already stopped, so it needs no orderly shutdown. Its resources may still
+      // be running, though, if HA is disarmed.
       if (this.#failed !== null) stays = this.#running.runtime.mayRun;
       else stays = await goInOrder(this.#running, how);
       await this.#halt();
@@ -534,13 +536,14 @@ export class Daemon implements RunningNode {
     // `make` may take a while; meanwhile no other command may set this host up.
     this.#starting = true;
     try {
-      // A database without an identity is left over from an interrupted leave; it never belongs to
-      // the new member.
+      // Move any existing database aside: it is left over from an interrupted `pentad leave`, and
+      // does not belong to the new member.
       onDisk(() => retireIdentity(state, `before-${Date.now()}`));
       const made = await withDatabase(state, async () => {
         const made = await make();
         this.#going.mustStay();
-        // Once the identity is written, the host starts as a member.
+        // Once the identity file is written, the daemon treats this host as a member at every
+        // start.
         onDisk(() => writeIdentity(state, made.identity));
         return made;
       });
@@ -595,8 +598,8 @@ export class Daemon implements RunningNode {
   }
 
   /**
-   * Restarts the node with a new runtime, because a runtime that was drained starts no resources
-   * again.
+   * Restarts the node with a new runtime, because a runtime that has been drained never starts
+   * resources again.
    */
   async #beginAnew(): Promise<void> {
     await this.#halt();
@@ -661,7 +664,8 @@ export class Daemon implements RunningNode {
 
   async #halt(): Promise<void> {
     const running = this.#running;
-    // Unmount while the node still answers, so that everything programs have written is committed.
+    // Unmount the configuration tree while the node is still running, so that everything that
+    // programs have written to it is committed.
     await running?.mounting?.stop();
     // Flush, so that the files on disk contain everything that this node knew.
     await running?.desk.flushed().catch(() => {});
@@ -726,8 +730,8 @@ export class Daemon implements RunningNode {
 }
 
 /**
- * True if the error lasts until an administrator removes its cause, such as a full disk. The daemon
- * then keeps running and waits for that.
+ * True if the error persists until an administrator removes its cause, such as a full disk. The
+ * daemon then keeps running and waits for that.
  */
 function isLasting(error: unknown): error is ProblemError {
   return error instanceof ProblemError && LASTING.includes(error.problem.code);

@@ -11,7 +11,7 @@ import type { FuseFailure, FusePort } from "../host/ports.ts";
 import type { MountStatus } from "../node/mod.ts";
 import type { MountOptions } from "../runtime/mod.ts";
 
-/** Pause between two attempts to mount the tree. */
+/** Pause between attempts to mount the tree. */
 const RETRY_MS = 5000;
 
 /** The parts of a runtime that a mount needs. */

@@ -25,7 +25,7 @@ const MEGABYTE = 1024 * 1024;
 const NONE_WANTED = 'the settings say "watchdog": "none"';
 const DAY_SECONDS = 24 * 60 * 60;
 
-/** The ports of this host, and how to release them. */
+/** The node's interfaces to this host (its ports), and a way to release them. */
 export interface HostPorts extends Ports {
   /** Opens witnesses that are not disks. */
   readonly places: WitnessPlaces;
@@ -84,7 +84,7 @@ export function linuxPorts(
   };
 }
 
-/** Returns the limits of the stored history that the settings define. */
+/** Returns the history limits that the settings define. */
 export function historyLimits({ history }: Settings): HistoryLimits {
   const { megabytes, days } = history;
   return {

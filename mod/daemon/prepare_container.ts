@@ -46,14 +46,15 @@ export async function prepareContainer(
   return image === undefined ? { image: null } : await pinned(look, image);
 }
 
-/** Runs the engine for a container that is not defined yet. */
+/** Runs the container engine for a container that is not defined yet. */
 class Look {
   readonly #engine: Engine;
   readonly #id: ResourceId;
 
   constructor(processes: ProcessPort, name: string) {
     this.#engine = new Engine(processes);
-    // Use a name other than the resource's, or the resource's own checks would terminate this one.
+    // Run the engine under an id other than the resource's. Otherwise the resource's own health
+    // checks would terminate these commands.
     this.#id = resourceId(`new:${name}`);
   }
 

@@ -18,7 +18,7 @@ import { randomBytes } from "../host/linux/system/random.ts";
 import type { NodeRuntime } from "../runtime/mod.ts";
 import type { Fact, Outcome, Proposal, Request, SpecChange, Tag, Transaction } from "../streams.ts";
 
-/** Upper bound for API requests that wait at the same time. */
+/** Maximum number of API requests that may be waiting at the same time. */
 const WAITING_MAX = 1024;
 
 /**
@@ -32,20 +32,20 @@ const VERIFY_MS = 10 * 60_000;
  * reached a member that must know about it.
  */
 const BUSY_TRIES = 100;
-/** Pause between two attempts to change the membership. */
+/** Pause between attempts to change the membership. */
 const BUSY_MS = 100;
 
-/** A request that waits for its outcome. */
+/** A request that is waiting for its outcome. */
 interface Waiting {
   readonly done: (fact: Fact) => void;
   readonly late: (why: ProblemError) => void;
   /** What the client is told if the node stops before it answers. */
   readonly stopped: ProblemCode;
-  /** Deadline, by `performance.now()`. */
+  /** Deadline, as a `performance.now()` value. */
   readonly until: number;
 }
 
-/** Interval of the checks for waiting requests that have passed their deadline. */
+/** How often to check for waiting requests that have passed their deadline. */
 const LOOK_MS = 1000;
 
 /** Sends API requests to the runtime and waits for their outcomes. */
@@ -64,7 +64,7 @@ export class NodeRequests {
     this.#onReboot = onReboot;
   }
 
-  /** Receives every fact of the runtime. */
+  /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     if (fact.fact === "ha.reboot") return this.#onReboot();
     if (!("tag" in fact)) return;
@@ -234,8 +234,8 @@ export class NodeRequests {
     const { outcome } = fact;
     const lacks = !outcome.ok && outcome.problem.code === "config.no-quorum";
     if (!lacks || !this.#runtime.node.config.view().removed) return outcome;
-    // This node was removed from the cluster, so the return of other nodes does not restore its
-    // quorum.
+    // Report that this node was removed rather than that it lacks a quorum, because it will not
+    // regain one when other nodes come back.
     return { ok: false, problem: { ...outcome.problem, code: "join.removed" } };
   }
 
@@ -258,9 +258,9 @@ export class NodeRequests {
       try {
         ask(tag);
       } catch (error) {
-        // The step that failed has left the node unable to continue. If only this request failed,
-        // the daemon would keep running without a working node. As an unhandled rejection, the
-        // error terminates the process.
+        // An exception while handling the request leaves the node unable to continue. Failing only
+        // this request would leave the daemon running without a working node, so raise an unhandled
+        // rejection, which terminates the process.
         void Promise.reject(error);
       }
     });

@@ -27,8 +27,8 @@ import { SAMPLE_MS } from "./recorder/event_record.ts";
 import { whyStopped } from "./lifecycle/why_stopped.ts";
 
 /**
- * Interval of the notifications to systemd. Half of the unit's `WatchdogSec` would suffice, but a
- * shorter interval reveals a hung event loop sooner.
+ * Interval between keepalive notifications to systemd. Half of the unit's `WatchdogSec` would
+ * suffice, but a shorter interval reveals a hung event loop sooner.
  */
 const NOTIFY_MS = 2000;
 /** How long systemd must wait for the resources to stop, before it kills the daemon. */
@@ -100,8 +100,8 @@ export async function runDaemon(
 }
 
 /**
- * Returns the socket for the group of readers that the settings name. A missing group does not keep
- * the node from starting.
+ * Returns the read-only API socket for the group that the `readers` setting names. A missing group
+ * does not keep the node from starting.
  */
 function readersOf({ readers, run }: Settings, say: (text: string) => void) {
   const group = readers === null ? null : groupId(readers);
@@ -154,10 +154,12 @@ class Service {
   }
 }
 
-/** Priorities of syslog(3), for warnings and for informational messages. */
+/** The syslog(3) priorities for warnings and informational messages. */
 const [WARNING, INFO] = ["4", "6"];
 
-/** Codes of events about an unclean shutdown of this node, or about what its keeper had to stop. */
+/**
+ * Event codes that report an unclean shutdown of this node, or what its keeper had to stop.
+ */
 const DEATHS: readonly string[] = ["node.died", "node.keeper"];
 
 /** An event as the journal stores it. */

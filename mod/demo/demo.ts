@@ -3,7 +3,7 @@
  *
  * Everything is real: two daemons as separate processes, UDP and TCP on loopback, SQLite files,
  * a web server as the resource. Only the hardware is emulated: a file stands in for the LUN (its
- * reservations are kept beside it under a file lock), and a process for the watchdog.
+ * reservations are kept beside it under a file lock), and a process stands in for the watchdog.
  *
  * @module
  */
@@ -45,7 +45,10 @@ export class Demo {
   /** Maximum time that the cluster may take to recover from a failure, on a busy host. */
   readonly #patienceMs: number;
   readonly #cluster: LocalCluster<LocalNode>;
-  /** Functions that connect each node's cable; they may throw. */
+  /**
+   * One function per node that starts its network proxy (its "cable"). These can throw, so they are
+   * called when the demo starts rather than in the constructor.
+   */
   readonly #cables: (() => void)[] = [];
   readonly #quiet = new AbortController();
   readonly #takeovers: EventLine[] = [];
@@ -57,7 +60,7 @@ export class Demo {
   #removed = false;
 
   constructor(options: DemoOptions) {
-    // The nodes are on loopback, which a proxy cannot reach.
+    // Bypass any HTTP proxy: the nodes are on loopback addresses, which a proxy cannot reach.
     for (const name of PROXIES) Deno.env.delete(name);
     this.#options = options;
     this.#timing = timingOf(options.profile);
@@ -78,7 +81,7 @@ export class Demo {
     this.#address = `${net}.1:8080`;
   }
 
-  /** Runs all scenes. Throws an Error if one of them cannot continue. */
+  /** Runs all steps of the demo. Throws an Error if one of them cannot be completed. */
   async play(): Promise<void> {
     await this.#form();
     await this.#serve();

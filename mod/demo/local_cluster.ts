@@ -11,7 +11,10 @@ export interface LocalClusterOptions<Node extends LocalNode> {
   readonly make: (place: NodePlace, at: number) => Node;
 }
 
-/** Several nodes, each with its own directory and cable, and shared LUNs if requested. */
+/**
+ * Several nodes, each with its own directory and network proxy (its "cable"), and with shared LUNs
+ * if requested.
+ */
 export class LocalCluster<Node extends LocalNode> {
   readonly folder: string;
   readonly lun: string | null;
@@ -40,12 +43,12 @@ export class LocalCluster<Node extends LocalNode> {
     return node;
   }
 
-  /** Cuts every cable. */
+  /** Cuts all network links between the nodes. */
   cut(): void {
     for (const node of this.nodes) node.cable.cut();
   }
 
-  /** Reconnects every cable. */
+  /** Restores all network links between the nodes. */
   mend(): void {
     for (const node of this.nodes) node.cable.mend();
   }

@@ -35,13 +35,16 @@ export interface NodePlace {
   readonly folder: string;
   /** The address at which the node listens. */
   readonly here: string;
-  /** The address that the node advertises: its cable's address, if it has a cable. */
+  /**
+   * The address that the node advertises: the address of its network proxy (its "cable"), if it has
+   * one.
+   */
   readonly there: string;
   /** The node's own paths to the LUNs. */
   readonly disks: readonly string[];
 }
 
-/** Returns the settings of a node at this place. */
+/** Returns the settings for a node with these paths and addresses. */
 export function settingsAt({ name, folder, here, there, disks }: NodePlace) {
   return {
     name,
@@ -51,7 +54,7 @@ export function settingsAt({ name, folder, here, there, disks }: NodePlace) {
     peer: `${there}:${PEER_PORT}`,
     bind: { links: [`${here}:${LINK_PORT}`], peer: `${here}:${PEER_PORT}` },
     disks,
-    // Replaces the watchdog device, which belongs to the host.
+    // Emulate the watchdog with a process, because the real device would reset the whole host.
     watchdog: "process",
     mount: "off",
   };
@@ -67,7 +70,10 @@ export interface LocalNodeOptions {
   readonly settings: Readonly<Record<string, unknown>>;
 }
 
-/** One node: its settings, its daemon process, and the cable that leads to it. */
+/**
+ * One node: its settings, its daemon process, and the network proxy (its "cable") that carries
+ * traffic to it.
+ */
 export class LocalNode {
   readonly name: string;
   readonly folder: string;
@@ -101,7 +107,8 @@ export class LocalNode {
   }
 
   /**
-   * Connects the node's cable: traffic to `there` is forwarded to `here`, where the node listens.
+   * Starts the node's network proxy: traffic to `there` is forwarded to `here`, where the node
+   * listens.
    */
   connect({ here, there }: Pick<NodePlace, "here" | "there">): void {
     this.cable.carryUdp(`${there}:${LINK_PORT}`, `${here}:${LINK_PORT}`);
@@ -147,7 +154,8 @@ export class LocalNode {
   pids(word = ""): number[] {
     const marked = markedPids(this.folder);
     const daemon = this.#process;
-    // The daemon hides its memory, and so its mark, from all users but root.
+    // Processes are found by a marker variable in their environment, but only root can read the
+    // daemon's environment, so add the daemon by its PID if it was not found.
     const isHidden = daemon !== null && !marked.includes(daemon.pid) &&
       readStat(daemon.pid)?.start === daemon.start;
     const all = isHidden ? [...marked, daemon.pid] : marked;

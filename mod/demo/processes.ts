@@ -1,17 +1,20 @@
 /**
- * The processes of one local node, found by a mark in their environment, which all of them inherit.
- * Unlike mod/host/linux/process/proc_file.ts, these synchronous look-ups may block on a mount that
- * this process serves.
+ * Finds the processes of one local node by a marker variable that all of them inherit in their
+ * environment. Unlike mod/host/linux/process/proc_file.ts, this module reads /proc synchronously,
+ * so it can block if it is used by a process that serves a FUSE mount.
  *
  * @module
  */
 import { readStat } from "../host/linux/process/proc.ts";
 
-/** The environment variable with the mark. */
+/** The environment variable that identifies the local node to which a process belongs. */
 export const NODE_MARK = "PENTAD_LOCAL_NODE";
 const LOOKS = 200;
 
-/** IDs of all live processes with this mark, except those that this user may not inspect. */
+/**
+ * IDs of all live processes whose {@link NODE_MARK} variable is set to `mark`, except those that
+ * this user may not inspect.
+ */
 export function markedPids(mark: string): number[] {
   const found: number[] = [];
   for (const entry of Deno.readDirSync("/proc")) {
@@ -37,7 +40,10 @@ export function readEnvironment(pid: number): string {
   return textOf(`/proc/${pid}/environ`) ?? "";
 }
 
-/** True during execve(2); false for zombies and kernel threads, which are always blank. */
+/**
+ * True if the process is in the middle of execve(2), when its command line and environment are
+ * briefly empty. False for zombies and kernel threads, where they are always empty.
+ */
 function isStarting(pid: number): boolean {
   return commandLine(pid) === "" && readEnvironment(pid) === "" &&
     (readStat(pid)?.session ?? 0) !== 0;

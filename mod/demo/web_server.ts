@@ -5,10 +5,13 @@
  * @module
  */
 
-/** The word after `pentad` that starts the web server. */
+/** The pentad subcommand that starts the web server. */
 export const WEB_SERVER = "demo-server";
 const NOTE_MS = 50;
-/** Prefix of messages that report a violated guarantee, which a slow host cannot explain. */
+/**
+ * Prefix of messages that report a violated guarantee, as opposed to a failure that a slow host
+ * could cause.
+ */
 export const BROKEN = "Broken promise: ";
 
 /** The web server's response to each visitor. */
@@ -53,7 +56,10 @@ export function overlaps(folder: string): readonly string[] {
   return overlapsIn(Deno.readTextFileSync(`${folder}/journal`));
 }
 
-/** Like {@link overlaps}, from the text of the journal. */
+/**
+ * Like {@link overlaps}, but takes the text of the journal in which the web servers record when
+ * they run.
+ */
 export function overlapsIn(journal: string): readonly string[] {
   const spans = new Map<string, { node: string; first: number; last: number }>();
   for (const line of journal.trim().split("\n")) {

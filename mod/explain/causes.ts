@@ -1,5 +1,5 @@
 /**
- * What each kind of event means for an explanation: whether it indicates a problem, how likely it
+ * Classifies events for `pentad explain`: whether an event indicates a problem, how likely it
  * is to be the cause of other problems, and what would prevent it.
  *
  * @module
@@ -35,21 +35,26 @@ interface Happened {
   readonly ms: number;
 }
 
-const SECOND_LINK = 'give each node a second link over another switch ("links" in the settings)';
+const SECOND_LINK =
+  'give each node a second link through a different switch ("links" in the settings)';
 
-/** A node that is cut off from its peer loses the tie-break, and therefore its registrations. */
+/**
+ * Events that show a loss of contact with another node. A node that is cut off may lose the
+ * tie-break, in which case the winner removes its registrations from the shared disks.
+ */
 const CUT_OFF = [
   ...["heartbeat.silent", "heartbeat.isolated", "heartbeat.unheard", "heartbeat.link-one-way"],
 ];
 const REGISTRATION = ["storage.registration-lost", "storage.forgotten"];
 
-/** Why a node cannot write its state directory. */
+/** Codes of events that explain why a node cannot write to its state directory. */
 const UNWRITABLE = ["node.disk-full", "node.disk-read-only", "node.database-failed"];
 
 /** The codes of events that indicate a problem. All other events only provide context. */
 const TROUBLE: Readonly<Record<string, Meaning>> = {
   "ha.drill": { depth: "host" },
-  // A node that cannot write cannot record its shutdown either, so its next start reports a crash.
+  // A node that cannot write to its state directory cannot record its shutdown either, so its next
+  // start reports a crash.
   "node.died": { depth: "host", explainedBy: ["node.power", "ha.drill", ...UNWRITABLE] },
   "node.power": { depth: "host" },
   // The keeper also kills resources when a node is cut off and its lease expires.
@@ -75,7 +80,7 @@ const TROUBLE: Readonly<Record<string, Meaning>> = {
   "node.disk-read-only": { depth: "host" },
   "node.database-failed": { depth: "host" },
   "heartbeat.no-carrier": { depth: "host", prevention: SECOND_LINK },
-  // A disk that refuses a node because of its registration counts as lost, too.
+  // A disk is also reported as lost when it rejects a node that is no longer registered on it.
   "storage.disk-lost": { depth: "storage", explainedBy: REGISTRATION },
   "storage.registration-lost": { depth: "storage", after: CUT_OFF },
   "storage.forgotten": { depth: "storage" },
@@ -137,14 +142,18 @@ const NOISE: ReadonlySet<string> = new Set([
   ...["storage.head-start", "storage.tested", "join.invited", "config.follows"],
 ]);
 
-/** The depth of an event; null if it does not indicate a problem. */
+/**
+ * Returns how close an event is to the root cause of a failure; null if it does not indicate a
+ * problem.
+ */
 export function depthOf(code: string | null): Depth | null {
   return TROUBLE[code ?? ""]?.depth ?? null;
 }
 
 /**
- * True if `event` is an effect of `other`, although its depth does not show that: both are disk
- * failures, or the deeper one is a consequence.
+ * True if `event` is a known effect of `other`. This covers cases in which the ranking by
+ * {@link Depth} is not enough: two disk failures with the same rank, or an effect that ranks closer
+ * to the root cause than its own cause does.
  */
 export function isEffectOf(event: Happened, other: Happened): boolean {
   const { explainedBy = [], after = [] } = TROUBLE[event.code ?? ""] ?? {};
@@ -157,7 +166,8 @@ export function isEffectOf(event: Happened, other: Happened): boolean {
  * disk failure, the expiry of its lease, or a takeover that it decided on as the manager.
  */
 export function isForOthers(code: string): boolean {
-  // Every node learns from the tree that a drill is starting.
+  // No report is needed: every node learns from the replicated file `ha/drill` that a drill is
+  // starting.
   if (code === "ha.drill") return false;
   const depth = depthOf(code);
   return depth === "host" || depth === "storage" ||

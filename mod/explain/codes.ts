@@ -9,69 +9,73 @@ import { isReasonCode, REASONS } from "../base/reason.ts";
 import { STREAMS } from "../streams.ts";
 
 /**
- * `pentad status` prints these codes for a part of a node if no other warning explains what is
- * wrong.
+ * `pentad status` prints these codes for a degraded or failed stream if no other warning explains
+ * what is wrong.
  */
 const STATES = Object.fromEntries(STREAMS.flatMap((stream) => [
-  [`${stream}.degraded`, `the ${stream} part of this node works, but something is missing`],
-  [`${stream}.failed`, `the ${stream} part of this node is not working`],
+  [`${stream}.degraded`, `this node's ${stream} stream is working, but is degraded`],
+  [`${stream}.failed`, `this node's ${stream} stream is not working`],
 ]));
 
-/** Codes of warnings and events that are neither refusals nor reasons of decisions. */
+/** Descriptions of the warning and event codes that are in neither `PROBLEMS` nor `REASONS`. */
 const OTHERS: Readonly<Record<string, string>> = {
   ...STATES,
   "config.not-mounted": "the configuration files are not mounted on this host",
   "ha.boot-test": "whether a virtual machine would start from its copy on another node",
-  "ha.down": "a resource may not be running, and HA is disarmed, so nothing starts it",
+  "ha.down": "a resource may not be running, and HA is disarmed, so pentad will not start it",
   "ha.drill": "a drill is starting: the coming failure of this node is intentional",
   "ha.drill-over": "the result of a drill",
-  "ha.error": "a resource failed on every node that may run it; pentad tries again later",
+  "ha.error": "a resource failed on every node that may run it; pentad will retry later",
   "ha.fence":
     "a resource is waiting for proof that its node is dead, because it may still be running there",
   "ha.guard-low":
-    "this node's lease is about to expire; if it does, the node's resources are killed",
-  "ha.out": "a node was removed by force; nothing starts until its death is confirmed",
+    "this node's lease is about to expire; if it does, the node's resources will be killed",
+  "ha.out": "a node was removed by force; no resource will start until its death is confirmed",
   "ha.recovery": "a resource must start on another node, but none can run it now",
   "ha.rehearsal": "whether a takeover would have worked, according to the scheduled rehearsal",
   "ha.restarts": "a resource failed and is being restarted",
   "ha.similar-names": "two resources have names that differ only in letter case",
   "ha.unchecked": "pentad cannot check a running resource, so it may not notice a failure",
   "ha.waits": "a resource should be running but is waiting for something else",
-  "heartbeat.carrier": "a network interface of this host has a carrier again",
+  "heartbeat.carrier": "a network interface on this host has a carrier again",
   "heartbeat.narrow-path": "a network path has a smaller MTU than this host uses",
-  "heartbeat.no-address": "no interface of this host has the address of one of its links",
-  "heartbeat.no-carrier": "a network interface of this host has no carrier: the problem is local",
+  "heartbeat.no-address":
+    "the address of one of this node's links is not assigned to any interface",
+  "heartbeat.no-carrier": "a network interface on this host has no carrier: the problem is local",
   "heartbeat.no-spare": "if one more vote is lost, the cluster loses its quorum",
   "heartbeat.pair": "the cluster has only two votes, so neither node can take over",
-  "heartbeat.unknown": "this node has not heard from another node since it started",
+  "heartbeat.unknown": "this node has not heard from one of the other nodes since it started",
   "join.failed": "this host failed to join a cluster",
   "node.clock": "the clocks of two nodes differ, so times in events and history do not agree",
   "node.died": "this node went down without a clean shutdown",
   "node.ended": "the daemon exited because of an error",
   "node.keeper": "the keeper, which guards the resources, had to act in place of the daemon",
-  "node.low-disk": "the disk of the state directory is nearly full; a node with a full disk stops",
+  "node.low-disk":
+    "the disk that holds the state directory is nearly full; a full disk stops the node",
   "node.power": "this host's drives or management controller indicate why it went down",
   "node.stalled": "something on this host delayed heartbeats and lease renewal",
   "node.stopped": "the daemon was stopped cleanly",
-  "storage.copies-current": "both copies of a replicated disk contain all data",
+  "storage.copies-current": "both copies of a replicated disk contain all the data",
   "storage.copies-differed": "blocks differed between the copies of a replicated disk",
   "storage.copies-split":
     "the copies of a replicated disk have diverged; an administrator must choose one",
   "storage.copy-old": "one copy of a replicated disk is missing all writes from this point on",
   "storage.copy-rejected": "writes on one copy of a replicated disk were abandoned",
-  "storage.disk-waits": "writes to a replicated disk are blocked until a majority decides",
+  "storage.disk-waits":
+    "writes to a replicated disk are blocked until a majority records the other copy as old",
   "storage.writer-replaced":
     "writes to a replicated disk are blocked, because the other node has continued without " +
     "this one",
   "storage.copy-fault": "a node cannot create or receive snapshots of a scheduled copy",
   "storage.copy-kept":
-    "a node wrote data that its successor did not have; the data has been preserved",
-  "storage.copy-refused": "a node may not use its scheduled copy, because too much would be lost",
+    "a node had data that was missing on the node that took over; the data has been preserved",
+  "storage.copy-refused":
+    "a node may not use its scheduled copy, because too much data would be lost",
   "storage.copy-taken-over": "a node has taken over using its scheduled copy",
   "storage.database-alone": "one more node failure would stop a database",
   "storage.database-current": "the set of nodes that have every confirmed transaction has changed",
-  "storage.database-fault": "a node cannot run its instance of a database",
-  "storage.database-refused": "an instance of a database may not write",
+  "storage.database-fault": "a node cannot run its database instance",
+  "storage.database-refused": "a database instance is not allowed to become the writer",
 };
 
 /** The meaning of a code, and its remedy if there is one; null for an unknown code. */

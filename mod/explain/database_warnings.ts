@@ -1,4 +1,4 @@
-/** Warnings about databases with one writer, and descriptions of their state. Pure. @module */
+/** Warnings about single-writer databases, and descriptions of their state. Pure. @module */
 import type { DatabaseStatus, StatusDocument } from "../node/view.ts";
 import type { Warning } from "./warning.ts";
 
@@ -29,14 +29,14 @@ function ofLast({ name, nodes, current, kept_apart, faults }: DatabaseStatus): W
   const isFaulty = (node: string) => faults.some((fault) => fault.node === node);
   const old = nodes.filter((node) => node !== only && !isFaulty(node)).join(" and ");
   const fix = apart !== ""
-    ? `if the data that only ${apart} has is not needed, run pentad database overwrite ${name} --on ${apart}`
+    ? `if you do not need the data that exists only on ${apart}, run pentad database overwrite ${name} --on ${apart}`
     : old === ""
     ? "fix the problem reported below"
     : `bring ${old} back; it then catches up automatically`;
   return [{
     ...{ grade: "warn", code: "storage.database-alone", fix },
     what: `database ${name}: only ${only} has every confirmed transaction; if ${only} fails ` +
-      `now, no writes are possible until ${only} is back`,
+      `now, no writes will be possible until it is back`,
   }];
 }
 
@@ -45,6 +45,6 @@ function ofFaults({ name, faults }: DatabaseStatus): Warning[] {
     grade: "warn",
     code: "storage.database-fault",
     what: `database ${name}: ${node} cannot run its instance: ${why}`,
-    fix: `fix the problem on ${node}; it retries automatically`,
+    fix: `fix the problem on ${node}; pentad retries automatically`,
   }));
 }

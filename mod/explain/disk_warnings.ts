@@ -3,7 +3,7 @@ import { formatMillis } from "../base/time.ts";
 import type { DiskStatus, ScheduledStatus, StatusDocument } from "../node/view.ts";
 import type { Warning } from "./warning.ts";
 
-/** Describes which copies contain all data, such as `both` or `only n1`. */
+/** Describes which copies contain all the data, such as `both` or `only n1`. */
 export function currentText({ nodes, current }: Pick<DiskStatus, "nodes" | "current">): string {
   return current.length === nodes.length ? "both" : `only ${current.join()}`;
 }
@@ -44,7 +44,8 @@ function ofStandstill({ name, waits, current }: DiskStatus, self: string): Warni
     `disk ${name}: writes are blocked, because the other copy is not responding and no ` +
     "majority has recorded that it is old";
   const fix =
-    "bring the other node or another vote back: the writes then resume, and none are lost";
+    "bring back the other node, the witness or another voter; writes then resume, and none " +
+    "are lost";
   return waits ? [{ grade: "bad", code: "storage.disk-waits", what, fix }] : [];
 }
 
@@ -54,7 +55,8 @@ function ofOldCopy(disk: DiskStatus): Warning[] {
   if (old === "" || faults.length > 0) return [];
   const work = workText(disk);
   const only = current.join();
-  const what = `disk ${name}: only ${only} has all data${work === "" ? "" : ` (${work})`}; if ` +
+  const what =
+    `disk ${name}: only ${only} has all the data${work === "" ? "" : ` (${work})`}; if ` +
     `${only} fails now, the disk cannot be used until ${only} is back`;
   const fix = work === ""
     ? `bring ${old} back; its copy then resynchronizes automatically`
@@ -67,7 +69,7 @@ function ofFaults({ name, faults }: DiskStatus): Warning[] {
     grade: "warn",
     code: "storage.no-copy",
     what: `disk ${name}: ${node} has no usable copy: ${why}`,
-    fix: `fix the problem on ${node}; it retries automatically`,
+    fix: `fix the problem on ${node}; pentad retries automatically`,
   }));
 }
 
@@ -107,7 +109,7 @@ function ofScheduledCopy(
     ...{ grade: "warn", code: "storage.copy-fault" },
     what: `disk ${name}: ${node} has ${has}${fault === null ? "" : ` (${fault})`}${cost}`,
     fix: fault === null
-      ? `bring ${source} back; if it is up, pentad events on ${source} shows why it is not sending`
+      ? `bring ${source} back; if it is up, run pentad events there to see why it sends no snapshots`
       : "fix the problem; pentad retries every 30 seconds",
   }];
 }

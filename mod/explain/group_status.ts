@@ -1,10 +1,10 @@
-/** The state of a group of resources, as a whole. @module */
+/** The overall state of a resource group. @module */
 import type { GroupMembers, ResourceStatus } from "../node/view.ts";
 
 /**
- * Returns the state of a group, in the form of a resource; `members` are in start order. The group
- * takes the state of the first member that is not in its wanted state, because all later members
- * wait for that member.
+ * Returns the status of a group in the same format as that of a resource; `members` are in start
+ * order. The group takes the state of the first member that is not in its wanted state, because all
+ * later members wait for that member.
  */
 export function groupStatus(
   { id }: Pick<GroupMembers, "id">,

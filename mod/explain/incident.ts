@@ -1,5 +1,5 @@
 /**
- * Finds incidents in the events of a node: which events belong together, and which one was the
+ * Finds incidents in a node's events: which events belong together, and which one was the
  * cause. Pure, so that it gives the same answer for a running node, a dead node's disk and a
  * support bundle.
  *
@@ -13,7 +13,7 @@ import { type Depth, depthOf, DEPTHS, isEffectOf, isTelling, preventionOf } from
  * between a node going silent and the takeover of its resources.
  */
 const CALM_MS = 120_000;
-/** The cause precedes its effects by at most this time. Any later problem has a different cause. */
+/** Only problems within this time of the start of an incident are candidates for its root cause. */
 const CAUSE_MS = 60_000;
 
 /** A takeover follows its cause within this time, with any profile. */
@@ -53,8 +53,9 @@ export function incidentsIn(all: readonly PastEvent[]): readonly Incident[] {
 }
 
 /**
- * The depth of the problem that an event reports; null if it reports none. A restarted node also
- * uses `node.died` to report where its resources are now, which is not a problem.
+ * Returns how close the problem that an event reports is to a root cause; null if the event reports
+ * no problem. A restarted node also uses `node.died` to report where its resources are now, which
+ * is not a problem.
  */
 function troubleIn({ code, text }: Pick<TimedEvent, "code" | "text">): Depth | null {
   return code === "node.died" && text.startsWith("the resources") ? null : depthOf(code);
@@ -79,8 +80,9 @@ export function isAbout({ events }: Incident, name: string): boolean {
 }
 
 /**
- * The part of an incident that explains why a resource failed: other failures may have happened at the
- * same time. If the resource itself did not fail, the explanation is whatever happened to its node.
+ * Narrows an incident down to the events that explain why a resource failed, because other failures
+ * may have happened at the same time. If the resource itself did not fail, the explanation is
+ * whatever happened to its node.
  */
 export function focusedOn(incident: Incident, resource: string): Incident {
   const events = incident.events.filter((event) =>
@@ -96,8 +98,9 @@ export function focusedOn(incident: Incident, resource: string): Incident {
 const LOSSES = ["heartbeat.silent", "heartbeat.isolated", "heartbeat.unheard", "ha.guard-lapsed"];
 
 /**
- * True if a stall had no consequences: contact with the other nodes had already been lost, or this
- * node stalled briefly while another node went silent, but kept its own lease.
+ * True if the event is a daemon stall that did not cause the incident: contact with the other nodes
+ * had already been lost, or this node stalled briefly while another node went silent, but kept its
+ * own lease.
  */
 function isAside(event: TimedEvent, early: readonly TimedEvent[]): boolean {
   if (event.code !== "node.stalled") return false;
@@ -109,8 +112,8 @@ function isAside(event: TimedEvent, early: readonly TimedEvent[]): boolean {
 }
 
 /**
- * The start time of a stall, which is only reported when it ends; -Infinity if its duration is
- * unknown.
+ * The start time of a daemon stall, which is only reported when it ends; -Infinity if its duration
+ * is unknown.
  */
 function stallBegan({ text, ms }: TimedEvent): number {
   const [, length, unit] = /delayed by ([\d.]+) (m?s)\b/.exec(text) ?? [];
@@ -144,9 +147,10 @@ function firstOf(trouble: readonly TimedEvent[]): readonly TimedEvent[] {
 }
 
 /**
- * The problems that led to the last takeover, if other problems had existed for a long time: a
- * cable that loses packets all day does not explain why a node dies in the evening. Null if there
- * is none.
+ * If an incident began long before its last takeover, returns only the problems shortly before that
+ * takeover: a cable that loses packets all day does not explain why a node dies in the evening.
+ * Returns null if the incident is short, has no takeover, or none of those problems could have
+ * caused it.
  */
 function beforeTakeover(
   events: readonly TimedEvent[],
@@ -169,13 +173,14 @@ function incidentOf(events: readonly TimedEvent[]): Incident {
     !isAside(event, early) && !isFromLoss(event, early, events)
   );
   const first = serious.filter((event) => !serious.some((other) => isEffectOf(event, other)));
-  // At equal depth, prefer the event that this node observed itself.
+  // If two events are equally close to the root cause, prefer the one that this node observed
+  // itself.
   const rank = (event: TimedEvent) =>
     2 * DEPTHS.indexOf(troubleIn(event) ?? "effect") + (event.node === null ? 0 : 1);
   // The sort is stable: among equally ranked events, the earliest is the cause.
   const [cause] = first.toSorted((a, b) => rank(a) - rank(b));
   if (cause === undefined) throw new Error("An incident contains at least one problem event");
-  // Advice on preventing mere side effects is not useful.
+  // Give advice only for the root cause and for the final effects, not for the problems in between.
   const effects = trouble.filter((event) => troubleIn(event) === "effect");
   const prevention = [cause, ...effects].flatMap(({ code }) => preventionOf(code) ?? []);
   const id = Math.min(...events.map(({ seq }) => seq));

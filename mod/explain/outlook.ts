@@ -29,8 +29,8 @@ export function outlookOf(node: NodeStatus): string {
 }
 
 /**
- * The proofs of death that are still possible for a node. An older daemon reports only how long
- * waiting takes.
+ * Returns the ways in which a node's death can still be proven. Older daemons report only
+ * `dead_in_ms`, the time until the node's silence alone proves its death.
  */
 function proofsOf({ proofs, dead_in_ms: waitMs }: NodeStatus): readonly ProofAhead[] {
   return proofs ?? (waitMs === null ? [] : [{ proof: "wait", in_ms: waitMs }]);

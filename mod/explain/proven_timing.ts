@@ -5,7 +5,7 @@
  * A profile tolerates a pause of `deadMs − beatMs`. Heartbeats only sample the pauses: one that begins
  * just after a heartbeat delays the next one less, or not at all. So a heartbeat that is late by half of
  * the tolerance already counts as a close call. A pause of the whole tolerance causes a close call if a
- * heartbeat falls due in its first half, which has the probability `tolerance / 2 / beatMs`.
+ * heartbeat falls due in its first half, which happens with probability `tolerance / 2 / beatMs`.
  *
  * If pauses are independent of each other, and none was seen during a period T, their rate is below
  * 3/T with 95 % confidence (the "rule of three": e^−3 ≈ 0.05).
@@ -31,27 +31,30 @@ export interface LatenessSample {
 /** How one profile would have performed. */
 export interface ProfileVerdict {
   readonly profile: ProfileName;
-  /** Time from a node's last heartbeat until waiting alone proves its death. */
+  /** Time from a node's last heartbeat until its silence alone proves its death. */
   readonly takeover_ms: Millis;
   /** The longest pause that can never cause a live node to be considered DOWN. */
   readonly tolerance_ms: Millis;
-  /** Number of samples with a heartbeat that was late by half of the tolerance or more. */
+  /** Number of samples with a heartbeat that was late by half of `tolerance_ms` or more. */
   readonly close_calls: number;
   /**
-   * Lower bound on the mean time between false alarms, at the {@link CONFIDENCE} level; null after
-   * a close call, or if nothing was recorded.
+   * Lower bound on the mean time between false alarms, at the {@link CONFIDENCE} level; null if a
+   * heartbeat was late enough to count in `close_calls`, or if nothing was recorded.
    */
   readonly alarm_interval_ms: Millis | null;
 }
 
-/** What the recorded heartbeats prove. */
+/** Which timing profiles are safe, according to the recorded heartbeats. */
 export interface ProvenTiming {
   readonly recorded_ms: Millis;
   /** The most delayed heartbeat; null if nothing was recorded. */
   readonly worst: { readonly node: string; readonly late_ms: Millis; readonly at: string } | null;
   /** Slowest profile first. */
   readonly profiles: readonly ProfileVerdict[];
-  /** The fastest profile without a close call; null if there is none. */
+  /**
+   * The fastest profile for which no heartbeat was late by half of the profile's tolerance or more;
+   * null if there is none.
+   */
   readonly fastest: ProfileName | null;
 }
 

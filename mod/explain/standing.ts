@@ -3,7 +3,7 @@ import { type ProfileName, profileNamed } from "../base/timing.ts";
 import type { StatusDocument } from "../node/view.ts";
 
 /**
- * The number of votes of the witness that the remaining nodes can count on; 0 if the witness is not
+ * The number of witness votes that the remaining nodes can count on; 0 if the witness is not
  * healthy.
  */
 export function witnessVotes({ votes, nodes, streams }: StatusDocument): number {
@@ -18,9 +18,9 @@ export function isThere(state: string): boolean {
 }
 
 /**
- * The nodes that are present but do not exchange heartbeats with the node `name` in both
- * directions. After a restart, the answering node may hear from a member a few heartbeats earlier
- * than the others do.
+ * Returns the online nodes that do not exchange heartbeats with the node `name` in both directions.
+ * This can happen briefly after `name` restarts, because some nodes hear from it a few heartbeats
+ * later than the node that produced the status document.
  */
 export function outOfTouch({ nodes }: Pick<StatusDocument, "nodes">, name: string): string[] {
   const heard = nodes.find((node) => node.name === name)?.touches ?? [];

@@ -5,7 +5,7 @@ import type { Incident, TimedEvent } from "./incident.ts";
 /** Matches how long a phase of a takeover took. */
 const PHASE = /\b(?:detect|fence|claim|start)=[\d.]+s/g;
 
-/** The parts of a summary; each is empty if there is nothing to say. */
+/** The parts of an incident summary; each is empty if there is nothing to report. */
 export interface Summary {
   readonly because: string;
   readonly moved: string;
@@ -18,7 +18,8 @@ export function summaryOf({ events, cause }: Incident): Summary {
   });
   const phases = events.findLast(({ code }) => code === "ha.takeover")?.text.match(PHASE) ?? [];
   return {
-    // A failure that this node has found on its own host explains more than a guess.
+    // If the cause is a known host failure, report that rather than guess that the network has
+    // failed.
     because: (depthOf(cause.code) === "host" ? null : lostAll(events)) ?? causeText(cause),
     moved: [...new Set(moved)].join(", "),
     phases: phases.join(", ").replaceAll("=", " "),
@@ -26,8 +27,8 @@ export function summaryOf({ events, cause }: Incident): Summary {
 }
 
 /**
- * Describes the cause. Only heartbeat events have a concise summary; other events just repeat their
- * reason.
+ * Describes the cause of an incident. For a heartbeat event, it returns both what happened and why.
+ * For other events, the two would say the same thing, so only the reason is used.
  */
 function causeText(cause: TimedEvent): string {
   const { what, why } = partsOf(cause);
@@ -54,11 +55,14 @@ function lostAll(all: readonly TimedEvent[]): string | null {
   return lapsed && names.length > 1
     ? `this node lost contact with ${
       names.join(" and ")
-    } at the same time: its network or theirs has failed`
+    } at the same time: either its network or theirs has failed`
     : null;
 }
 
-/** The reason of an event is a complete sentence; without one, the event speaks for itself. */
+/**
+ * Returns an event's reason, which is a complete sentence, or the event's own text if it has no
+ * reason.
+ */
 export function sentenceOf(event: Pick<TimedEvent, "text" | "node">): string {
   const { what, why } = partsOf(event);
   return why === "" ? what : why;

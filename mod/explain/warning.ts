@@ -4,8 +4,9 @@
 export interface Warning {
   readonly grade: "bad" | "warn";
   /**
-   * A code that stays the same in all versions, such as `heartbeat.link-down`. The general warning
-   * about a core is omitted if a more specific one begins with the name of that core.
+   * A code that stays the same in all versions, such as `heartbeat.link-down`. The generic warning
+   * that a core is degraded or failed is omitted if another warning's code begins with that core's
+   * name.
    */
   readonly code: string;
   readonly what: string;

@@ -22,7 +22,7 @@ import { warningsOfBootTests, warningsOfDisks, warningsOfScheduled } from "./dis
 import type { Warning } from "./warning.ts";
 import { FORMER, whenTaken, wordOf } from "./outlook.ts";
 
-/** The recommended fix for a cluster of two nodes that has no witness. */
+/** The recommended fix for a two-node cluster without a witness. */
 export const THIRD_VOTE =
   "add a third vote: run pentad storage witness set PLACE, or add a third node";
 
@@ -35,8 +35,8 @@ const CLOCK_SECONDS = 30;
 const MARGIN_LEAST = 1 / 3;
 
 /**
- * The note about a cluster that has two votes and no third one. Resources that are running are not
- * affected.
+ * The note shown for a cluster that has only two votes. The limitation does not affect resources
+ * that are already running.
  */
 const PAIR_ALONE = "if one node fails, the other cannot take over or change anything: there " +
   "is no third vote";
@@ -80,10 +80,9 @@ function ofLosses({ nodes, node }: StatusDocument): Note[] {
   const isAlone = others.length > 1 && lost.length === others.length;
   const note = (name: string, to: string, times: number): Note => ({
     code: "heartbeat.silent",
-    what: `contact with ${to} was lost ${times} times in the last ten minutes; each time, the ` +
-      `resources ` +
-      `of ${name} may have been killed`,
-    fix: `check the cables of ${name} and the switch; in the meantime, run pentad node ` +
+    what: `contact with ${to} was lost ${times} times in the last ten minutes; each time, ` +
+      `the resources on ${name} may have been killed`,
+    fix: `check ${name}'s cables and the switch; in the meantime, run pentad node ` +
       `maintenance ${name} on`,
   });
   if (isAlone) {
@@ -93,7 +92,7 @@ function ofLosses({ nodes, node }: StatusDocument): Note[] {
   return lost.map(({ name, losses = 0 }) => note(name, name, losses));
 }
 
-/** How long `pentad status` mentions that this node's daemon stopped unexpectedly. */
+/** How long `pentad status` keeps mentioning that this node's daemon stopped unexpectedly. */
 const DEATH_MS = 24 * 3_600_000;
 
 function ofDeath({ death, at, resources, node }: StatusDocument): Note[] {
@@ -111,7 +110,7 @@ function ofDeath({ death, at, resources, node }: StatusDocument): Note[] {
 
 /**
  * Notes about rules that name an unknown node or resource, and about resources with nearly the same
- * name. All of them are in force, so the cluster does not count as degraded.
+ * name. These rules and resources still take effect, so the cluster does not count as degraded.
  */
 function ofRemarks({ ha: { remarks = [] }, mount }: StatusDocument): Note[] {
   return remarks.map(({ file, line, why }) => {
@@ -136,7 +135,7 @@ function ofOutdated({ resources }: StatusDocument): Note[] {
   return resources.filter(({ state, detail }) => state === "started" && detail.includes(OUTDATED))
     .map(({ id, node }) => ({
       code: "ha.outdated",
-      what: `${id} still runs on ${node} with its old definition`,
+      what: `${id} is still running on ${node} with its old definition`,
       fix: `to apply the new one, run pentad ha stop ${id}, then pentad ha start ${id}`,
     }));
 }
@@ -148,13 +147,16 @@ function ofBatteries({ nodes }: StatusDocument): Warning[] {
   const hasMains = nodes.some(({ state, battery }) => state === "online" && battery === undefined);
   const what = `power failure: ${names.join(", ")} on battery; ` +
     (hasMains
-      ? "if a battery gets low, its node's resources move"
-      : "if a battery gets low, all resources stop");
-  const fix = "nothing, or restore the power; resources restart automatically";
+      ? "if a battery gets low, its node's resources will be moved"
+      : "if a battery gets low, all resources will be stopped");
+  const fix = "restore power if you can; resources restart automatically";
   return [{ grade: "warn", code: "ha.power-low", what, fix }];
 }
 
-/** The warnings of a member; a host without a cluster has only the warning about that. */
+/**
+ * Returns all warnings for a status document. A host that is not a cluster member gets only a
+ * warning that says so.
+ */
 export function warningsOf(status: StatusDocument): Warning[] {
   const { failed } = status;
   if (failed !== null) {
@@ -219,15 +221,16 @@ export function warningsOf(status: StatusDocument): Warning[] {
 function whatBecomesOf({ resources, votes: { expected } }: StatusDocument): string {
   if (!resources.some(({ reason }) => reason.startsWith(ENDED_HERE))) return "";
   if (expected > 2) {
-    return "; its resources were killed, and the other nodes take them over if a majority is up";
+    return "; its resources were killed, and the other nodes will take them over if a " +
+      "majority is up";
   }
-  return "; its resources were killed, and stay down until this node is back" +
+  return "; its resources were killed, and will stay down until this node is back" +
     (expected === 2 ? `: ${ONE_OF_TWO}` : "");
 }
 
 /**
- * Returns a warning if other nodes report that they have removed this node, because it will then
- * never reach a quorum.
+ * Returns a warning if other nodes report that they have removed this node, because it can then
+ * never have a quorum.
  */
 function saidRemoved({ quorate, streams }: StatusDocument): Warning | null {
   const now = streams.find(({ name }) => name === "config")?.now ?? "";
@@ -250,10 +253,10 @@ function ofMode({ ha: { mode, unguarded, out = [] } }: StatusDocument): Warning[
   const holding = out.map((name): Warning => ({
     grade: "bad",
     code: "ha.out",
-    what:
-      `no resource starts until the death of ${name} is confirmed, because force-single removed ` +
+    what: `no resource will start until the death of ${name} is confirmed, because force-single ` +
+      `removed ` +
       "that node",
-    fix: `switch it off, then run pentad node confirm-dead ${name} --yes`,
+    fix: `switch that node off, then run pentad node confirm-dead ${name} --yes`,
   }));
   const silent = unguarded.map((name): Warning => ({
     grade: "warn",
@@ -268,8 +271,8 @@ function ofMode({ ha: { mode, unguarded, out = [] } }: StatusDocument): Warning[
 }
 
 /**
- * Returns the network interfaces of this host that are down. The cause is on this host, or in its
- * cable or switch.
+ * Returns this host's network interfaces that are down, which points to a problem with this host,
+ * its cable or its switch.
  */
 function outHere({ interfaces = [] }: StatusDocument): StatusDocument["interfaces"] {
   return interfaces.filter(({ up }) => !up);
@@ -285,17 +288,17 @@ function ofInterfaces(status: StatusDocument): Warning[] {
   return outHere(status).map(({ address, name }): Warning => {
     const grade = isCutOff(status) ? "bad" : "warn";
     if (name === null) {
-      const what = `no interface of this host has "${address}": that link is down`;
+      const what = `no interface on this host has "${address}": that link is down`;
       return {
         grade,
         code: "heartbeat.no-address",
         what,
-        fix: 'compare ip addr with "links" in ' +
+        fix: 'compare the output of ip addr with "links" in ' +
           "the settings",
       };
     }
     const what = `${name} has no carrier: this host's own link at "${address}" is down`;
-    const fix = `check its cable, its switch port, and its state in ip link show ${name}`;
+    const fix = `check the cable and the switch port, and run ip link show ${name}`;
     return { grade, code: "heartbeat.no-carrier", what, fix };
   });
 }
@@ -308,9 +311,10 @@ function ofFiles({ ha: { faults = [] }, mount }: StatusDocument): Warning[] {
   return faults.map(({ file, line, why }) => {
     const fix = file === "ha/manager_status"
       ? `upgrade this node if another node has a newer version; otherwise remove the file ` +
-        `(pentad config rm ${file}); the manager then checks again which resources run on which node`
+        `(pentad config rm ${file}); the manager then rediscovers which resources are running on which node`
       : why.includes("pentad config undo")
-      ? `find the change that emptied or truncated it (pentad config history ${file}), then ` +
+      ? `find the change that emptied or truncated the file (pentad config history ${file}), ` +
+        `then ` +
         `run pentad ` +
         "config undo TRANSACTION"
       : howToCorrect(file, mount);
@@ -334,7 +338,7 @@ function ofFenceDevices({ ha: { fence_devices: ill = [] }, nodes }: StatusDocume
     .map(({ name, node, why }) => ({
       grade: "warn",
       code: "ha.fence-device",
-      what: `fence device ${name} cannot control the power of ${node}: ${why}`,
+      what: `fence device ${name} cannot control power to ${node}: ${why}`,
       fix: `fix it before it is needed, with pentad node fence-device set ${name}`,
     }));
 }
@@ -344,8 +348,8 @@ function ofQuorum(status: StatusDocument): Warning[] {
   if (!quorate) {
     const what = "this node has no quorum: the configuration can be read, but not changed";
     const fix = isCutOff(status)
-      ? "repair the network of this host"
-      : "bring the silent nodes back, or repair the network of this host; if all others are " +
+      ? "repair this host's network"
+      : "bring the silent nodes back, or repair this host's network; if all others are " +
         "lost for good, see pentad config force-single";
     return [{ grade: "bad", code: "config.no-quorum", what, fix }];
   }
@@ -354,19 +358,19 @@ function ofQuorum(status: StatusDocument): Warning[] {
     found.push({
       grade: "bad",
       code: "ha.guard-stuck",
-      what: `nothing starts on this node until everything that ran here before has exited: ` +
+      what: `nothing will start on this node until everything that ran here before has exited: ` +
         `${guard.left}`,
-      fix: "kill it, or correct the command that cleans up after it (pentad ha set ID --cleanup " +
-        "…); rebooting this host always works",
+      fix: "kill the leftover processes, or correct the resource's cleanup command (pentad ha " +
+        "set ID --cleanup …); rebooting this host always works",
     });
   } else if (guard.state === "lapsed") {
     found.push({
       grade: "bad",
       code: "ha.guard-lapsed",
-      what:
-        "this node must not run resources: its lease has expired, because no majority hears from it" +
+      what: "this node must not run resources: its lease has expired, because no majority is " +
+        "receiving its heartbeats" +
         (stall === undefined ? "" : `; at ${stall.at} its heartbeats were delayed: ${stall.what}`),
-      fix: "check its links and its disk (pentad heartbeat show, pentad storage show)",
+      fix: "check this node's links and disk (pentad heartbeat show, pentad storage show)",
     });
   }
   const { leaseMs } = timingOf(profileOf(status));
@@ -376,8 +380,8 @@ function ofQuorum(status: StatusDocument): Warning[] {
       code: "ha.guard-low",
       what: `this node's lease is about to expire, which will kill its resources: no majority ` +
         `has heard from it for ${formatMillis(leaseMs - guard.margin_ms)}`,
-      fix:
-        "check its links, and whether the host is overloaded (pentad heartbeat show, pentad events)",
+      fix: "check this node's links, and whether the host is overloaded (pentad heartbeat show, " +
+        "pentad events)",
     });
   }
   if (!config.writable) {
@@ -426,35 +430,35 @@ function ofResource(
     return [{ grade: "warn", code: "ha.restarts", what, fix: log }];
   }
   if (state === "started" && detail.includes(UNSTARTABLE)) {
-    const fix = "correct its definition before it has to move or its node fails";
+    const fix = "correct the resource's definition before it has to move or its node fails";
     return [{ grade: "warn", code: "ha.bad-file", what: `${id}: ${detail}`, fix }];
   }
   if (state === "started" && detail.includes(UNCHECKED)) {
     const fix = id.startsWith("ip:")
-      ? `fix that on ${node}; until then pentad does not notice if the address disappears`
-      : `correct its monitor (pentad ha set ${id} --monitor …): until then pentad notices only ` +
-        "when its main process exits";
+      ? `fix that on ${node}; until then, pentad will not notice if the address disappears`
+      : `correct its monitor (pentad ha set ${id} --monitor …): until then, pentad will ` +
+        `notice a failure only if the main process exits`;
     return [{ grade: "warn", code: "ha.unchecked", what: `${id}: ${detail}`, fix }];
   }
   if (state !== "error" && state !== "recovery" && state !== "fence") return [];
-  // This resource waits because of nodes that were removed by force, and there is already a warning
-  // about these nodes.
+  // This resource is waiting because of nodes that were removed by force, and there is already a
+  // warning about these nodes.
   const { out = [] } = ha;
   if (state === "fence" && node !== null && FORMER.test(node) && out.length > 0) return [];
   const why = reason === "" ? "" : `: ${reason}`;
   const fix = ha.mode === "disarmed"
-    ? `nothing happens until you run pentad ha arm; ${log}`
+    ? `nothing will happen until you run pentad ha arm; ${log}`
     : state === "error"
-    ? `pentad retries in a few minutes; to retry now, run pentad ha start ${id}; ${log}`
+    ? `pentad will retry in a few minutes; to retry now, run pentad ha start ${id}; ${log}`
     : state === "fence" && node !== null && FORMER.test(node)
     ? `that node is no longer a member; if it is off for good, run pentad node confirm-dead ` +
       `${wordOf(node)}`
     : state === "recovery"
-    ? `make room for it: the reason shows why no node can run it; ${log}`
+    ? `make a node available for the resource: the warning shows why none can run it now; ${log}`
     : ofDeathOf(nodes.find(({ name }) => name === node)) +
       `if you know that ${node} is off, run pentad node confirm-dead ${node}`;
   const grade = state === "error" ? "bad" : "warn";
-  return [{ grade, code: `ha.${state}`, what: `${id} is in the state ${state}${why}`, fix }];
+  return [{ grade, code: `ha.${state}`, what: `${id} is in state ${state}${why}`, fix }];
 }
 
 /**
@@ -487,14 +491,14 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
       "the firewall, on this host first";
     return warn(
       "heartbeat.isolated",
-      "is sending heartbeats, but receives none from this node",
+      "is sending heartbeats, but is not receiving any from this node",
       fix,
     );
   }
   if (state === "isolated") {
     const what = disk_pulse_s === null
       ? "is alive, but heartbeats between it and some members are not getting through"
-      : "is silent on the network, but still writes its heartbeat to the shared disk";
+      : "is silent on the network, but is still writing its heartbeat to the shared disk";
     return warn("heartbeat.isolated", what, "check its cables and the switch");
   }
   if (state === "unheard") {
@@ -506,7 +510,8 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
   }
   if (state === "down" && node.failed !== undefined) return [ofFailed(node, status)];
   if (state === "down") {
-    // Without a quorum, no decision about the node is possible, not even to accept that it is dead.
+    // Do not suggest `confirm-dead`: without a quorum, the cluster cannot even record that the node
+    // is dead.
     if (!quorate) return warn("heartbeat.silent", "is down", "start it, or run pentad check there");
     const isDead = ha.dead?.includes(name) === true;
     const word = isDead
@@ -536,7 +541,7 @@ function ofFailed(node: NodeStatus, { ha, quorate, votes }: StatusDocument): War
   const then = quorate
     ? ha.dead?.includes(name) === true || ha.mode !== "armed" ? "" : `; takeover ${whenTaken(node)}`
     : votes.expected === 2
-    ? `; its resources stay down until it is back: ${ONE_OF_TWO}`
+    ? `; its resources will stay down until it is back: ${ONE_OF_TWO}`
     : "";
   return {
     grade: "warn",
@@ -552,7 +557,8 @@ function ofFailed(node: NodeStatus, { ha, quorate, votes }: StatusDocument): War
  */
 function ofVotes(status: StatusDocument): Warning[] {
   const { quorate, nodes, votes: { present, expected, needed } } = status;
-  // Add the vote of the witness: no node holds it until the other node is silent.
+  // Add the witness's vote separately: it is not counted for either node until one of them goes
+  // silent and the other claims it.
   const left = nodes.filter(({ self, state }) => self || isThere(state))
     .reduce((sum, { vote }) => sum + vote, witnessVotes(status));
   if (!quorate || present >= expected || left - 1 >= needed) return [];
@@ -570,13 +576,12 @@ function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument):
     what: `${name} has no watchdog${because}: if it fails, only a fence device or an ` +
       `administrator can prove its death`,
     fix: 'on that node, load the watchdog driver, set "watchdog": "auto" in the ' +
-      "settings, and run systemctl restart pentad; without a watchdog, confirm a node " +
-      "failure with " +
-      "pentad node confirm-dead NAME",
+      "settings, and run systemctl restart pentad; without a watchdog, confirm a node failure " +
+      "with pentad node confirm-dead NAME",
   });
-  // Warn only about nodes that are in contact with this one. A node whose lease has expired and
-  // that runs no resources has also released its watchdog, but if it is isolated, it cannot report
-  // that.
+  // Warn only about nodes that are in contact with this one. An isolated node also releases its
+  // watchdog once its lease has expired and its resources have stopped; that is expected and needs
+  // no warning.
   const others = nodes.filter((node) => !node.self && node.armed === false && isThere(node.state));
   return [
     ...(armed || guard.state === "lapsed"
@@ -591,7 +596,7 @@ function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument):
  * would warn, and no notification would be sent if the manager is another node.
  */
 function ofPairs({ nodes }: StatusDocument): Warning[] {
-  // A member that has just come online has not yet reported which nodes it can reach.
+  // Skip members that have just come online and have not yet reported which nodes they can reach.
   const others = nodes.filter(({ self, state, touches }) =>
     !self && isThere(state) && touches.length > 0
   );
@@ -607,15 +612,15 @@ function ofPairs({ nodes }: StatusDocument): Warning[] {
 }
 
 /**
- * Warns about clocks that differ. No decision depends on them, but users compare the times in
- * events, history and logs.
+ * Warns about clocks that differ. pentad's decisions do not depend on them, but users compare the
+ * times in events, history and logs.
  */
 function ofClocks({ nodes }: StatusDocument): Warning[] {
   return nodes.flatMap(({ name, clock_s = null }): Warning[] => {
     if (clock_s === null || Math.abs(clock_s) < CLOCK_SECONDS) return [];
     const by = `${formatMillis(1000 * Math.abs(clock_s))} ${clock_s > 0 ? "ahead of" : "behind"}`;
     const what =
-      `the clock of ${name} is ${by} the clock of this node: times in events and history do not ` +
+      `the clock on ${name} is ${by} this node's clock: times in events and history do not ` +
       `agree`;
     const fix = "enable NTP on both nodes with timedatectl set-ntp true";
     return [{ grade: "warn", code: "node.clock", what, fix }];
@@ -654,7 +659,9 @@ function ofSpace({ config: { free_bytes }, low_space = [] }: StatusDocument): Wa
     : [];
   return [
     ...own,
-    ...low_space.map((node) => warning(`the disk of ${node}'s state directory is nearly full`)),
+    ...low_space.map((node) =>
+      warning(`the disk that holds ${node}'s state directory is nearly full`)
+    ),
   ];
 }
 
@@ -662,7 +669,7 @@ function ofPaths({ narrow_paths = [] }: StatusDocument): Warning[] {
   return narrow_paths.map(({ node, link, sends, takes }): Warning => ({
     grade: "warn",
     code: "heartbeat.narrow-path",
-    what: `the path to ${node} over ${link} loses packets of more than ${takes} bytes, but this ` +
+    what: `the path to ${node} over ${link} drops packets larger than ${takes} bytes, but this ` +
       `host sends up to ${sends}`,
     fix: "set the same MTU on both hosts and on every switch between them; until then, SSH, " +
       "storage and migrations hang on that path",

@@ -24,8 +24,8 @@ export class HaContext {
   #tags = 0;
   readonly #startedAt: Instant;
   /**
-   * The time from which a majority is known to use the current cluster spec; `NEVER` if that is not
-   * known.
+   * When this node learnt that a majority uses the current cluster spec; `NEVER` if it has not
+   * learnt that yet.
    */
   #agreedAt: Instant = NEVER;
   /** When this node learnt of each former member's removal. */
@@ -71,7 +71,7 @@ export class HaContext {
     return this.#timing;
   }
 
-  /** Returns a tag that no other effect of this incarnation has. */
+  /** Returns a new tag for an effect; tags are unique within this incarnation. */
   tag(): number {
     return ++this.#tags;
   }

@@ -42,13 +42,13 @@ import { type HaView, viewOf } from "./view.ts";
 import { encodeFailure, type Report } from "./wire.ts";
 
 /**
- * Up to this number of resources, every event triggers a review of all of them, which takes less
- * than a millisecond.
+ * With up to this many resources, the state of every resource is reviewed after each event, which
+ * takes less than a millisecond.
  */
 const REVIEWED_AT_ONCE_MAX = 256;
 /**
- * With more than {@link REVIEWED_AT_ONCE_MAX} resources, this is the minimum pause between two
- * reviews, per resource.
+ * With more than {@link REVIEWED_AT_ONCE_MAX} resources, the pause between two reviews of their
+ * state is at least this long for each resource.
  */
 const REST_MS_PER_RESOURCE: Millis = 0.02;
 /**
@@ -89,9 +89,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #known: Sizes | null = null;
   readonly #fencing: Fencing;
   #position: Position | null = null;
-  /** The errors in user-edited files when they were last logged. */
+  /** The errors in user-edited files that have already been logged. */
   #faults: ReadonlySet<string> = new Set();
-  /** The paths of misnamed files when they were last logged. */
+  /** The paths of the misnamed files that have already been logged. */
   #misnamed: ReadonlySet<string> = new Set();
   #quorate = false;
   /** True if the nodes that hear from this node have more than half of the votes. */
@@ -109,8 +109,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #sampling = false;
   #killTag: number | null = null;
   /**
-   * The last lease tenure in which a read barrier confirmed that this node had applied all current
-   * decisions; 0 before the first tenure, null if there was no such barrier.
+   * The last lease tenure in which a read barrier confirmed that this node had applied all of the
+   * manager's decisions; 0 before the first tenure, null if there was no such barrier.
    */
   #barrierTenure: number | null = null;
   #barrierTag: string | null = null;
@@ -122,14 +122,14 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #barriers = 0;
   readonly #departure: Departure;
   /**
-   * True once the current maintenance has triggered a transfer of the Raft leadership, which is
-   * tried only once, whether it succeeds or not.
+   * True once this node has tried to transfer Raft leadership since it entered maintenance. The
+   * transfer is attempted only once, whether or not it succeeds.
    */
   #handedOver = false;
   #dc = "";
   /**
-   * The manager and its epoch when they were last logged, or when they were loaded at start, which
-   * is not logged.
+   * The manager node and its epoch as last logged, to avoid logging them twice. The values that are
+   * loaded at startup count as already logged.
    */
   #dcSaid = "";
   #dcWords: { readonly text: string; readonly because: Reason } | null = null;
@@ -204,9 +204,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (now >= this.#roundAt) this.#round();
     if (event.kind === "tick") this.#manager.proceed(this.#manages);
     this.#review(event.kind === "tick");
-    // Fencing does not advance when a decision is applied. It waits for the transaction's outcome,
-    // which arrives just afterwards and logs the decision: the log must show that a node is dead
-    // before it shows that the node is powered on again.
+    // Do not advance power fencing on `config.applied`. The manager logs its decisions only when
+    // the transaction's outcome arrives, just afterwards, and the log must show that a node is dead
+    // before it shows that the node is being powered on again.
     if (event.kind !== "fact" || event.fact.fact !== "config.applied") this.#fencing.tend();
     this.#arming.pet(this.#lease.held);
     return this.#context.take();
@@ -279,9 +279,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   /**
-   * Returns the last frames for the other members after this node has failed, when no further step
-   * follows. The first frame gives the cause of the failure, for display. If no resource runs here
-   * any more (`isEmpty`), a second frame reports that.
+   * Returns the final frames to send to the other members after this node has failed and its cores
+   * have stopped. The first frame gives the cause of the failure, for display. If no resource runs
+   * here any more (`isEmpty`), a second frame reports that.
    */
   lastWords(code: ProblemCode, isEmpty: boolean): readonly Uint8Array[] {
     const failure = encodeFailure({ boot: this.#context.boot, code });
@@ -415,7 +415,10 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     }
   }
 
-  /** Logs each new error in user-edited files once, and logs when no error is left. */
+  /**
+   * Logs each new error in user-edited files once, and logs a message when all errors have been
+   * fixed.
+   */
   #tellFaults(): void {
     if (!this.#isUpToDate) return;
     const { faults } = this.#files;
@@ -433,7 +436,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#faults = new Set(faults.map(known));
   }
 
-  /** Logs once for each misnamed file that it is ignored. */
+  /** Warns once about each file that is ignored because it is misnamed. */
   #tellMisnamed(): void {
     if (!this.#isUpToDate) return;
     const { misnamed } = this.#files;
@@ -451,8 +454,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #onRequest(request: Request): void {
     if (request.request === "ha.shutdown") {
       this.#departure.begin(request.how ?? "stop");
-      // The daemon repeats the request if the rest of the shutdown has failed since the first
-      // answer, so answer again.
+      // If a later stage of the shutdown fails after `ha.empty` was published, the daemon sends
+      // `ha.shutdown` again, so publish `ha.empty` again.
       if (this.#reports.leaving) this.#context.tell({ fact: "ha.empty", boot: this.#context.boot });
     } else if (request.request === "ha.confirm-dead") {
       const { node, tag, author = this.#clerk.author() } = request;
@@ -495,9 +498,10 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   /**
-   * Called when the timing profile has changed, which happens only while HA is disarmed. A node that
-   * lags behind may never have suspended its lease; once it reports again, the manager relies on the new
-   * timeouts.
+   * Called when the timing profile has changed, which happens only while HA is disarmed. Applies
+   * the new timeouts to the lease and the watchdog. If this node was lagging behind, it may have
+   * missed the disarming and still hold a lease with the old timeout, whereas the manager will
+   * assume the new one.
    */
   #onProfile(): void {
     this.#lease.limit(this.#context.timing.leaseMs);
@@ -627,7 +631,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   /**
-   * Transfers the Raft leadership once this node is in maintenance and runs nothing, because an
+   * Transfers Raft leadership once this node is in maintenance and runs nothing, because an
    * administrator is about to work on its host.
    */
   #handOver(): void {

@@ -47,7 +47,8 @@ export type HaEvent =
   /** A resource's main process has exited without being stopped. */
   | { readonly kind: "exited"; readonly id: ResourceId; readonly how: string }
   /**
-   * The watchdog was opened; or there is none (`identity` is null), with the reason if it is known.
+   * The attempt to open the watchdog has finished. If there is no watchdog, `identity` is null and
+   * `why` gives the reason, if known.
    */
   | { readonly kind: "watchdog"; readonly identity: string | null; readonly why?: string }
   /** A fence agent has exited. */
@@ -62,10 +63,10 @@ export type HaEffect =
     readonly kind: "stop";
     readonly tag: number;
     readonly id: ResourceId;
-    /** Time for an orderly stop; if null, the default of the resource's kind. */
+    /** Time allowed for a graceful stop; if null, the default for this kind of resource applies. */
     readonly graceMs: Millis | null;
     /**
-     * The resource's action according to its current definition; absent if the resource is no
+     * What the resource runs according to its current definition; absent if the resource is no
      * longer defined.
      */
     readonly defined?: Action | undefined;
@@ -101,7 +102,7 @@ export type HaEffect =
    */
   | { readonly kind: "look"; readonly tag: number; readonly spec: StartSpec }
   | { readonly kind: "list" }
-  /** Kills all resources of this node with SIGKILL; answered by `done` with this tag. */
+  /** Kills all resources on this node with SIGKILL; answered by `done` with this tag. */
   | { readonly kind: "kill-all"; readonly tag: number }
   /**
    * Tells the keeper process to kill all resources at `until`, unless it is given a later time

@@ -1,5 +1,6 @@
 /**
- * Filters out the facts that every commit publishes and that rarely matter to the HA core.
+ * Every commit makes the config core publish several facts (internal notifications). This filter
+ * drops those that do not affect the HA core, which is most of them.
  *
  * @module
  */

@@ -37,8 +37,8 @@ export const NEWS = struct({
   version: u8,
   boot: hex(8),
   /**
-   * Virtual machines that run on this node. `stayed`: a live migration failed recently, so the
-   * virtual machine stayed here.
+   * Virtual machines that run on this node. `stayed` is true if a recent live migration failed and
+   * left the virtual machine here.
    */
   machines: list(struct({ id: text(ID_MAX), stayed: bool }), RESOURCES_MAX),
   /** Virtual machines that are waiting here for an incoming migration, each on a TCP port. */
@@ -47,8 +47,8 @@ export const NEWS = struct({
     MIGRATIONS_MAX,
   ),
   /**
-   * Virtual machines that this node has handed over completely, and will not run again under that
-   * decision.
+   * Virtual machines that this node has handed over completely, and will not run again unless the
+   * manager assigns them to it again.
    */
   handed: list(struct({ id: text(ID_MAX), live: u64 }), MIGRATIONS_MAX),
   /** Migrations that this node refuses, and why. */

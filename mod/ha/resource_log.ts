@@ -40,7 +40,7 @@ export interface WrittenStep {
 
 /** A transaction, reduced to what the history of one resource needs, because files may be large. */
 export interface StoryStep extends Pick<WrittenStep, "txn_id" | "time" | "author"> {
-  /** Nodes about which the manager's decision changed. */
+  /** Nodes whose entry in `ha/manager_status` changed. */
   readonly nodes: readonly {
     readonly node: NodeId;
     readonly old: NodeEntry;
@@ -60,8 +60,8 @@ export interface StoryStep extends Pick<WrittenStep, "txn_id" | "time" | "author
 }
 
 /**
- * One line of the history: an event of the resource or of a node that it was on, or something that
- * a user requested.
+ * One line of the history: something that happened to the resource or to a node that it was on, or
+ * something that a user requested.
  */
 export interface StoryLine {
   readonly txn_id: number;
@@ -94,7 +94,8 @@ export class StoryReader {
   /** Returns the reduced transaction, and whether it says anything about the resource itself. */
   read(step: WrittenStep): StoryStep & { readonly own: boolean } {
     const { txn_id, time, author, reason, status, commands, resources } = step;
-    // The older status is parsed last, and so kept: a caller that reads backwards needs it next.
+    // Parse the older status last, so that it stays cached: a caller that reads the transactions in
+    // reverse order needs it next.
     const now = this.#statusIn(status?.after ?? null);
     const old = this.#statusIn(status?.before ?? null);
     const nodes = status === null ? [] : [...now.nodes].flatMap(([node, entry]) => {
@@ -155,7 +156,7 @@ class Teller {
   #resource: number | null = null;
   /** Index of the newest line about the resource's definition. */
   #definition: number | null = null;
-  /** The node to which the last decision gave the resource. */
+  /** The node to which the manager last assigned the resource. */
   #at: NodeId | null = null;
 
   constructor(id: ResourceId, nameOf: NameOf) {
@@ -285,8 +286,8 @@ class Teller {
       case "ha.home":
         return this.#nodes.get(String(why.args.node)) ?? null;
       default:
-        // The resource was taken over or placed, because of a node failure, a move or its
-        // definition.
+        // The resource was assigned to a node. Its previous state shows whether the cause was a
+        // node failure, a move or a change to its definition.
         if (waited === "fence" || waited === "recovery") return node ?? this.#resource;
         return waited === undefined || waited === "stopped" ? this.#definition : this.#resource;
     }
@@ -314,7 +315,9 @@ function sameNode(a: NodeEntry, b: NodeEntry): boolean {
     a.shutdown?.how === b.shutdown?.how;
 }
 
-/** Returns the parts of a decision whose changes appear in the history, as text. */
+/**
+ * Returns, as text, the fields of a resource's status entry whose changes appear in the history.
+ */
 function printed(entry: ServiceEntry | null): string {
   const { state, node, target, why } = entry ?? {};
   return JSON.stringify([state, node, target, why?.code]);

@@ -1,7 +1,7 @@
 /**
  * The frame in which a node reports its own problems to the other members, so that any of them can
  * show what happened. This frame on the peer channel is informational only: no core reads it, and
- * versions that do not know it ignore it.
+ * versions that do not support it ignore it.
  *
  * @module
  */
@@ -33,19 +33,22 @@ export const TROUBLE_TEXT_MAX = 500;
 
 export const TROUBLE = struct({
   version: u8,
-  /** Identifies the run of the daemon in which the events are numbered. */
+  /**
+   * Identifies the run of the sender's daemon; event sequence numbers are valid only within one
+   * run.
+   */
   run: hex(8),
   /** The sender's wall clock, in milliseconds since 1970. */
   now: f64,
   events: list(
     struct({
       seq: u32,
-      /** When it happened, by the sender's wall clock. */
+      /** When the event occurred, according to the sender's wall clock. */
       at: f64,
       stream: choice([...STREAMS, "node"]),
       code: text(64),
       text: text(4 * TROUBLE_TEXT_MAX),
-      /** The values in the reason's sentence, by name. */
+      /** The named values that are substituted into the message template for the event's reason. */
       args: list(struct({ name: text(32), value: text(400) }), ARGS_MAX),
     }),
     TROUBLE_MAX,

@@ -33,7 +33,7 @@ export interface HaView {
     readonly left: string | null;
   };
   readonly armed: boolean;
-  /** The mode of the whole HA stack, as the manager has decided. */
+  /** Whether HA is armed, disarmed or being armed again, cluster-wide. */
   readonly mode: Mode;
   /** Identity of this node's watchdog; null if it has none. */
   readonly watchdog: string | null;
@@ -41,8 +41,8 @@ export interface HaView {
   readonly watchdogWhy: string | null;
   readonly resources: readonly Shown[];
   /**
-   * Resources that should run, but have no decision yet: a silent node may be running
-   * them.
+   * Resources that should run but that the manager has not placed yet, because a silent node may be
+   * running them.
    */
   readonly undecided: readonly ResourceId[];
   readonly nodes: readonly ({ readonly node: NodeId } & NodeEntry)[];

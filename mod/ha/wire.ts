@@ -1,4 +1,9 @@
-/** What an agent reports over the peer channel to every member, including the manager. @module */
+/**
+ * What each node reports about its resources over the peer channel to every member, including the
+ * manager.
+ *
+ * @module
+ */
 import { isResourceId, type ResourceId } from "../base/id.ts";
 import {
   choice,
@@ -40,7 +45,7 @@ export const REPORT = struct({
   departure: choice(["none", "over", "begun"]),
   /**
    * State of the node's watchdog. `opening`: not known yet, and the node starts nothing until it
-   * is. `disarmed`: as far as the node knows, the whole HA stack is disarmed.
+   * is. `disarmed`: the node believes that HA is disarmed.
    */
   watchdog: choice(["armed", "none", "opening", "disarmed"]),
   services: list(
@@ -82,7 +87,8 @@ export const FAILURE = struct({
 
 /**
  * A node's last message about itself: it has failed, and does nothing until an administrator has
- * removed the cause. The message is informational only, and versions that do not know it ignore it.
+ * removed the cause. The message is informational only, and versions that do not support it ignore
+ * it.
  */
 export type Failure = Infer<typeof FAILURE>;
 

@@ -37,15 +37,16 @@ export class HeartbeatContext {
     return this.#descriptions.newest;
   }
 
-  /** The specs used to count votes; a majority of each is needed. */
+  /** The cluster specs used to count votes; a majority of each is needed. */
   get specs(): readonly ClusterSpec[] {
     return this.#descriptions.inForce;
   }
 
   /**
-   * The instant since which votes have been counted by the specs in force: the start of this
-   * incarnation, or the last time that a spec was dropped. A node that kept its lease under a
-   * dropped spec was heard by other voters, so silence from before this instant does not count.
+   * When votes began to be counted under the cluster specs now in force: the start of this
+   * incarnation, or the last time that an old spec stopped applying. Silence before this instant
+   * does not count, because under the old spec a node could have kept its lease through a different
+   * set of voters.
    */
   get countedSince(): Instant {
     return this.#countedSince;
@@ -60,7 +61,8 @@ export class HeartbeatContext {
   }
 
   /**
-   * False if this host's own spec does not name it, because it has not joined yet or was removed.
+   * False if this host is not listed in its own copy of the cluster spec, because it has not joined
+   * yet or was removed.
    */
   get isMember(): boolean {
     return memberOf(this.spec, this.self) !== undefined;
@@ -75,12 +77,15 @@ export class HeartbeatContext {
     this.#recount(() => this.#descriptions.setOpen(specs));
   }
 
-  /** True if a node that has committed the log up to this index counts votes by an earlier spec. */
+  /**
+   * True if a node that has committed the log up to this index still counts votes under an earlier
+   * cluster spec.
+   */
   isBehind(committed: number): boolean {
     return this.#descriptions.isBehind(committed);
   }
 
-  /** True if a majority is known to count votes by the newest spec. */
+  /** True if a majority is known to count votes under the newest cluster spec. */
   isAgreed(witnessHeld: boolean): boolean {
     return this.#descriptions.isAgreed(witnessHeld);
   }
@@ -104,8 +109,8 @@ export class HeartbeatContext {
   }
 
   /**
-   * Starts a step. Time never goes back: a heartbeat sent in the middle of a long step may already
-   * have advanced it beyond `now`.
+   * Starts a step. The core's time never goes backwards, even if `now` is earlier: a heartbeat sent
+   * in the middle of a long step may already have advanced it.
    */
   begin(now: Instant): void {
     this.#now = latest(this.#now, now);

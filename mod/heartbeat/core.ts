@@ -68,8 +68,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   step(event: HeartbeatEvent, now: Instant): HeartbeatEffect[] {
     this.#context.begin(now);
     if (event.kind === "fact" && event.fact.fact === "config.position") {
-      // `config.position` arrives with every commit. The next heartbeat carries the position; no
-      // state depends on it, so nothing is re-evaluated.
+      // `config.position` arrives with every commit. Only store the log position for the next
+      // heartbeat: no other state depends on it, so nothing needs to be re-evaluated.
       this.#position = event.fact.position;
       return this.#context.end();
     }
@@ -97,10 +97,10 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   }
 
   /**
-   * Sends a heartbeat that falls due in the middle of a long step of this node. It carries what was
-   * known before that step. Packets that have arrived since then are still waiting in the sockets,
-   * so nothing is concluded from their absence. Once the step has taken a whole lease, the node
-   * counts as hung and sends no more heartbeats, so that the others notice.
+   * Sends a heartbeat that falls due while this node is busy with a long processing step. It
+   * carries what was known before that step. Packets that have arrived since then are still waiting
+   * in the sockets, so nothing is concluded from their absence. Once the step has taken a whole
+   * lease, the node counts as hung and sends no more heartbeats, so that the others notice.
    */
   meanwhile(began: Instant, now: Instant): HeartbeatEffect[] {
     const { isMember, timing: { leaseMs } } = this.#context;
@@ -111,7 +111,7 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     return this.#context.end();
   }
 
-  /** Counters and links, for display. */
+  /** Returns the counters and link states, for display. */
   view(): HeartbeatView {
     const { received } = this.#gate;
     const peers = this.#roster.show();
@@ -119,8 +119,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   }
 
   /**
-   * The longest heartbeat delay after this instant, and its node; null if no heartbeat has arrived
-   * since then.
+   * Returns the longest heartbeat delay measured after `since`, and the peer that it was measured
+   * for; null if no heartbeat has arrived since then.
    */
   mostLateAfter(since: Instant): { readonly node: NodeId; readonly ms: Millis } | null {
     const all = [...this.#roster.peers].flatMap(([node, { lateness }]) => {
@@ -130,12 +130,12 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     return all.sort((a, b) => b.ms - a.ms)[0] ?? null;
   }
 
-  /** Why the newest packet was dropped; null if it was not. */
+  /** Why the most recent packet was dropped; null if it was not. */
   get verdict(): Refusal | null {
     return this.#gate.verdict;
   }
 
-  /** Decrypts a packet of this cluster, for a capture; null if that is not possible. */
+  /** Decrypts a packet from this cluster for a packet capture; null if that is not possible. */
   plain(packet: Uint8Array): PlainPacket | null {
     return this.#gate.plain(packet);
   }
@@ -166,9 +166,10 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     const { spec, now, timing: { deadMs, leaseMs } } = this.#context;
     const { peers, view } = this.#roster;
     const seq = ++this.#seq;
-    // An echo that is not `accepted` proves nothing to the peer. A peer that lacks the last change
-    // of votes gets only such echoes: it would count our vote by the old spec while the others
-    // judge its silence by the new one.
+    // A peer can renew its lease only with an echo (our acknowledgement of its heartbeat) that is
+    // marked `accepted`. A peer that has missed the last change of voters gets no such echo: it
+    // would count our vote under the old cluster spec, while the others judge its silence under the
+    // new one.
     const proves = (peer: Peer) => (
       // A deaf peer (one that does not hear us) gets only echoes that are not `accepted`, until its
       // last heartbeat is older than a lease. After that an echo can no longer renew its lease, so
@@ -229,7 +230,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     // Ignore the payload of an out-of-order heartbeat: a newer one has already been processed.
     if (newest) {
       peer.storeBeat(beat);
-      // The time that the peer has held our heartbeat reveals gaps in the other direction.
+      // `heldMs` is the time since the peer last received a heartbeat from us, so it reveals delays
+      // in the other direction.
       this.#recordLateness(peer, Math.max(gapMs, echo?.heldMs ?? 0));
       const there = wallSecondsIn(beat, peer.member.id);
       const here = this.#options.wall?.at(now);
@@ -256,7 +258,7 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   /**
    * Called when a peer echoes a heartbeat that this incarnation has yet to send. This host is then
    * a virtual machine whose memory was restored from a snapshot, or which is running twice. If the
-   * daemon continued, it would reuse nonces for other heartbeats and rely on a lease that has
+   * daemon continued, it would reuse nonces for different heartbeats and rely on a lease that has
    * expired.
    */
   #onRewound({ member: { name } }: Peer, { seq }: Echo): void {
@@ -296,7 +298,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
       const third = this.#roster.peers.get(node as NodeId);
       if (third === undefined || third === from || !sign || aliveMs === ALIVE_MS_MAX) continue;
       third.alive(after(now, -aliveMs));
-      // The heartbeats of a deaf node do not renew `aliveMs`, but `heldMs` shows that it is alive.
+      // Heartbeats from a deaf node (one that sends but does not receive) do not reset `aliveMs`.
+      // They do reset `heldMs`, the time since its last heartbeat, which shows that it is alive.
       const known = third.boot !== null && boot === bootTag(third.boot);
       if (known && heldMs < deadMs) third.alive(after(now, -heldMs));
     }
@@ -318,7 +321,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
         this.#vitals = fact.vitals;
         return;
       case "storage.pulse": {
-        // A node that wrote a shutdown marker has stopped, so that write is not a sign of life.
+        // A pulse that carries a shutdown marker is not a sign of life, because its node has
+        // stopped.
         if (fact.words === "none") this.#roster.peers.get(fact.node)?.pulse(fact.seenAt);
         return;
       }
@@ -348,7 +352,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     const { witnessHeld } = this.#roster;
     this.#context.setSpec(spec, index, { forced: forced === true, witnessHeld });
     if (spec.profile !== before.profile) {
-      // Members that already use a faster profile do not wait for the rest of the old interval.
+      // Members that already use a faster profile expect the next heartbeat sooner, so send it now
+      // instead of at the end of the old interval.
       this.#nextBeat = earliest(this.#nextBeat, now);
       this.#steadyFrom = after(now, before.deadMs);
     }
@@ -382,7 +387,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
 
   /**
    * Send time of our newest heartbeat that no majority can have missed ({@link Proof.unmissedAt}),
-   * or `EPOCH` while a majority must have heard us, for example during a change of members.
+   * or `EPOCH` while half of the votes is not enough and only a full majority counts, for example
+   * during a membership change.
    */
   #unmissedAt(): Instant {
     const { specs: [spec, ...others], self } = this.#context;

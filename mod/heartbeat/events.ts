@@ -38,7 +38,7 @@ export const REFUSALS = [
 ] as const;
 export type Refusal = typeof REFUSALS[number];
 
-/** Options of the heartbeat core. */
+/** Options for the heartbeat core. */
 export interface HeartbeatOptions extends KeyRing {
   readonly self: NodeId;
   readonly boot: BootId;
@@ -81,7 +81,7 @@ export interface HeartbeatView {
       readonly rttMs: number | null;
       readonly lost: number;
       /**
-       * The share of heartbeats that are lost on this link, from 0 to 1; null if so few are lost
+       * The fraction of heartbeats that are lost on this link, from 0 to 1; null if so few are lost
        * that no warning is needed.
        */
       readonly lossy: number | null;

@@ -15,14 +15,15 @@ import { EPOCH, type Instant, type Millis } from "../base/time.ts";
 import { ReplayWindow } from "./replay_window.ts";
 
 /**
- * Maximum number of replaced incarnations that are remembered. A forgotten one could become a
- * candidate again, which does no harm.
+ * Maximum number of replaced incarnations that are remembered. A replay from a forgotten one could
+ * make it a candidate for acceptance again, which is harmless because a replay is never accepted.
  */
 export const RETIRED_MAX = 32;
 /**
- * Maximum number of candidates; a new candidate evicts the one that has been silent the longest.
- * To keep a genuine candidate out, an attacker needs recordings of this many other incarnations,
- * and must replay them with every heartbeat.
+ * Maximum number of candidates (incarnations of a peer that have not been accepted yet); a new
+ * candidate evicts the one that has been silent the longest. To keep a genuine candidate out, an
+ * attacker needs recordings of this many other incarnations, and must replay them with every
+ * heartbeat.
  */
 export const CANDIDATES_MAX = 16;
 
@@ -35,16 +36,16 @@ const BEATS_MIN = 5;
 /** What is known about one incarnation. */
 export interface Incarnation {
   readonly boot: BootId;
-  /** Sequence number of the newest heartbeat of this incarnation. */
+  /** Sequence number of the newest heartbeat from this incarnation. */
   seq: number;
-  /** When the newest heartbeat of this incarnation arrived. */
+  /** When the newest heartbeat from this incarnation arrived. */
   at: Instant;
-  /** When the last packet of this incarnation arrived on each link. */
+  /** When the last packet from this incarnation arrived on each link. */
   readonly linkAt: Map<number, Instant>;
   readonly windows: Map<number, ReplayWindow>;
   /**
-   * True if the heartbeats of this incarnation echo another incarnation of this node, so they may
-   * be recordings.
+   * True if heartbeats from this incarnation of the peer acknowledge a different incarnation of the
+   * local node, which means that they may be replays.
    */
   stray: boolean;
   /** The current run of uninterrupted heartbeats: when it began, and how many have arrived. */
@@ -88,14 +89,14 @@ export class Incarnations {
   }
 
   /**
-   * Records a packet for which {@link accept} returned true. True unless a newer packet of this
+   * Records a packet for which {@link accept} returned true. True unless a newer packet from this
    * incarnation has already arrived.
    */
   recordPacket(boot: BootId, link: number, seq: number, now: Instant): boolean {
     const incarnation = this.#of(boot);
     incarnation.linkAt.set(link, now);
     if (seq < incarnation.seq) return false;
-    // A copy on a second link is not newer; the arrival of the first copy counts.
+    // A heartbeat arrives once on each link; only the first copy updates the arrival time.
     if (seq > incarnation.seq) {
       const goesOn = incarnation.seq >= 0 && now - incarnation.at < this.pauseMs;
       incarnation.run = goesOn
@@ -116,15 +117,16 @@ export class Incarnations {
   }
 
   /**
-   * The incarnation to echo in the next heartbeat; null if none is known. A candidate is echoed
-   * only while the accepted one is silent.
+   * Returns the peer's incarnation to echo (acknowledge) in our next heartbeat; null if none is
+   * known. Incarnations that are not yet accepted are echoed only while the accepted one is silent.
    */
   toEcho(now: Instant, deadMs: Millis): Incarnation | null {
     const current = this.#current;
     if (current !== null && now - current.at < deadMs) return current;
     for (const [boot, incarnation] of this.#candidates) {
       if (now - incarnation.at >= deadMs) continue;
-      // Candidates take turns, so that recordings cannot keep a genuine one from being echoed.
+      // Incarnations that await acceptance take turns, so that replayed packets cannot keep a
+      // genuine one from being echoed.
       this.#candidates.delete(boot);
       this.#candidates.set(boot, incarnation);
       return incarnation;
@@ -135,8 +137,8 @@ export class Incarnations {
   /**
    * A second incarnation that sends heartbeats alongside the accepted one, as happens if two hosts
    * have the same identity; null if there is none. Both must have run side by side for longer than
-   * packets of a replaced incarnation can still arrive. An incarnation that echoes another
-   * incarnation of this node may be a recording, and does not count.
+   * packets of a replaced incarnation can still arrive. Heartbeats that acknowledge a different
+   * incarnation of the local node may be replays, and do not count.
    */
   twin(now: Instant, deadMs: Millis): BootId | null {
     const current = this.#current;
@@ -149,8 +151,8 @@ export class Incarnations {
   }
 
   /**
-   * Marks an incarnation whose heartbeats echo another incarnation of this node and may therefore
-   * be recordings.
+   * Marks an incarnation of the peer whose heartbeats acknowledge a different incarnation of the
+   * local node, and may therefore be replays.
    */
   strays(boot: BootId): void {
     this.#of(boot).stray = true;
@@ -173,7 +175,10 @@ export class Incarnations {
     return incarnation;
   }
 
-  /** Drops the candidate that has been silent the longest, except `spared`. */
+  /**
+   * Of the incarnations that await acceptance, drops the one that has been silent the longest, but
+   * never `spared`.
+   */
   #drop(spared: BootId): void {
     const [silent] = [...this.#candidates.values()].filter(({ boot }) => boot !== spared)
       .sort((a, b) => a.at - b.at);

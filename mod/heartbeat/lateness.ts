@@ -1,12 +1,16 @@
 /**
  * Measures how much later than planned the heartbeats between this node and one peer arrive, whatever
- * the cause: the network, a lost packet, or a pause of either host. No decision depends on it.
+ * the cause: the network, a lost packet, or a pause of either host. The result is only reported,
+ * and does not affect the cluster's behaviour.
  *
  * @module
  */
 import type { Instant, Millis } from "../base/time.ts";
 
-/** How long a measurement is kept; the event record polls much more often. */
+/**
+ * How long a measurement is kept. The daemon reads the measurements far more often than this, so it
+ * misses none.
+ */
 export const LATENESS_KEPT_MS: Millis = 60_000;
 
 export class Lateness {

@@ -13,9 +13,12 @@ const RTT_GAIN = 1 / 8;
 /** State and statistics of a link. */
 export class Link {
   up = false;
-  /** True if the log last reported that this link is down while other links work. */
+  /**
+   * True if the last log message about this link's state said that it is down while other links
+   * work.
+   */
   toldOut = false;
-  /** True if the log last reported that this link loses heartbeats. */
+  /** True if the last log message about losses on this link said that it is losing heartbeats. */
   toldLossy = false;
   /** Smoothed round-trip time; null until measured. */
   rttMs: number | null = null;
@@ -25,7 +28,9 @@ export class Link {
   #first = -1;
   #highest = -1;
 
-  /** Called once for each heartbeat of the peer's current incarnation that arrives on this link. */
+  /**
+   * Called once for each heartbeat from the peer's current incarnation that arrives on this link.
+   */
   recordArrival(seq: number, now: Instant): void {
     this.#heardAt = now;
     if (this.#first < 0) this.#first = this.#highest = seq;
@@ -41,8 +46,8 @@ export class Link {
   }
 
   /**
-   * The share of heartbeats that are lost on this link, from 0 to 1; null if so few are lost that
-   * no warning is needed.
+   * The fraction of heartbeats that are lost on this link, from 0 to 1; null if so few are lost
+   * that no warning is needed.
    */
   get lossy(): number | null {
     return this.#loss.lossy;

@@ -20,7 +20,7 @@ const LOSSY_FROM = 0.2;
  */
 const LOSSY_BELOW = 0.05;
 
-/** The newest heartbeats of one peer on one link. */
+/** The most recent heartbeats from one peer on one link. */
 export class LossWindow {
   /** Number of heartbeats that never arrived, from all incarnations of the peer. */
   lost = 0;
@@ -29,8 +29,8 @@ export class LossWindow {
   #lossy: number | null = null;
 
   /**
-   * The share of heartbeats that are lost, from 0 to 1; null if so few are lost that no warning is
-   * needed.
+   * The fraction of heartbeats that are lost, from 0 to 1; null if so few are lost that no warning
+   * is needed.
    */
   get lossy(): number | null {
     return this.#lossy;
@@ -65,8 +65,8 @@ export class LossWindow {
   }
 
   /**
-   * Called when the peer has restarted. The verdict stays until `LOSS_WINDOW` heartbeats of the new
-   * incarnation have been counted.
+   * Called when the peer has restarted. The link keeps its rating (lossy or not) until
+   * `LOSS_WINDOW` heartbeats from the new incarnation have been counted.
    */
   restart(): void {
     this.#arrived.length = 0;

@@ -47,7 +47,7 @@ export class Gate {
   >;
   #ring: KeyRing;
   #received = 0;
-  /** Why the newest packet was dropped; null if it was not. */
+  /** Why the most recent packet was dropped; null if it was not. */
   verdict: Refusal | null = null;
 
   constructor(options: HeartbeatOptions) {
@@ -134,8 +134,8 @@ export class Gate {
   }
 
   /**
-   * Decrypts a packet with the cluster key that its incarnation used last. While the cluster key is
-   * being renewed, also tries the other one.
+   * Decrypts a packet with the cluster key that its sender used last. While the cluster key is
+   * being renewed there are two keys, and both are tried.
    */
   #unseal(header: Header, bytes: Uint8Array): { key: Uint8Array; beat: Beat | Refusal } {
     const { sender, boot } = header;

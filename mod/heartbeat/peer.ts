@@ -38,11 +38,12 @@ export const NEVER_HEARD = {
 export interface Told {
   /**
    * When the member last received a sign of life from the node or, if it never did, when it began
-   * to watch for one. The real time may be earlier, but not later.
+   * to watch for one. The actual time may be earlier, but not later.
    */
   readonly quietSince: Instant;
   /**
-   * The incarnation of the node that the member accepted last, as echoes name it; null if unknown.
+   * The node's incarnation that the reporting member accepted last, as the shortened boot ID used
+   * in heartbeats; null if unknown.
    */
   readonly incarnation: string | null;
 }
@@ -66,8 +67,8 @@ export class Peer {
    */
   greeted = false;
   /**
-   * True if the peer's newest heartbeat echoes ours as not accepted. Then neither the peer's echoes
-   * nor its disk pulses prove anything.
+   * True if the peer's newest heartbeat marks its acknowledgement of ours as not accepted. This
+   * node then cannot renew its lease through that peer, either by heartbeats or by disk pulses.
    */
   refuses = false;
   /** When any member last received a sign of life from the peer, by our clock. */
@@ -90,8 +91,8 @@ export class Peer {
   #member: Member;
   #links: readonly Link[];
   /**
-   * The newest sign of life that this node received itself: a heartbeat of an accepted incarnation,
-   * or a disk pulse.
+   * The newest sign of life that this node received itself: a heartbeat from an accepted
+   * incarnation, or a disk pulse.
    */
   #firstHand: Instant = EPOCH;
   #told: ReadonlyMap<number, Told> = new Map();
@@ -117,8 +118,8 @@ export class Peer {
   }
 
   /**
-   * Applies the member's entry in a new spec. A link whose address has changed starts without a
-   * history.
+   * Applies the member's entry from a new cluster spec. A link whose address has changed is reset,
+   * along with its statistics.
    */
   update(member: Member): void {
     const before = this.#member;
@@ -128,7 +129,7 @@ export class Peer {
     this.#member = member;
   }
 
-  /** Accepts an incarnation whose heartbeats are known not to be recordings. */
+  /** Accepts an incarnation whose heartbeats are known not to be replays. */
   adopt(boot: BootId, now: Instant): void {
     this.incarnations.adopt(boot, now);
     this.greeted = false;
@@ -136,14 +137,15 @@ export class Peer {
   }
 
   /**
-   * Called when a heartbeat of the accepted incarnation has arrived. `sentAt` is when we sent the
-   * newest of our heartbeats that the peer had heard by then; null if that was long ago, or if it
-   * heard none.
+   * Called when a heartbeat from the accepted incarnation has arrived. `sentAt` is when we sent the
+   * newest of our heartbeats that the peer had received at that point; null if that was long ago,
+   * or if it heard none.
    *
-   * A heartbeat of a deaf peer does not count as a first-hand sign of life. In return the peer gets
-   * no proof from this node, so it can keep a lease only through other nodes. A peer counts as deaf
-   * only after `leaseMs`, because until then our last proof may still be valid. A peer whose disk
-   * pulse we read is not deaf, because it hears us through the disk.
+   * A heartbeat from a deaf peer (one that does not hear us) does not count as a first-hand sign of
+   * life. In turn, this node stops confirming the peer's heartbeats, so the peer can keep its lease
+   * only through other nodes. A peer counts as deaf only after `leaseMs`, because until then our
+   * last confirmation may still be valid. A peer whose disk pulse we read is not deaf, because it
+   * hears us through the disk.
    */
   recordArrival(sentAt: Instant | null, now: Instant, leaseMs: Millis): void {
     this.#heardUsAt = latest(this.#heardUsAt, sentAt ?? EPOCH);
@@ -178,14 +180,14 @@ export class Peer {
   }
 
   /**
-   * True if the peer's heartbeats name the newest spec in its log, as those of versions after 0.1.0
-   * do.
+   * True if the peer's heartbeats include the index of the newest cluster spec in its log. Versions
+   * after 0.1.0 send this.
    */
   get namesDescription(): boolean {
     return this.beat !== null && descriptionIn(this.beat, this.#member.id) !== null;
   }
 
-  /** Stores the newest heartbeat of the accepted incarnation. */
+  /** Stores the newest heartbeat from the accepted incarnation. */
   storeBeat(beat: Beat): void {
     this.beat = beat;
     this.vitals = vitalsOf(beat, this.#member.id);
@@ -211,9 +213,9 @@ export class Peer {
   }
 
   /**
-   * Returns what the next heartbeat echoes to this peer. If `proves` is set, the peer may use the
-   * echo to renew its lease. Until an incarnation of the peer is accepted, successive calls echo
-   * the candidates in turn.
+   * Returns the echo (acknowledgement) for this peer in our next heartbeat. If `proves` is set, the
+   * peer may use the echo to renew its lease. Until an incarnation of the peer is accepted,
+   * successive calls echo each of its known incarnations in turn.
    */
   echo(now: Instant, deadMs: Millis, proves: boolean): Echo {
     const incarnation = this.incarnations.toEcho(now, deadMs);
@@ -231,7 +233,8 @@ export class Peer {
         accepted: proves && incarnation === this.incarnations.current,
       },
       sign: this.#firstHand > EPOCH,
-      // Round down: dating a sign of life too late only makes the others wait longer.
+      // Round down. That makes the sign of life look more recent, which is safe: the others only
+      // wait longer before declaring the peer dead.
       aliveMs: Math.min(ALIVE_MS_MAX, Math.floor(quiet)),
     };
   }

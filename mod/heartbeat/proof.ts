@@ -1,8 +1,8 @@
 /**
  * Records which of this node's heartbeats the others are known to have heard, by send time. It
  * gives two answers: {@link Proof.provenAt}, the newest heartbeat that a majority has heard, and
- * {@link Proof.unmissedAt}, the newest that no majority can have missed. For the second, half of an
- * even number of votes is enough.
+ * {@link Proof.unmissedAt}, the newest that no majority can have missed. For the latter, exactly
+ * half of the votes is enough, because every majority overlaps that half.
  *
  * An echo proves that its sender received our heartbeat, and we sent that at a known time by our
  * own clock, so no other clock is involved. An echo names our incarnation by the first bytes of its
@@ -23,8 +23,8 @@ import {
 } from "./quorum.ts";
 
 /**
- * Maximum number of this node's heartbeats whose send time is remembered; an echo of an older one
- * proves nothing.
+ * Number of recent heartbeats for which this node remembers the send time. An acknowledgement of an
+ * older one cannot renew the lease.
  */
 export const SENT_MAX = 256;
 
@@ -67,7 +67,10 @@ export class Proof {
     this.#heardBy.set(by, latest(this.#heardBy.get(by) ?? EPOCH, sentAt));
   }
 
-  /** Records which spec the peer named as the newest in its log when it had heard our heartbeat. */
+  /**
+   * Records that a peer has heard our heartbeat, and which cluster spec was the newest in its log
+   * at that time.
+   */
   recordAckUnder(by: NodeId, heard: Heard): void {
     const before = this.#heardUnder.get(by);
     if (before === undefined || heard.sentAt >= before.sentAt) this.#heardUnder.set(by, heard);
@@ -84,7 +87,8 @@ export class Proof {
   }
 
   /**
-   * Called when this node has lost the witness vote: what the witness received no longer counts.
+   * Called when this node loses the witness vote. Its earlier writes to the witness no longer count
+   * toward its lease.
    */
   forgetWitness(): void {
     this.#witnessAt = EPOCH;
@@ -100,16 +104,17 @@ export class Proof {
     }));
     if (witnessVotes(spec)) dated.push({ votes: 1, at: this.#witnessAt });
     const proven = majorityInstant(dated, neededVotes(spec));
-    // A node without a vote, such as a learner or a removed member, gets no proof.
+    // A node without a vote, such as a learner or a removed member, never counts as heard by a
+    // majority.
     return votesOf(spec, self) > 0 ? proven : EPOCH;
   }
 
   /**
    * Send time of our newest heartbeat that half of an even number of votes is known to have heard:
-   * every majority contains one of those voters. A voter counts only if its log ends in the same
-   * spec as ours, at index `description`. A newer spec commits only once a majority of the current
-   * voters has it, so any half of them contains a voter that has it (DESIGN.md, "Half of the
-   * votes").
+   * every majority contains one of those voters. A voter counts only if the newest cluster spec in
+   * its log is the same as ours, at index `description`. A newer spec commits only once a majority
+   * of the current voters has it, so any half of them contains a voter that has it (DESIGN.md,
+   * "Half of the votes").
    */
   unmissedAt(spec: ClusterSpec, self: NodeId, description: number): Instant {
     if (expectedVotes(spec) % 2 === 1 || votesOf(spec, self) === 0) return EPOCH;

@@ -45,7 +45,10 @@ export interface DatedVotes {
   readonly at: Instant;
 }
 
-/** The latest instant up to which `needed` votes are valid; `EPOCH` if there are too few. */
+/**
+ * Returns the latest instant at which at least `needed` votes are still valid; `EPOCH` if there are
+ * too few.
+ */
 export function majorityInstant(dated: readonly DatedVotes[], needed: number): Instant {
   let votes = 0;
   for (const each of [...dated].sort((a, b) => b.at - a.at)) {

@@ -19,7 +19,7 @@ import { neededVotes, votesOf } from "./quorum.ts";
 import { bootTag } from "./wire.ts";
 import { NO_SILENCE, type Silence, silenceOf, type Watch } from "./silence.ts";
 
-/** The period over which the view counts losses of contact with a peer. */
+/** The period over which losses of contact with a peer are counted for display. */
 const LOSSES_MS = 600_000;
 const LOSSES_MAX = 99;
 
@@ -38,7 +38,7 @@ export class Roster {
   constructor(context: HeartbeatContext, proof: Proof) {
     this.#context = context;
     this.#proof = proof;
-    // Only fill the table here: the first step reports the first view.
+    // Only fill the peer table here. The initial view is reported when the core first runs.
     this.track();
   }
 
@@ -68,16 +68,17 @@ export class Roster {
   refreshAll(): void {
     for (const peer of this.#peers.values()) this.refresh(peer);
     this.refreshView();
-    // Silences grow, and load and memory use change, so report every member with every heartbeat.
+    // Report every member at every heartbeat, even if its state is unchanged, because its load, its
+    // memory use and the length of any silence keep changing.
     for (const peer of this.#peers.values()) {
       if (peer.state !== "unknown") this.#tellMember(peer, null);
     }
   }
 
   /**
-   * Called when the witness has received a newer write from this node, so the silence of other
-   * nodes is known to have lasted longer. Reports silent peers again, so that a takeover that waits
-   * for a certain length of silence need not wait for our next heartbeat too.
+   * Called when the witness has received another write from this node, which extends the period for
+   * which the witness confirms the silence of other nodes. Reports silent peers again, so that a
+   * takeover that waits for a certain length of silence need not wait for our next heartbeat too.
    */
   tellSilences(): void {
     const { now, timing: { deadMs, fenceWaitMs, beatMs } } = this.#context;
@@ -102,7 +103,7 @@ export class Roster {
     });
     const before = peer.state;
     peer.state = this.#stateOf(peer);
-    // A peer that has just restarted is "unknown", which does not count as a loss.
+    // A peer that has just restarted is "unknown", which does not count as a loss of contact.
     if (before === "online" && peer.state !== "online" && peer.state !== "unknown") {
       peer.lostAt.splice(0, peer.lostAt.length - LOSSES_MAX + 1);
       peer.lostAt.push(now);
@@ -126,7 +127,7 @@ export class Roster {
     this.#context.say(`link ${at} to ${member.name} (${member.links[at]}) ${word}`, because);
   }
 
-  /** Logs that a link has begun to lose heartbeats, or no longer does. */
+  /** Logs that a link has started or stopped losing heartbeats. */
   #sayLoss({ member, links }: Peer, at: number): void {
     const link = links[at];
     if (link === undefined || link.toldLossy === (link.lossy !== null)) return;
@@ -188,8 +189,9 @@ export class Roster {
    * none.
    */
   #widerThan(ours: readonly NodeId[], online: readonly Peer[]): NodeId | null {
-    // Count only voters that are isolated or unheard: one that is starting will soon reach us too,
-    // and one that has just died will soon be unreachable for all.
+    // Count only voters that are alive but out of our reach ("isolated" or "unheard"). A voter that
+    // is starting will soon reach us too, and one that has just died will soon be unreachable from
+    // every node.
     const missed = voters(this.#context.spec).map(({ id }) => id).filter((id) => {
       const state = this.#peers.get(id)?.state;
       return !ours.includes(id) && (state === "isolated" || state === "unheard");
@@ -221,7 +223,7 @@ export class Roster {
         heardBack: link.isHeard(now, deadMs),
         rttMs: link.rttMs,
         lost: link.lost,
-        // If nothing arrives on a link, the share of lost heartbeats is unknown.
+        // If nothing arrives on a link, the fraction of lost heartbeats is unknown.
         lossy: link.hears(now, deadMs) ? link.lossy : null,
       })),
     }));
@@ -318,10 +320,11 @@ export class Roster {
 
   /**
    * Returns how long a majority, excluding this peer, is known to have received no sign of life
-   * from it. This node has been watching until now, every other member until it sent its newest
-   * report, and the witness, while this node holds its vote, until our last write there. The
-   * members that still hear the peer are then too few to keep its lease. A report is never dated by
-   * its arrival, because a delayed report says nothing about the time that it spent in transit.
+   * from it. This node can vouch for the silence up to now, every other member up to when it sent
+   * its newest report, and the witness (while this node holds its vote) up to our last write there.
+   * The members that still hear the peer are then too few to keep its lease. A report is never
+   * dated by its arrival, because a delayed report says nothing about the time that it spent in
+   * transit.
    */
   #silence(peer: Peer): Silence {
     const { specs, now } = this.#context;
@@ -340,8 +343,8 @@ export class Roster {
     }
     const until = this.#proof.witnessAt;
     if (this.witnessHeld && witnessVotes(spec) && now - until < deadMs) {
-      // A peer whose disk pulse we never read may have relied on the witness vote until we got that
-      // vote.
+      // If we have never read the peer's disk pulse, it may have kept its lease through the witness
+      // until we got the witness vote, so its silence there counts only from that time.
       const since = lastPulse === EPOCH ? latest(missedSince, this.witnessSince) : missedSince;
       watches.push({ votes: 1, since, until });
     }

@@ -20,13 +20,14 @@ export const NO_SILENCE: Silence = { ms: -Infinity, until: EPOCH };
 
 /**
  * The longest interval throughout which voters with at least `needed` votes received no sign of
- * life; {@link NO_SILENCE} if there is none. Only the time during which their watches overlap
- * counts.
+ * life; {@link NO_SILENCE} if there is none. Only the time during which their individual intervals
+ * overlap counts.
  */
 export function silenceOf(watches: readonly Watch[], needed: number): Silence {
   let longest = NO_SILENCE;
   for (const { until } of watches) {
-    // Of the watches that lasted at least until `until`, take those that began first.
+    // Among the voters that observed silence at least up to `until`, take those whose silence began
+    // first.
     const begun = watches.filter((watch) => watch.until >= until)
       .map(({ votes, since }) => ({ votes, at: -since as Instant }));
     const since = -majorityInstant(begun, needed);

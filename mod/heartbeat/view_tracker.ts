@@ -15,7 +15,7 @@ export interface Report {
   readonly online: readonly number[];
 }
 
-/** Highest view epoch that a heartbeat can carry. */
+/** Highest view number (epoch) that a heartbeat can carry. */
 const EPOCH_MAX = 0xffffffff;
 
 /** Maintains this node's view: the online members and their votes. */
@@ -52,8 +52,8 @@ export class ViewTracker {
       present: presentVotes(spec, sorted, witnessHeld),
       ...{ expected: expectedVotes(spec), needed: neededVotes(spec) },
     }));
-    // Show the counts of the spec that lacks the most votes, or of the newest one if none lacks
-    // any.
+    // Show the vote counts for the cluster spec that is furthest from a majority, or for the newest
+    // one if every spec has a majority.
     const { present, expected, needed } = counts.reduce((worst, each) => (
       each.needed - each.present > Math.max(0, worst.needed - worst.present) ? each : worst
     ));

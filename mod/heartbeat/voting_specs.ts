@@ -3,10 +3,11 @@
  * committed, and each earlier spec that could still give a majority to a node that has not heard of
  * the newest.
  *
- * Nodes learn of a commit one after another. A node that is cut off in the meantime counts by the
- * old spec, and a majority of the old one need not share a node with a majority of the new one.
- * Example: after a change from {A,B,witness} to {A,B,C}, the majorities {B,witness} and {A,C} share
- * none. After two changes in a row, this can happen even if each changes only one voter.
+ * Nodes learn of a commit one after another. A node that is cut off in the meantime still counts
+ * votes under the old spec, and a majority of the old one need not share a node with a majority of
+ * the new one. Example: after a change from {A,B,witness} to {A,B,C}, the majorities {B,witness}
+ * and {A,C} share none. After two changes in a row, this can happen even if each changes only one
+ * voter.
  *
  * So a node that knows of the change needs a majority of both specs. It needs only the new one as
  * soon as the voters that may not have heard of the change, including the witness, are too few for
@@ -57,8 +58,8 @@ export class Descriptions {
   /** Nodes that are known to have committed the newest spec. */
   #know = new Set<NodeId>();
   /**
-   * False until the first committed spec arrives. That spec replaces the one that this incarnation
-   * started with, which then no longer counts.
+   * False until the first committed cluster spec arrives. It completely replaces the spec that this
+   * incarnation started with.
    */
   #begun = false;
 
@@ -96,9 +97,9 @@ export class Descriptions {
   }
 
   /**
-   * True if a node that has committed the log up to this index counts votes by an earlier spec. An
-   * index of 0 says nothing: a recovering replica reports it, but counts votes by the spec in its
-   * seal file.
+   * True if a node that has committed the log up to this index still counts votes under an earlier
+   * cluster spec. An index of 0 is inconclusive: a node that is recovering a lost database reports
+   * 0, but uses the spec that it saved in a separate file (the seal file).
    */
   isBehind(committed: number): boolean {
     return committed > 0 && committed < this.#changed;
@@ -110,9 +111,9 @@ export class Descriptions {
   }
 
   /**
-   * True if a majority of the newest spec is known to count votes by that spec. Then no node can
-   * reach a majority by an earlier spec, because this majority sends no proof to nodes that are
-   * behind.
+   * True if a majority of the voters in the newest cluster spec is known to use that spec. No node
+   * can then reach a majority under an earlier spec, because these voters do not confirm heartbeats
+   * from nodes that still use one.
    */
   isAgreed(witnessHeld: boolean): boolean {
     const known = presentVotes(this.#newest, [this.#self, ...this.#know], witnessHeld);
@@ -129,8 +130,9 @@ export class Descriptions {
   #settle(): void {
     this.#before = this.#before.filter(({ spec, witness }) => {
       const ignorant = voters(spec).filter(({ id }) => id !== this.#self && !this.#know.has(id));
-      // Former members alone do not keep a spec in force. This is safe, because silence alone never
-      // counts as proof that the resources of a former member have stopped.
+      // An old spec stops applying if only former members may still be using it. This is safe,
+      // because silence alone never counts as proof that the resources of a former member have
+      // stopped.
       if (!ignorant.some(({ id }) => memberOf(this.#newest, id) !== undefined)) return false;
       const votes = ignorant.reduce((sum, each) => sum + each.votes, witness ? 1 : 0);
       return votes >= neededVotes(spec);

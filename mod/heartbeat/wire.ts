@@ -65,12 +65,12 @@ const ECHO = struct({
   /** Bit N is set if that node was heard on link N within `deadMs`. */
   links: u8,
   /**
-   * False if the echo proves nothing, for example because the echoed incarnation may be a
-   * recording.
+   * False if the acknowledged node must not use this echo to renew its lease, for example because
+   * its heartbeats may be replays.
    */
   accepted: bool,
   /**
-   * True if the sender itself has received a sign of life from that node: a heartbeat of an
+   * True if the sender itself has received a sign of life from that node: a heartbeat from an
    * accepted incarnation, or a disk pulse.
    */
   sign: bool,
@@ -108,7 +108,10 @@ export const PLAIN_PACKET = struct({
   ...BEAT_FIELDS,
 });
 
-/** What a node reports about itself, in an echo that names the sender instead of another node. */
+/**
+ * What a node reports about itself. It is sent in an echo, an entry that normally acknowledges
+ * another node's heartbeat, but here carries the sender's own node ID.
+ */
 export interface OwnWords {
   /** Index of the newest cluster spec in the sender's log. */
   readonly index: number;
@@ -118,12 +121,16 @@ export interface OwnWords {
   readonly lowSpace: boolean;
 }
 
-/** The bit for `lowSpace` in `links` of the echo that names the sender. */
+/**
+ * The bit that encodes `lowSpace`, in the `links` field of the heartbeat entry in which the sender
+ * describes itself.
+ */
 const LOW_SPACE = 1;
 
 /**
- * Encodes what a node reports about itself, as an echo that names the sender. Version 0.1.0 has no
- * fields for this and skips such an echo, so both versions can run in one cluster.
+ * Encodes what a node reports about itself as an echo (a heartbeat's per-node entry) with the
+ * sender's own node ID. Version 0.1.0 has no fields for this information and skips such an entry,
+ * so both versions can run in one cluster.
  */
 export function descriptionEcho(
   self: NodeId,
@@ -141,7 +148,10 @@ export function wallSecondsIn(beat: Beat, sender: NodeId): number | null {
   return beat.echoes.find(({ node }) => node === sender)?.aliveMs || null;
 }
 
-/** The log index that {@link descriptionEcho} encoded; null if the sender runs version 0.1.0. */
+/**
+ * Returns the log index of the sender's newest cluster spec, as encoded by {@link descriptionEcho};
+ * null if the sender runs version 0.1.0.
+ */
 export function descriptionIn(beat: Beat, sender: NodeId): number | null {
   return beat.echoes.find(({ node }) => node === sender)?.seq ?? null;
 }

@@ -1,4 +1,4 @@
-/** IP addresses on this host's interfaces, and their announcement to neighbours. @module */
+/** IP addresses on this host's interfaces, and how they are announced to neighbours. @module */
 
 /** An address on an interface. */
 export interface AddressSpec {
@@ -25,21 +25,21 @@ export interface AddressPort {
   probe(spec: AddressSpec, done: (result: ProbeResult) => void): void;
   /**
    * Adds the address without duplicate address detection. Returns null, or the reason for a
-   * failure. An address that is already there is kept.
+   * failure. If the interface already has the address, it is kept.
    */
   add(spec: AddressSpec): string | null;
   /** Removes the address. Returns null (also if it was not there), or the reason for a failure. */
   remove(spec: Pick<AddressSpec, "address" | "interface">): string | null;
   /**
-   * Tells the neighbours `times` times that this host has the address now: by gratuitous ARP in
-   * both forms, or by a neighbour advertisement.
+   * Announces to the neighbours, `times` times, that this host now has the address. It sends
+   * gratuitous ARP requests and replies, or neighbour advertisements.
    */
   announce(spec: AddressSpec, times: number): void;
 }
 
 /**
- * True if an interface has an address and its link is up; else the reason. `present` is null if the
- * host could not check, because it is short of file descriptors or memory.
+ * True if an interface has an address and its link is up; otherwise the reason why not. `present`
+ * is null if the host could not check, because it is short of file descriptors or memory.
  */
 export type AddressState = true | { readonly present: boolean | null; readonly why: string };
 

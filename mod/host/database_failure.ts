@@ -24,7 +24,7 @@ export function stateFailureCode(why: string): ProblemCode {
   return code === "node.database-failed" ? "node.state-damaged" : code;
 }
 
-/** Error messages that do not indicate damage to a file's content. */
+/** Error messages that do not indicate damage to a file's contents. */
 const NOT_NOW = new RegExp(
   "unable to open|database is locked|Permission denied|Too many open files|" +
     "out of memory|allocate memory|allocation failed",

@@ -5,7 +5,7 @@
  */
 import type { VerifyReport } from "../base/cluster/verify_report.ts";
 
-/** A row of the replicated tree, as stored in the database. */
+/** A file or directory in the replicated configuration tree, as stored in a database row. */
 export interface StoredRow {
   readonly ino: number;
   readonly parent: number;
@@ -28,15 +28,15 @@ export interface StoredEntry {
 export interface StoredRequest {
   readonly index: number;
   readonly request: string;
-  /** Empty on success, else the problem code. */
+  /** The problem code if the transaction failed; empty if it succeeded. */
   readonly problem: string;
   /** The cause of the problem. */
   readonly why: string;
 }
 
 /**
- * The locks of one inode, as stored in the database; an empty body means that there are none. The
- * entry with key 0 contains the lock session of each node.
+ * The file locks on one inode, as stored in the database; an empty body means that there are none.
+ * The entry with key 0 contains the lock session of each node.
  */
 export interface StoredLocks {
   readonly key: number;
@@ -82,7 +82,7 @@ export interface LogBase {
   readonly chain: number;
 }
 
-/** The newest cluster spec that was compacted away; `body` is its log entry. */
+/** The newest cluster spec whose log entry was compacted away; `body` is that entry. */
 export interface StoredSpec {
   readonly index: number;
   readonly body: Uint8Array;
@@ -90,24 +90,24 @@ export interface StoredSpec {
 
 /** The complete state of another replica, which replaces the state of this one. */
 export interface DatabaseInstall {
-  /** The last entry that the state includes. The log starts after it. */
+  /** The last log entry that this state includes. The log starts after it. */
   readonly base: LogBase;
   /** The newest cluster spec up to `base`; null if the log has never contained one. */
   readonly spec: StoredSpec | null;
   readonly stateCrc: number;
-  /** Content hash of the tree and the locks, as in {@link DatabaseBatch}. */
+  /** Content hash of the configuration tree and the file locks, as in {@link DatabaseBatch}. */
   readonly content?: number;
   readonly rows: readonly StoredRow[];
   readonly requests: readonly StoredRequest[];
   readonly locks: readonly StoredLocks[];
   /**
-   * True if the local log matches at `base`: the entries after it are kept. Otherwise the log is
-   * removed.
+   * True if the local log contains the same entry as `base`, in which case the entries after it are
+   * kept. Otherwise the whole log is removed.
    */
   readonly keepLog: boolean;
   /**
-   * True if the state that this replica has applied so far was correct. Otherwise its history is
-   * removed as well.
+   * True if the state that this replica has applied so far was correct. Otherwise its transaction
+   * history is discarded along with that state.
    */
   readonly keepHistory: boolean;
 }
@@ -131,8 +131,8 @@ export interface DatabaseBatch {
     readonly term: number;
     readonly stateCrc: number;
     /**
-     * Content hash of the tree and the locks in memory (`base/codec/content_sum.ts`). If it is
-     * missing, the content is not checked.
+     * Content hash of the configuration tree and the file locks in memory
+     * (`base/codec/content_sum.ts`). If it is missing, the content is not checked.
      */
     readonly content?: number;
     readonly rows: readonly StoredRow[];
@@ -141,7 +141,10 @@ export interface DatabaseBatch {
     readonly locks?: readonly StoredLocks[];
     /** The transactions to add to the history. The log entry of each is copied there as well. */
     readonly history: readonly StoredHistory[];
-    /** Remembered requests up to this log index are deleted. */
+    /**
+     * Applied requests are remembered so that retries can be detected; those up to this log index
+     * are deleted.
+     */
     readonly forget: number;
   };
   /**
@@ -159,12 +162,12 @@ export interface DatabaseBatch {
    * batch.
    */
   readonly sealed?: SealedSpec;
-  /** Set when this replica lost data; null once it is complete again. */
+  /** Set when this replica has lost data; null once the data has been restored. */
   readonly recovery?: StoredRecovery | null;
 }
 
 /**
- * The newest committed cluster spec that a replica knows, stored in the seal file beside its
+ * The newest committed cluster spec that a replica knows of, stored in the seal file beside its
  * database.
  */
 export interface SealedSpec {
@@ -181,7 +184,7 @@ export interface SealedSpec {
 
 /** Describes a data loss. The replica has no vote until its peers have restored everything. */
 export interface StoredRecovery {
-  /** A random number, not 0, that distinguishes this loss from the next one. */
+  /** A random non-zero number that distinguishes this data loss from the next one. */
   readonly nonce: number;
   /**
    * True if the replica still knows its last term and vote. Otherwise it may have cast a vote that
@@ -217,7 +220,7 @@ export interface Rescued {
   readonly sealed: SealedSpec | null;
 }
 
-/** The content of a database when it is opened. */
+/** The contents of a database when it is opened. */
 export interface DatabaseContent {
   readonly term: number;
   readonly vote: number;
@@ -230,13 +233,13 @@ export interface DatabaseContent {
   readonly rows: readonly StoredRow[];
   readonly requests: readonly StoredRequest[];
   readonly locks: readonly StoredLocks[];
-  /** What the replica has lost; null if it is complete. */
+  /** Describes the data that the replica has lost; null if nothing is missing. */
   readonly recovery: StoredRecovery | null;
   readonly sealed: SealedSpec | null;
   /**
-   * The data is valid but may not be the newest, because the seal file beside the database is
-   * damaged; the text gives the reason. The data stays unproven until a batch sets `recovery`, to
-   * null or to a loss.
+   * Set to the reason if the data is valid but may be out of date: the seal file, which would
+   * reveal an older copy of the database, is damaged. The data stays unproven until a batch sets
+   * `recovery`, either to null or to a data loss.
    */
   readonly unproven?: string;
 }
@@ -247,7 +250,7 @@ export interface HistoryRequest {
   readonly from: number;
   /** Maximum number of records; a page may have fewer. */
   readonly limit: number;
-  /** Include the undo records, which are the larger part; otherwise they are null. */
+  /** True to include the undo records, which take up most of the space; otherwise they are null. */
   readonly undo: boolean;
   /** Return the oldest first instead of the newest. */
   readonly oldestFirst?: boolean;
@@ -259,7 +262,7 @@ export interface HistoryPage {
   readonly records: readonly HistoryRecord[];
   /** True if there are more records. The next page starts from the last record of this one. */
   readonly more: boolean;
-  /** No transaction after this index is missing. */
+  /** The history contains every transaction after this log index. */
   readonly since: number;
   /** Index of the oldest transaction in the whole history; null if it is empty. */
   readonly oldest: number | null;
@@ -284,7 +287,7 @@ export interface DatabasePort {
 /** Receives the result of opening a database. */
 export type DatabaseOpened = (result: DatabaseContent | DatabaseDamage) => void;
 
-/** The initial content of a database that replaces a lost one. */
+/** The initial contents of a database that replaces a lost one. */
 export interface DatabaseBeginning {
   readonly term: number;
   readonly vote: number;
@@ -292,7 +295,7 @@ export interface DatabaseBeginning {
   readonly recovery: StoredRecovery;
 }
 
-/** Receives the result of a verification. */
+/** Receives the result of verifying the database. */
 export type VerifyDone = (report: VerifyReport | { readonly failure: string }) => void;
 
 /** An open database. */
@@ -303,21 +306,22 @@ export interface Database {
    */
   readonly appendsBeside?: boolean;
   /**
-   * Writes the whole `batch` durably, in the order of the calls, then calls `done(null)`; on
-   * failure `done(why)`.
+   * Writes the whole `batch` durably, in call order. Then calls `done(null)`, or `done(why)` on
+   * failure.
    */
   commit(batch: DatabaseBatch, done: (failure: string | null) => void): void;
   /**
-   * Reads the committed history; on failure, returns the reason. It uses the disk for one page at a
-   * time, so that commits do not have to wait for it.
+   * Reads the committed history; on failure, returns the reason. It reads only one page of records
+   * at a time, so that commits are not held up.
    */
   history(
     ask: HistoryRequest,
     done: (page: HistoryPage | { readonly failure: string }) => void,
   ): void;
   /**
-   * Reads and checks every row as of now. Works in slices, so that commits can run in between. On
-   * failure, returns the reason. Only one verification may run at a time.
+   * Reads and checks every row in the current state of the database. Works in slices, so that
+   * commits can run in between. On failure, returns the reason. Only one verification may run at a
+   * time.
    */
   verify(done: VerifyDone): void;
   close(): void;

@@ -12,9 +12,9 @@ export interface DiskPort {
 /** Options for opening a disk. */
 export interface OpenHow {
   /**
-   * Only for a witness that is not a disk. True if the witness has no vote at the moment: its
-   * content is accepted as it is. False if it has one: a witness that was restored from an older
-   * copy is rejected, because another node may have won the vote since the copy was made.
+   * Applies only to a witness that is not a disk. True if the witness currently has no vote, in
+   * which case its state is accepted as it is. If false, a witness that was restored from an older
+   * copy is rejected, because another node may have won its vote since that copy was made.
    */
   readonly anew: boolean;
 }
@@ -38,7 +38,10 @@ export type ReservationType = 1 | 3 | 5 | 6 | 7 | 8;
 /** The registered keys and the holder of the reservation. Keys are 16 hex digits. */
 export interface ReservationState {
   readonly generation: number;
-  /** One entry per nexus, so a key appears once for each path that registered it. */
+  /**
+   * One entry per I_T nexus (path to the disk), so a key appears once for each path that registered
+   * it.
+   */
   readonly keys: readonly string[];
   /**
    * The key that holds the reservation, all zeros with types 7 and 8; null if there is no
@@ -48,7 +51,7 @@ export interface ReservationState {
   readonly type: ReservationType | null;
 }
 
-/** A reservation command. Keys are 16 hex digits; all zeros means no key. */
+/** A reservation command. Keys are 16 hex digits; a key of all zeros means "no key". */
 export type ReservationCommand =
   /**
    * REGISTER, if the existing key is `old`; if `old` is null, REGISTER AND IGNORE EXISTING KEY. A
@@ -61,7 +64,8 @@ export type ReservationCommand =
   | ({ readonly kind: "preempt" } & PreemptRequest);
 
 /**
- * Options of a registration. If the target lacks one of them, the command fails as `unsupported`.
+ * Registration options. If the target does not support one of them, the command fails as
+ * `unsupported`.
  */
 export interface RegisterRequest {
   readonly key: string;
@@ -84,8 +88,9 @@ export interface PreemptRequest {
   readonly type: ReservationType;
   /**
    * True (the default) sends PREEMPT AND ABORT: after success, the target executes no more commands
-   * of the victim. A target that lacks it answers `unsupported`. False sends a plain PREEMPT, after
-   * which writes of the victim that the target has already queued may still reach the disk.
+   * from the victim. A target that lacks this command returns `unsupported`. False sends a plain
+   * PREEMPT, so any writes from the victim that the target has already queued may still reach the
+   * disk.
    */
   readonly abort?: boolean;
 }
@@ -110,7 +115,7 @@ export interface Registration {
   readonly allTargetPorts: boolean;
   /** The type of the reservation if this nexus holds it; otherwise null. */
   readonly holds: ReservationType | null;
-  /** The target's port, by its RELATIVE TARGET PORT IDENTIFIER. */
+  /** The target port, given as its RELATIVE TARGET PORT IDENTIFIER. */
   readonly targetPort: number;
   /** The initiator port, for display; for example `iqn.2026-01.x:h1,i,0x00023d000001`. */
   readonly initiatorPort: string;
@@ -132,11 +137,11 @@ export interface DiskReport {
   readonly state: ReservationState;
   /** The reservation features of the target; null if it does not report them. */
   readonly capabilities: ReservationCapabilities | null;
-  /** The answer to READ FULL STATUS; null if the target lacks the command. */
+  /** The response to READ FULL STATUS; null if the target lacks the command. */
   readonly registrations: readonly Registration[] | null;
   /** MAXIMUM COMPARE AND WRITE LENGTH in blocks; 0 if the disk lacks the command. */
   readonly compareBlocks: number;
-  /** The target's raw responses; null where it gave none. */
+  /** The target's raw responses; null for any query that it did not answer. */
   readonly raw: {
     readonly keys: Uint8Array | null;
     readonly reservation: Uint8Array | null;
@@ -167,16 +172,16 @@ export interface Disk {
     done: (failure: DiskFailure | null) => void,
   ): void;
   /**
-   * Ensures that no earlier write of this host reaches the disk later: the kernel flushes any
-   * writes that are still queued. If this host is not registered, the target rejects them. Fails
-   * while an earlier disk process is still waiting for a write or a command. Absent if the kernel
-   * never queues writes for this disk.
+   * Makes the kernel flush any writes from this host that are still queued, so that they cannot
+   * reach the disk after this call. If this host is not registered, the target rejects them. Fails
+   * while a previous disk I/O process is still waiting for a write or a command to complete. The
+   * method is absent if the kernel never queues writes for this disk.
    */
   drain?(done: (failure: DiskFailure | null) => void): void;
-  /** REGISTER AND IGNORE EXISTING KEY, with APTPL if the target supports it. */
+  /** Sends REGISTER AND IGNORE EXISTING KEY, with APTPL if the target supports it. */
   register(key: string, done: (failure: DiskFailure | null) => void): void;
   /**
-   * REGISTER of `key` by a host that is registered as `old`, which may be the same key. Fails with
+   * Sends REGISTER to replace this host's key `old` with `key`; the two may be the same. Fails with
    * a conflict if this host's own nexus is not registered, even if others are. On success the key
    * is registered on all paths of this host.
    */
@@ -185,16 +190,16 @@ export interface Disk {
     done: (failure: DiskFailure | null) => void,
   ): void;
   /**
-   * REGISTER with our key as the existing one and zero as the new one, which removes the
-   * registration.
+   * Removes the registration by sending REGISTER with our key as the existing key and zero as the
+   * new key.
    */
   unregister(key: string, done: (failure: DiskFailure | null) => void): void;
   reserve(key: string, type: ReservationType, done: (failure: DiskFailure | null) => void): void;
   preempt(ask: PreemptRequest, done: (failure: DiskFailure | null) => void): void;
   readReservations(done: (result: ReservationState | DiskFailure) => void): void;
   /**
-   * Sends any reservation command, for an administrator; the cluster itself uses the specific
-   * calls, such as {@link register}.
+   * Sends an arbitrary reservation command on behalf of an administrator; the cluster itself uses
+   * the specific calls, such as {@link register}.
    */
   command(command: ReservationCommand, done: (failure: DiskFailure | null) => void): void;
   /**
@@ -204,8 +209,8 @@ export interface Disk {
   inspect(done: (result: DiskReport | DiskFailure) => void): void;
   /**
    * Checks whether the disk would accept a write from this host now, without writing. A `conflict`
-   * is certain. A success is only as reliable as the target's check of a write that changes
-   * nothing.
+   * result is definitive. Success is less reliable: it assumes that the target checks a write that
+   * changes nothing just as it checks a real one.
    */
   tryWrite(done: (failure: DiskFailure | null) => void): void;
   close(): void;

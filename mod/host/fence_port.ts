@@ -1,5 +1,6 @@
 /**
- * Programs that control the power of other hosts: the fence agents of Debian's `fence-agents`.
+ * Programs that control the power of other hosts: the fence agents in Debian's `fence-agents`
+ * package.
  *
  * @module
  */
@@ -12,7 +13,7 @@ export interface FenceCall {
   readonly agent: string;
   /** The standard input: `NAME=VALUE` lines. Secrets are passed here, never as arguments. */
   readonly input: string;
-  /** After this time the agent is killed, with everything that it started. */
+  /** After this time the agent is killed, along with any processes that it started. */
   readonly timeoutMs: Millis;
 }
 

@@ -34,7 +34,9 @@ export interface FuseMountOptions {
 
 /** The callbacks of a mount. */
 export interface FuseHandlers {
-  /** Receives one request, as the kernel wrote it. The receiver owns the bytes. */
+  /**
+   * Receives one request, exactly as the kernel sent it. The handler takes ownership of the buffer.
+   */
   onRequest(bytes: Uint8Array): void;
   /**
    * Called when the current batch of requests ends: either no more are waiting, or other work gets

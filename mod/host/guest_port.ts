@@ -1,9 +1,9 @@
-/** The virtual machines of this host: their monitor sockets and their network bridges. @module */
+/** The virtual machines on this host: their monitor sockets and their network bridges. @module */
 import type { ResourceId } from "../base/id.ts";
 import type { TcpConnection, TcpEvents } from "./tcp_port.ts";
 
 /**
- * What drivers of virtual machines need from the host. All calls except `connect` return
+ * What the virtual machine drivers need from the host. All calls except `connect` return
  * immediately.
  */
 export interface GuestPort {
@@ -21,8 +21,9 @@ export interface GuestPort {
   /** Connects to a Unix socket. If nothing listens there, only `onClose` is called. */
   connect(path: string, events: TcpEvents): TcpConnection;
   /**
-   * Stores the key of a migration where only root and QEMU can read it. Returns the absolute path
-   * of the directory that contains it as `keys.psk`, or why it could not be stored, as a clause.
+   * Stores the encryption key for a live migration where only root and QEMU can read it. Returns
+   * the absolute path of the directory that contains it as `keys.psk`, or an error message if it
+   * could not be stored.
    */
   keepKey(id: ResourceId, text: string): string;
   /** Deletes a migration key after QEMU has read it, or when it is no longer needed. */

@@ -77,9 +77,9 @@ export type {
 } from "./process_port.ts";
 export type { TcpConnection, TcpEvents, TcpListener, TcpPort } from "./tcp_port.ts";
 
-/** The clocks of the host, and timers. */
+/** The host's clocks and timers. */
 export interface ClockPort {
-  /** CLOCK_BOOTTIME: monotonic, and it continues while the host is suspended. */
+  /** CLOCK_BOOTTIME: monotonic, and keeps running while the host is suspended. */
   now(): Instant;
   /** Seconds since 1970, with fractions; for display only. */
   wallSeconds(): number;
@@ -93,7 +93,7 @@ export interface TimerHandle {
   set(at: Instant): void;
 }
 
-/** Random bytes that are safe for keys. */
+/** Cryptographically secure random bytes, suitable for keys. */
 export interface RandomPort {
   bytes(length: number): Uint8Array;
 }
@@ -126,13 +126,16 @@ export interface Watchdog {
   disarm(): void;
 }
 
-/** The load of the host, as in `Vitals`. */
+/** One measurement of the host's load, with the same fields as in `Vitals`. */
 export interface HostSample {
   readonly load: number;
   readonly memory: number;
   readonly ioDelay: number;
   readonly lowSpace?: boolean;
-  /** Measured less often than the rest, so most samples lack it. */
+  /**
+   * The host's capacity and usage. This is measured less often than the load, so most samples omit
+   * it.
+   */
   readonly sizes?: HostSizes;
 }
 
@@ -157,7 +160,7 @@ export interface LoadPort {
   sample(done: (sample: HostSample) => void): void;
 }
 
-/** All ports of a node. */
+/** All the interfaces through which a node accesses its host. */
 export interface Ports {
   readonly clock: ClockPort;
   readonly random: RandomPort;

@@ -14,7 +14,7 @@ export interface ProcessSpec {
   readonly environment: Readonly<Record<string, string>>;
   readonly directory: string | null;
   /**
-   * Checksum of the definition with which the resource starts, for {@link ProcessPort.sumOf}; at
+   * Checksum of the resource definition that is being started, for {@link ProcessPort.sumOf}; at
    * most {@link SUM_MAX} characters.
    */
   readonly sum?: string;
@@ -22,7 +22,7 @@ export interface ProcessSpec {
 
 export const SUM_MAX = 16;
 
-/** A command that runs for a resource until it exits. */
+/** A command that is run to completion on behalf of a resource. */
 export interface Operation {
   readonly id: ResourceId;
   readonly command: readonly string[];
@@ -60,8 +60,8 @@ export interface OperationResult {
 export const OPERATION_OUTPUT_MAX = 256 * 1024;
 
 /**
- * One step in the removal of a resource, for something other than a process. It can be repeated
- * safely.
+ * One cleanup step, which removes something other than a process, such as an IP address. It is safe
+ * to repeat.
  */
 export type Undo =
   /** Removes an address from an interface. */
@@ -74,7 +74,10 @@ export type Undo =
     readonly timeoutMs: Millis;
   };
 
-/** A resource that consists of more than processes, with the steps that remove the rest. */
+/**
+ * The cleanup record for a resource that creates something other than processes, such as an IP
+ * address or a container. It lists the steps that remove those things.
+ */
 export interface Held {
   readonly id: ResourceId;
   readonly undo: readonly Undo[];
@@ -96,9 +99,9 @@ export interface AgentPlaces {
 }
 
 /**
- * The processes of resources, identified by a token in their environment and a control group, and
- * the list of what else was created for each resource. All of it outlives the daemon, but is killed
- * or removed when the keeper's deadline passes.
+ * Manages the resources' processes, which are identified by a control group and a token in their
+ * environment, and records anything else that was created for each resource. All of this outlives
+ * the daemon, but the keeper kills or removes it when the lease expires.
  */
 export interface ProcessPort {
   readonly places: AgentPlaces;
@@ -106,8 +109,8 @@ export interface ProcessPort {
   start(spec: ProcessSpec, done: (failure: string | null) => void): void;
   /**
    * Stops a resource: sends SIGTERM, then SIGKILL after `graceMs`. Calls `done` once all its
-   * processes are gone, or with the reason for a failure. `killed`: SIGTERM did not terminate all
-   * of them.
+   * processes are gone, or with the reason for a failure. `killed` is true if SIGTERM did not
+   * terminate all of them.
    */
   stop(
     id: ResourceId,
@@ -127,8 +130,8 @@ export interface ProcessPort {
     done: (result: ProcessHealth) => void,
   ): void;
   /**
-   * Checks whether a command could be started on this host; `done` receives null if it could, else
-   * the reason.
+   * Checks whether a command could be started on this host; `done` receives null if it could, and
+   * otherwise the reason why not.
    */
   fault(command: readonly string[], done: (why: string | null) => void): void;
   /** Runs a command until it exits. Never retries. */
@@ -136,10 +139,10 @@ export interface ProcessPort {
   /**
    * Records how to remove a resource, before any part of it is created; refused if the node does
    * not hold its lease. From then on the resource counts as running, until {@link free} is called
-   * or everything is killed.
+   * or all resources are killed.
    */
   hold(held: Held, done: (failure: string | null) => void): void;
-  /** Replaces the record that {@link hold} created for a resource. */
+  /** Replaces the cleanup record that {@link hold} created for a resource. */
   amend(held: Held): void;
   /**
    * Called before a resource creates something other than a process, such as an address. Returns
@@ -151,14 +154,17 @@ export interface ProcessPort {
    * operation with the role `start`.
    */
   made(id: ResourceId): void;
-  /** The note of a recorded resource; null if there is none. */
-  note(id: ResourceId): string | null;
   /**
-   * Performs the steps given to {@link hold}; calls `done` when all have succeeded. Keeps the
+   * Returns the note that a resource's driver stored in its cleanup record; null if there is no
    * record.
    */
+  note(id: ResourceId): string | null;
+  /**
+   * Performs the cleanup steps that were passed to {@link hold}, and calls `done` when all have
+   * succeeded. The cleanup record is kept.
+   */
   undo(id: ResourceId, done: (failure: string | null) => void): void;
-  /** Deletes the record of a resource that has nothing left on this host. */
+  /** Deletes the cleanup record of a resource that has nothing left on this host. */
   free(id: ResourceId): void;
   /**
    * Kills all processes of all resources immediately and removes whatever else the resources
@@ -166,18 +172,21 @@ export interface ProcessPort {
    */
   killAll(done: (failure: string | null) => void): void;
   /**
-   * Lists the resources that run or are recorded here now, whichever process started them. If the
-   * records cannot be read, `done` is not called, and the caller retries.
+   * Lists the resources that are running or have a cleanup record on this host, whichever process
+   * started them. If the records cannot be read, `done` is not called, and the caller retries.
    */
   list(done: (running: readonly ResourceId[]) => void): void;
   /**
-   * The checksum with which a running command was started; null if that is not known, for example
-   * because an older version started it.
+   * Returns the checksum of the resource definition that a running command was started with; null
+   * if that is not known, for example because an older version started it.
    */
   sumOf(id: ResourceId): string | null;
   /** Registers a listener, which is called whenever a resource's main process exits on its own. */
   onExit(listener: (id: ResourceId, how: string) => void): void;
-  /** Tells the keeper, a separate process, when to kill all resources unless told a later time. */
+  /**
+   * Tells the keeper, a separate process, to kill all resources at `until`, unless this deadline is
+   * extended first.
+   */
   guardUntil(until: Instant): void;
 }
 
@@ -187,9 +196,9 @@ export interface ProcessPort {
  */
 export type FailureScope = "once" | "node" | "everywhere";
 
-/** Whether a resource is running, as its monitor found. */
+/** Whether a resource is running, according to its monitor. */
 export type ProcessHealth =
-  /** `why`: a remark that should be reported although the resource is running. */
+  /** `why` is a remark that should be reported even though the resource is running. */
   | { readonly state: "running"; readonly why?: string }
   | { readonly state: "stopped" }
   | { readonly state: "failed"; readonly why: string; readonly scope?: FailureScope };

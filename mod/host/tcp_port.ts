@@ -24,7 +24,7 @@ export interface TcpEvents {
 export interface TcpConnection {
   /** Queues bytes, which are sent in order. */
   write(bytes: Uint8Array): void;
-  /** Bytes that are queued and not yet passed to the kernel; the measure for back-pressure. */
+  /** Number of queued bytes that have not yet been passed to the kernel; used for back-pressure. */
   queued(): number;
   close(): void;
 }

@@ -32,7 +32,7 @@ const PENDING_MAX = 16;
 const ID_BYTES = 16;
 
 interface Pending {
-  /** The session to answer; null while the host is disconnected. */
+  /** The session on which to reply to the joining host; null while the host is disconnected. */
   readonly session: number | null;
   readonly ticket: string;
   readonly hello: Hello;
@@ -47,7 +47,7 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
   #spec: ClusterSpec;
   #now: Instant;
   #next = 1;
-  /** The newest refusal, as it was reported. */
+  /** Text of the last join refusal that was logged, so that it is not logged twice in a row. */
   #denied = "";
 
   constructor(options: JoinOptions) {
@@ -99,8 +99,8 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
   }
 
   /**
-   * The session key of an open ticket, for the handshake of the channel; null if no open ticket has
-   * this ID.
+   * The session key of an open ticket, for the handshake with the joining host; null if no open
+   * ticket has this ID.
    */
   keyOf(ticket: string, now: Instant): Uint8Array | null {
     return this.#tickets.keyOf(ticket, now);
@@ -141,7 +141,8 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
    */
   #end(start: string): JoinEffect[] {
     const effects: JoinEffect[] = [];
-    // A ticket may have expired since its host asked to join, so do not rely on the open tickets.
+    // A ticket may have expired since its host asked to join, so search the pending joins rather
+    // than the list of valid tickets.
     for (const [waiting, { ticket, session, hello }] of this.#pending) {
       if (!ticket.startsWith(start)) continue;
       this.#pending.delete(waiting);
@@ -207,7 +208,7 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
   #onOutcome({ session, ticket, hello }: Pending, outcome: Outcome): JoinEffect[] {
     if (!outcome.ok) {
       // The membership change failed, so the ticket can be used again, unless the outcome is
-      // unknown, or an earlier hello has already made the host a member.
+      // unknown, or an earlier join request has already made the host a member.
       const isOpen = outcome.problem.code !== "config.unknown-outcome";
       if (isOpen && this.#memberLike(hello) === undefined) this.#tickets.release(ticket);
       return this.#refuse(session, hello, outcome.problem);
@@ -246,16 +247,16 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
         `${hello.name} first`;
       return this.#refuse(session, hello, problem("join.refused", why));
     }
-    // The host repeated its hello while its membership change is in progress: the answer goes to
-    // the new session.
+    // If the host resends its join request while its membership change is still in progress, reply
+    // on the new session.
     for (const [tag, pending] of this.#pending) {
       if (pending.ticket !== ticket) continue;
       this.#pending.set(tag, { ...pending, session });
       return [];
     }
     const tag = `join:${this.#next++}`;
-    // Tie the ticket to the host before the membership change is committed, so that two hellos with
-    // one ticket cannot both succeed.
+    // Tie the ticket to the host before the membership change is committed, so that two join
+    // requests with the same ticket cannot both succeed.
     this.#tickets.use(ticket, hello);
     this.#pending.set(tag, { session, ticket, hello });
     const { name, links, peer } = hello;

@@ -18,7 +18,10 @@ import { deriveKey, KEY_BYTES, NONCE_BYTES, open, seal, TAG_BYTES } from "../bas
  * like everything below `priv`.
  */
 export const KEY_FILE = "priv/cluster-key";
-/** Maximum size of a key note in bytes; a longer file is invalid. */
+/**
+ * Maximum size in bytes of the file that records a key renewal's progress; a longer file is
+ * invalid.
+ */
 const NOTE_BYTES_MAX = 1024;
 const SEALED_DIGITS = 2 * (NONCE_BYTES + KEY_BYTES + TAG_BYTES);
 const ID_BYTES = 8;
@@ -36,7 +39,7 @@ export interface KeyNote {
   readonly sealed: string;
 }
 
-/** The file in which a node acknowledges a stage. */
+/** Returns the path of the file in which a node acknowledges each stage of a key renewal. */
 export function ackFile(node: number): string {
   return `${KEY_FILE}.${node}`;
 }
@@ -75,8 +78,8 @@ export function printNote(note: KeyNote): Uint8Array {
 }
 
 /**
- * The note that offers the key `next` to nodes whose current key is `now`. `nonce`: 12 bytes that
- * were never used before.
+ * Returns the key file content that offers the key `next` to nodes whose current key is `now`.
+ * `nonce` must be 12 bytes that have never been used before.
  */
 export function offerOf(next: Uint8Array, now: Uint8Array, nonce: Uint8Array): KeyNote {
   const id = keyId(next);
@@ -84,17 +87,25 @@ export function offerOf(next: Uint8Array, now: Uint8Array, nonce: Uint8Array): K
   return { stage: "offer", id, sealed: toHex(nonce) + toHex(sealed) };
 }
 
-/** The note for a cluster whose only key is the one with this ID. */
+/**
+ * Returns the key file content for a completed renewal, after which the key with this ID is the
+ * cluster's only key.
+ */
 export function doneNote(id: string): KeyNote {
   return { stage: "done", id, sealed: "" };
 }
 
-/** The note for the next stage, to be written once every member has acknowledged this note. */
+/**
+ * Returns the key file content for the next stage of the renewal, to be written once every member
+ * has acknowledged the current stage.
+ */
 export function noteAfter(note: KeyNote): KeyNote {
   return note.stage === "offer" ? { ...note, stage: "use" } : doneNote(note.id);
 }
 
-/** Returns the names of the members that have not acknowledged a note yet. */
+/**
+ * Returns the names of the members that have not acknowledged this stage of the key renewal yet.
+ */
 export function waitingFor(
   note: KeyNote,
   spec: ClusterSpec,
@@ -115,8 +126,9 @@ function openNote({ id, sealed }: KeyNote, under: Uint8Array): Uint8Array | null
 }
 
 /**
- * The keys that a node should have according to this note, if it now has the keys in `ring`; null
- * if none of these fits, because the node missed a key renewal.
+ * Returns the keys that a node should hold at this stage of the renewal, given its current keys in
+ * `ring`. Returns null if the node neither has the new key nor can decrypt it, because it missed an
+ * earlier renewal.
  */
 export function ringFor(note: KeyNote, ring: KeyRing): KeyRing | null {
   const { id, stage } = note;

@@ -27,9 +27,15 @@ export type Machine = Pick<Hello, "name" | "links" | "peer">;
 interface Ticket {
   readonly key: Uint8Array;
   readonly expires: Instant;
-  /** The host that uses this ticket, as text; null if unused. */
+  /**
+   * The name and addresses of the host that is using this ticket, as one string; null if the ticket
+   * is unused.
+   */
   usedBy: string | null;
-  /** True if the ticket no longer opens a session; it is only listed until it expires. */
+  /**
+   * True if the ticket can no longer be used to open a session; it is kept only so that it can be
+   * listed until it expires.
+   */
   isSpent: boolean;
 }
 

@@ -69,7 +69,7 @@ export function findings(here: Description, there: Description, tookMs: number):
     return found;
   }
   if (here.cluster !== null && here.cluster.id !== there.cluster.id) {
-    refuse(`this host is in the cluster "${here.cluster.name}"`, "join.already-member");
+    refuse(`this host is already in the cluster "${here.cluster.name}"`, "join.already-member");
   } else if (here.cluster !== null && !hasMember(there, here)) {
     refuse(
       "the cluster has removed this host; run pentad leave first",
@@ -117,7 +117,7 @@ function taken(here: Description, there: Description): Finding[] {
   const addresses = new Set(ownAddresses(here));
   for (const node of there.nodes) {
     if (node.name === here.node) {
-      refuse(`a member is already called "${node.name}"; give this host another name`);
+      refuse(`the cluster already has a member named "${node.name}"; give this host another name`);
     }
     for (const address of [...node.links, node.peer]) {
       if (addresses.has(address)) refuse(`"${node.name}" already has the address ${address}`);

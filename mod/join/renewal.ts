@@ -41,8 +41,8 @@ export class Renewal {
   #tries = 0;
   #retryAt: Instant = NEVER;
   /**
-   * The key ID in the last key note that matched none of this node's keys. The same note is not
-   * logged again.
+   * The last key ID in the cluster's key file that matched none of this node's keys. It is kept so
+   * that the mismatch is logged only once.
    */
   #strange = "";
 
@@ -120,7 +120,10 @@ export class Renewal {
     return now >= this.#retryAt ? this.#settle(now) : [];
   }
 
-  /** Takes the next step that the key note requires: stores keys, or acknowledges the note. */
+  /**
+   * Takes the next step that the current stage of the renewal requires: stores keys, or
+   * acknowledges the stage.
+   */
   #settle(now: Instant): JoinEffect[] {
     this.#retryAt = NEVER;
     const note = this.#note;
@@ -140,7 +143,7 @@ export class Renewal {
   }
 
   /**
-   * Logs, once per key note, that this node lacks the cluster's key. An administrator must fix
+   * Logs, once per key ID, that this node lacks the cluster's key. An administrator must fix
    * this.
    */
   #complain(note: KeyNote): JoinEffect[] {

@@ -28,7 +28,7 @@ export interface Hello {
   readonly peer: string;
 }
 
-/** The member's answer to a hello. */
+/** A member's reply to a join request (`Hello`). */
 export type Answer =
   | {
     readonly kind: "welcome";
@@ -42,7 +42,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   return encode(HELLO, hello);
 }
 
-/** Decodes a hello from untrusted bytes; null if it is malformed. */
+/** Decodes a join request from untrusted bytes; null if it is malformed. */
 export function decodeHello(input: Uint8Array): Hello | null {
   return decode(HELLO, input);
 }

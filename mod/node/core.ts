@@ -1,7 +1,7 @@
 /**
  * The five cores of a node (heartbeat, config, storage, HA, join) as one state machine. An event
- * goes to its core. The facts and requests that this core produces go to the cores that `wiring.ts`
- * names, and so on until a core produces no more.
+ * goes to its core. The facts (notifications for other cores) and requests that this core produces
+ * go to the cores listed in `wiring.ts`, and so on until no core produces any more.
  *
  * A fact is delivered within the step that produced it. So the cores of a node always agree on what
  * they know, and the order in which they learn it is fixed by `wiring.ts`, not by a scheduler.
@@ -32,8 +32,8 @@ import { type StreamName, STREAMS } from "../streams.ts";
 import { HEARD_BY, SERVED_BY } from "./wiring.ts";
 
 /**
- * All events of a node. `stream` names the core that receives the event; `node` stands for the node
- * as a whole, which receives ticks and the requests of the API.
+ * Every event that a node can receive. `stream` names the core that receives the event; `node`
+ * stands for the node as a whole, which receives ticks and the requests of the API.
  */
 export type NodeEvent =
   | { readonly stream: "heartbeat"; readonly event: HeartbeatEvent }
@@ -50,8 +50,8 @@ export type NodeEvent =
 type Own<Effect> = Exclude<Effect, CommonEffect>;
 
 /**
- * All effects of a node, to be carried out in order. Facts and `say` effects (lines of the event
- * log) are only for observers.
+ * Every effect that a node can produce; the caller carries them out in order. `fact` effects (state
+ * changes that a core announces) and `saying` effects (event log lines) are only informational.
  */
 export type NodeEffect =
   & (
@@ -78,21 +78,21 @@ export interface NodeOptions extends KeyRing {
   readonly home?: string | null;
   /** Results of disk self-tests from earlier runs of this node's daemon. */
   readonly tests?: readonly PastTest[];
-  /** Seed of the cores' pseudorandom numbers; drawn at random at each start. */
+  /** Seed for the cores' pseudorandom number generators; chosen at random at each start. */
   readonly seed: number;
   /** The wall clock, for display only; the caller keeps it correct. */
   readonly wall: Wall;
-  /** ID of the group that owns the files of the mount; default 0. */
+  /** ID of the group that owns the files in the mounted tree; default 0. */
   readonly groupId?: number;
   /**
-   * Limits on the length of the log and on the chunks of a snapshot; by default, `CONFIG_LIMITS`.
+   * Limits on the Raft log length and on snapshot chunks; by default, `CONFIG_LIMITS`.
    */
   readonly configLimits?: ConfigLimits;
 }
 
 /**
- * Maximum number of facts and requests that one event may cause; more means that cores trigger each
- * other in a loop, which is a bug.
+ * Maximum number of messages between cores (facts and requests) that one event may cause. Exceeding
+ * it means that cores are triggering each other in a loop, which is a bug.
  */
 const FOLLOW_MAX = 10_000;
 
@@ -141,8 +141,9 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
   /** Takes the first step, which starts every core. Must be called once, before any other step. */
   start(now: Instant): NodeEffect[] {
     const tick = (stream: StreamName): StreamEvent => ({ stream, event: { kind: "tick" } });
-    // The config core starts first, and the other cores receive all its facts before they start:
-    // otherwise they would count votes using a cluster spec that may be badly out of date.
+    // The config core starts first, and the other cores receive everything that it announces before
+    // they start: otherwise they would count votes using a cluster spec that may be badly out of
+    // date.
     const effects = this.#run([tick("config")], now);
     const others = STREAMS.filter((stream) => stream !== "config");
     return [...effects, ...this.#run(others.map(tick), now)];
@@ -173,7 +174,7 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
     return this.heartbeat.meanwhile(began, now).map((effect): NodeEffect => {
       assert(
         effect.kind === "datagram" || effect.kind === "say",
-        "A heartbeat sent during a long step has no effects but datagrams and reports",
+        "Sending a heartbeat during a long step produces only datagrams and log lines",
       );
       if (effect.kind === "datagram") return { stream: "heartbeat", effect, cause };
       return { stream: "node", effect: { kind: "saying", saying: effect.saying }, cause };
@@ -206,7 +207,10 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
     const queue = [...events];
     const effects: NodeEffect[] = [];
     for (let at = 0; at < queue.length; at++) {
-      assert(at < FOLLOW_MAX, "The cores settle after each event");
+      assert(
+        at < FOLLOW_MAX,
+        "Each event causes only a bounded number of messages between the cores",
+      );
       const { stream, event } = queue[at] as StreamEvent;
       const core = this[stream] as unknown as AnyCore;
       this.#stepping = stream;

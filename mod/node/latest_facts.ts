@@ -1,4 +1,9 @@
-/** The newest fact of each kind, for observers: status, API and tests. @module */
+/**
+ * Stores the latest fact (a state change announced by a core) of each kind, for the status
+ * document, the API and tests.
+ *
+ * @module
+ */
 import type { NodeId, ResourceId } from "../base/id.ts";
 import type {
   Fact,
@@ -12,7 +17,7 @@ import type {
 
 type FactOf<F, N> = Extract<F, { readonly fact: N }>;
 
-/** Keeps the newest fact of each kind, without interpreting it. */
+/** Stores the latest announcement (`Fact`) of each kind from the cores, without interpreting it. */
 export class Board {
   view: View | null = null;
   position: Position | null = null;
@@ -26,7 +31,8 @@ export class Board {
   readonly disks = new Map<number, FactOf<StorageFact, "storage.disk">>();
 
   /**
-   * Keeps a fact in place of the previous one of its kind; ignores kinds that no observer reads.
+   * Stores a core's announcement, replacing the previous one of its kind; ignores kinds that
+   * nothing reads.
    */
   note(fact: Fact): void {
     switch (fact.fact) {

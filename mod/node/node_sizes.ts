@@ -6,7 +6,7 @@ import type { NodeSizeStatus } from "./view.ts";
 /** States in which a resource needs no memory on its node. */
 const IDLE: ReadonlySet<string> = new Set(["stopped", "error"]);
 
-/** Returns the sizes of all members that have reported theirs. */
+/** Returns the capacity of each member that has reported it. */
 export function nodeSizes({ spec, node: { ha } }: StatusSource): Map<NodeId, NodeSizeStatus> {
   const view = ha.view();
   const sizes = view.sizes();

@@ -1,7 +1,7 @@
 /**
- * The resources in the status document: what the manager decided about each, as far as this node
- * can know it. A cluster may have ten thousand resources, so the description of each is built only
- * when the caller iterates to it. Pure.
+ * The resources in the status document: what the manager decided about each, to the best of this
+ * node's knowledge. A cluster may have ten thousand resources, so the description of each is built
+ * only when the caller iterates to it. Pure.
  *
  * @module
  */
@@ -17,17 +17,16 @@ type Shown = HaView["resources"][number];
 /** States of a resource that is assigned to a node but not known to run there. */
 const COMES: ReadonlySet<string> = new Set(["request_start", "relocate", "fence"]);
 const KILLED =
-  "no majority hears from this node, so nothing may run here: this resource was killed if it " +
-  "was running, " +
-  "and will start once there is a quorum";
+  "no majority is receiving this node's heartbeats, so nothing may run here: this resource was " +
+  "killed if it was running, and will start once there is a quorum";
 
 /**
  * A node that has just started keeps its lease without a quorum, but cannot know whether it has
  * been removed in the meantime and its resources started elsewhere.
  */
 const UNSURE =
-  "without a quorum, this node cannot know whether another node is running it; it will " +
-  "start once there is a quorum";
+  "without a quorum, this node cannot know whether another node is running the resource, which " +
+  "will start once there is a quorum";
 
 /** The status of all resources at this moment, in no particular order. */
 export function resourcesOf(
@@ -77,12 +76,18 @@ export function startedByNode(source: StatusSource): ReadonlyMap<NodeId, readonl
   return ids;
 }
 
-/** True if it is known what `node` runs; without a quorum, that is unknown for a silent node. */
+/**
+ * True if this node knows which resources `node` is running. Without a quorum, it cannot know that
+ * for a silent node.
+ */
 function isKnownOn(source: StatusSource, node: NodeId): boolean {
   return source.board.view?.quorate === true || node === source.self || !isSilent(source, node);
 }
 
-/** Returns a function that describes a resource for which the manager has made a decision. */
+/**
+ * Returns a function that builds the status of a resource that the manager has already assigned a
+ * state to.
+ */
 function described(source: StatusSource): (shown: Shown) => ResourceStatus {
   const { spec, node: { ha }, self } = source;
   const { guard } = ha.view();
@@ -99,8 +104,8 @@ function described(source: StatusSource): (shown: Shown) => ResourceStatus {
       ...sizeOf(sizes, rest.id),
     };
     if (!quorate && node === self && lapsed && COMES.has(resource.state)) {
-      // Show `unknown` in place of `fence`: on this node, `fence` would mean that the resource
-      // waits for proof of this very node's death.
+      // Show `unknown` instead of `fence`, which would say that the resource is waiting for proof
+      // that this node itself is dead.
       const state = resource.state === "fence" ? "unknown" : resource.state;
       return { ...resource, state, reason: KILLED };
     }
@@ -108,20 +113,20 @@ function described(source: StatusSource): (shown: Shown) => ResourceStatus {
       return { ...resource, reason: UNSURE };
     }
     if (node === null || isKnownOn(source, node)) return resource;
-    const reason = `${name} is silent, and there is no quorum to decide anything`;
+    const reason = `${name} is silent, and without a quorum, the cluster cannot decide anything`;
     return { ...resource, state: "unknown", reason };
   };
 }
 
-/** The size of a resource; absent if nothing is known about it. */
+/** The memory and cores that a resource needs; absent if unknown. */
 function sizeOf(sizes: Sizes | null, id: ResourceId): Pick<ResourceStatus, "size"> {
   const { memory = 0, cores = 0 } = sizes?.resource(id) ?? {};
   return memory + cores === 0 ? {} : { size: { memory_bytes: memory, cores } };
 }
 
 /**
- * Returns a function that describes a resource that should run, but for which the manager has not
- * made any decision yet.
+ * Returns a function that builds the status of a resource that should run, but that the manager has
+ * not processed yet.
  */
 function undescribed(source: StatusSource): (id: ResourceId) => ResourceStatus {
   const { spec, node: { ha }, self } = source;
@@ -129,7 +134,7 @@ function undescribed(source: StatusSource): (id: ResourceId) => ResourceStatus {
     unguarded && state !== "dead" && node !== self && isSilent(source, node)
   ).map(({ node }) => nameOf(spec, node));
   const reason = first === undefined
-    ? "the manager has not made a decision about it yet"
+    ? "the manager has not processed this resource yet"
     : `${first} fell silent while HA was disarmed, and may still be running this resource: bring ` +
       `${first} back or, if it is off for good, run pentad node confirm-dead ${first}`;
   return (id) => ({ id, state: "unknown", wanted: "started", node: null, reason, detail: "" });
@@ -143,12 +148,12 @@ function afterFailure(
 ): ResourceStatus {
   const wasHere = resource.node === nameOf(spec, self) && resource.state !== "stopped";
   if (wasHere && mayRun) {
-    const reason = "it may still be running here, and nothing monitors it";
+    const reason = "the resource may still be running here, unmonitored";
     return { ...resource, state: "unknown", reason };
   }
   const reason = wasHere
     ? endedBy(code)
-    : "this node has failed and does nothing until it is repaired; run the command on another node";
+    : "this node has failed and is inactive until it is repaired; run the command on another node";
   return { ...resource, state: "unknown", node: null, running_s: null, reason, detail: "" };
 }
 

@@ -46,8 +46,8 @@ import { streamsOf } from "./stream_status.ts";
 export interface StatusHead {
   readonly name: string;
   /**
-   * The cluster of a host whose node has not started yet or has stopped; null if the host is not a
-   * member.
+   * The cluster that this host belongs to, for use when its node has not started yet or has
+   * stopped; null if the host is not a member.
    */
   readonly cluster?: StatusDocument["cluster"];
   /** When the status was read: RFC 3339, UTC. */
@@ -215,20 +215,21 @@ function startingMs(source: StatusSource, { quorate }: View): Millis | null {
   const age = Math.round(source.now() - begun);
   if (age >= START_TIMES * timingOf(spec.profile).deadMs) return null;
   const { guard, armed, mode } = node.ha.view();
-  // A process that cannot be killed prevents a new lease, so waiting does not help.
+  // A leftover process that cannot be killed prevents the node from getting a lease. Waiting will
+  // not help, so do not report the node as still starting.
   if (guard.left !== null) return null;
   const hasLease = guard.suspended || (guard.held && (armed || mode !== "armed"));
   return quorate && board.position?.writable === true && hasLease ? null : Math.max(0, age);
 }
 
-/** Fence devices that this node found unable to fence; the field is absent if there are none. */
+/** Fence devices that failed this node's check; the field is absent if there are none. */
 function fenceFaults(devices: HaView["fenceDevices"]): Pick<HaModeStatus, "fence_devices"> {
   const ill = devices.filter(({ state }) => state === "failed")
     .map(({ name, node, why }) => ({ name, node, why }));
   return ill.length === 0 ? {} : { fence_devices: ill.slice(0, FAULTS_MAX) };
 }
 
-/** Returns the first errors, followed by one entry that states how many more there are. */
+/** Returns the first few errors, followed by one entry that states how many more there are. */
 function someOf(faults: readonly FileFault[]): readonly FileFault[] {
   const last = faults[FAULTS_MAX];
   if (last === undefined) return faults;
@@ -324,7 +325,8 @@ function nodeStatus(
   const vitals: Vitals | null = isSelf ? board.vitals : health?.vitals ?? null;
   const peer = source.node.heartbeat.view().peers.find((each) => each.node === member.id);
   const up = peer?.links.filter((link) => link.up).length ?? 0;
-  // A link works only if both nodes have it, so the member's additional links do not count.
+  // A link needs an address on both nodes, so if the member has more links than this node, the
+  // extra ones do not count.
   const links = Math.min(member.links.length, memberOf(source.spec, self)?.links.length ?? 0);
   const rtts = peer?.links.flatMap((link) => link.rttMs ?? []) ?? [];
   const out = peer?.links.slice(0, links).filter((link) => !link.up) ?? [];
@@ -366,15 +368,18 @@ function nodeStatus(
   };
 }
 
-/** True if no majority hears from the member; the same as `isLost` of the HA core. */
+/**
+ * True if no majority is receiving the member's heartbeats; the same as `isLost` in the HA core.
+ */
 function isLost({ board }: StatusSource, member: NodeId): boolean {
   const state = board.members.get(member)?.state;
   return state === "down" || state === "unheard";
 }
 
 /**
- * The value of `NodeStatus.proofs`. `armed`: the member's newest heartbeat says that a watchdog
- * guards it. If the member is silent, the value that the manager recorded is used instead.
+ * Returns the ways in which the member's death could be proven, for `NodeStatus.proofs`. `armed` is
+ * true if the member's latest heartbeat says that a watchdog guards it. If the member is silent,
+ * the value that the manager recorded is used instead.
  */
 function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonly ProofAhead[] {
   const { spec, board, node, self } = source;
@@ -384,8 +389,8 @@ function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonl
   if (board.view?.quorate !== true || entry?.state === "dead") return [];
   if (isSilent && entry === undefined) return [];
   const { disks } = node.storage.view();
-  // Storage proves a death only if every disk with data can reject the dead node. A remote witness
-  // holds no data.
+  // Shared storage can prove a node's death only if every disk that holds data can lock the node
+  // out. A remote witness holds no data.
   const data = disks.filter(({ kind }) => kind !== "witness");
   // The manager does not fence a node from the disks while some member still hears from it.
   const isHeard = board.members.get(member)?.state === "unheard";
@@ -396,7 +401,8 @@ function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonl
     disks: disks.some(({ state }) => state === "ready"),
     fences: !isHeard && data.length > 0 &&
       data.every(({ state, reservation }) => state === "ready" && reservation !== null),
-    // A node in maintenance is not switched off: an administrator may be working on it.
+    // Fence agents do not power off a node in maintenance, because an administrator may be working
+    // on it.
     fenceAgentMs: entry?.maintenance === true
       ? null
       : fenceProofMs(fenceDevices, nameOf(spec, member)),

@@ -5,7 +5,10 @@ import type { Instant } from "../base/time.ts";
 import type { Board } from "./latest_facts.ts";
 import type { NodeCore } from "./core.ts";
 
-/** A running node as the status document sees it; implemented by the runtime. */
+/**
+ * The parts of a running node that are needed to build the status document; implemented by the
+ * runtime.
+ */
 export interface StatusSource {
   readonly self: NodeId;
   readonly boot: BootId;

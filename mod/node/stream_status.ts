@@ -72,7 +72,7 @@ function haOf(source: StatusSource): StreamStatus {
     name: "ha",
     state: !guard.held && !guard.suspended ? "failed" : isWhole ? "ok" : "degraded",
     now: out.length > 0
-      ? `nothing starts until ${names} is confirmed dead`
+      ? `nothing will start until ${names} is confirmed dead`
       : `${disarmed}${running}/${resources.length} started, ${held}`,
   };
 }

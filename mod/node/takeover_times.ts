@@ -1,5 +1,6 @@
 /**
- * How long a takeover takes, for each proof of a node's death that this cluster can obtain. Pure.
+ * How long a takeover takes with each of the ways in which this cluster can prove a node's death.
+ * Pure.
  *
  * @module
  */
@@ -13,8 +14,8 @@ export interface TakeoverTime extends ProofTime {
 }
 
 /**
- * The proofs of death that a cluster can obtain, fastest first; none on a host that is not a
- * member.
+ * Returns the ways in which the cluster can prove a node's death, fastest first; empty on a host
+ * that is not a member.
  */
 export function takeoverTimes(
   { cluster, nodes }: Pick<Overview, "cluster" | "nodes">,

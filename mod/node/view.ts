@@ -8,12 +8,12 @@ import type { ProofAhead } from "../base/cluster/death_outlook.ts";
 import type { ProblemCode } from "../base/problem/problem.ts";
 import type { StreamName } from "../streams.ts";
 
-/** The answer to `GET /v1/status` and the output of `pentad status --json`. */
+/** The response to `GET /v1/status` and the output of `pentad status --json`. */
 export interface StatusDocument {
   readonly schema: "pentad.status/1";
   /** Null on a host that is not a member of a cluster. */
   readonly cluster: { readonly name: string; readonly id: string; readonly profile: string } | null;
-  /** The node that answers. */
+  /** The node that produced this document. */
   readonly node: { readonly name: string; readonly id: number; readonly boot: string } | null;
   /** When the status was read: RFC 3339, UTC. */
   readonly at: string;
@@ -46,21 +46,21 @@ export interface StatusDocument {
   readonly nodes: readonly NodeStatus[];
   readonly streams: readonly StreamStatus[];
   readonly resources: readonly ResourceStatus[];
-  /** Groups of resources, sorted by name; absent if there are none. */
+  /** Resource groups, sorted by name; absent if there are none. */
   readonly groups?: readonly GroupMembers[] | undefined;
   readonly config: {
     readonly version: number;
     readonly term: number;
     readonly index: number;
     readonly crc32: string;
-    /** Hash of the content of the replicated tree and of its locks. */
+    /** Hash of the replicated tree's contents and locks. */
     readonly content: string;
     readonly writable: boolean;
     /** Free space on the file system of the state directory; null if unknown. */
     readonly free_bytes: number | null;
     readonly verified: VerifiedStatus | null;
   };
-  /** Scheduled backups of this node; null on a host that is not a member. */
+  /** State of this node's scheduled backups; null on a host that is not a member. */
   readonly backup: BackupStatus | null;
   readonly mount: MountStatus;
   /**
@@ -69,7 +69,7 @@ export interface StatusDocument {
   readonly stall?: StallStatus | undefined;
   /** The last time that this node's daemon stopped unexpectedly. */
   readonly death?: DeathStatus | undefined;
-  /** The newest incident since this node's daemon started; absent if there was none. */
+  /** The most recent incident since this node's daemon started; absent if there was none. */
   readonly incident?: IncidentStatus | undefined;
   /**
    * Network paths to other members that drop the largest packets that this host sends; absent if
@@ -77,7 +77,8 @@ export interface StatusDocument {
    */
   readonly narrow_paths?: readonly NarrowPathStatus[] | undefined;
   /**
-   * Links on which this node misses many heartbeats from other members; absent if there are none.
+   * Links on which many heartbeats from other members to this node are lost; absent if there are
+   * none.
    */
   readonly lossy_paths?: readonly LossyPathStatus[] | undefined;
   /** Other members with little space left for their state directory; absent if there are none. */
@@ -88,7 +89,10 @@ export interface StatusDocument {
   readonly scheduled_copies?: readonly ScheduledStatus[] | undefined;
   /** Databases that one node writes to while others follow; absent if there are none. */
   readonly databases?: readonly DatabaseStatus[] | undefined;
-  /** Virtual machines whose copy did not start in its newest test; absent if there are none. */
+  /**
+   * Virtual machines whose copy on another node failed its latest boot test; absent if there are
+   * none.
+   */
   readonly failed_boot_tests?: readonly BootTestStatus[] | undefined;
   readonly ha: HaModeStatus;
   /**
@@ -111,7 +115,7 @@ export interface DiskStatus {
   /** The device that applications use: /dev/drbdN. */
   readonly device: string;
   readonly nodes: readonly string[];
-  /** The nodes whose copies contain all data, and since when (RFC 3339, UTC). */
+  /** The nodes whose copies contain all the data, and since when (RFC 3339, UTC). */
   readonly current: readonly string[];
   readonly since: string;
   /** Size of the device; null on a node without a copy. */
@@ -122,7 +126,7 @@ export interface DiskStatus {
    */
   readonly waits: boolean;
   /**
-   * Progress of a whole-disk DRBD operation on this node; null if nothing is under way, or this
+   * Progress of a DRBD resync or verification on this node; null if nothing is under way, or this
    * node has no copy.
    */
   readonly work: {
@@ -180,21 +184,21 @@ export interface InterfaceStatus {
 }
 
 /**
- * The state of HA in the whole cluster. While it is `disarmed`, nothing is started, moved, fenced
+ * The cluster-wide state of HA. While it is `disarmed`, nothing is started, moved, fenced
  * or restarted.
  */
 export interface HaModeStatus {
   readonly mode: "armed" | "disarmed" | "arming";
   /**
-   * Nodes that have not reported a held lease since HA was disarmed: only an administrator can
-   * confirm their death.
+   * Nodes that have not reported holding their lease since HA was disarmed: only an administrator
+   * can confirm their death.
    */
   readonly unguarded: readonly string[];
   /** Members that are proven dead; their resources continue on other nodes. */
   readonly dead: readonly string[];
   /**
-   * Nodes that were removed by force and are not confirmed dead, by the names that `confirm-dead`
-   * accepts. Until they are confirmed, no resource starts.
+   * Nodes that were removed by force and have not been confirmed dead, listed under the names that
+   * `confirm-dead` accepts. No resource starts until all of them are confirmed dead.
    */
   readonly out: readonly string[];
   /** Errors in the HA files that administrators edit; the last valid settings stay in force. */
@@ -206,24 +210,24 @@ export interface HaModeStatus {
   readonly remarks?: readonly FileFault[] | undefined;
   /** Ignored files, each with the path that was probably intended; absent if there are none. */
   readonly misnamed?: readonly MisnamedStatus[] | undefined;
-  /** Fence devices that this node found unable to fence; absent if there are none. */
+  /** Fence devices that failed this node's check; absent if there are none. */
   readonly fence_devices?: readonly FenceFault[] | undefined;
 }
 
-/** A fence device that this node found unable to fence. */
+/** A fence device that failed this node's check and so could not power off its node. */
 export interface FenceFault {
   readonly name: string;
   readonly node: string;
   readonly why: string;
 }
 
-/** A file of the replicated tree that is ignored because of its name. */
+/** A file in the replicated tree that is ignored because of its name. */
 export interface MisnamedStatus {
   readonly file: string;
   readonly meant: string;
 }
 
-/** An invalid line in a file of the replicated tree. */
+/** An invalid line in a file in the replicated tree. */
 export interface FileFault {
   readonly file: string;
   readonly line: number;
@@ -279,7 +283,7 @@ export interface DeathStatus {
 
 /** An incident in a few words; `pentad explain` shows the details. */
 export interface IncidentStatus {
-  /** Times of its first and its last event: RFC 3339, UTC. */
+  /** Times of the incident's first and last events: RFC 3339, UTC. */
   readonly from: string;
   readonly to: string;
   readonly because: string;
@@ -287,7 +291,7 @@ export interface IncidentStatus {
   readonly moved: string;
 }
 
-/** The mount of the replicated tree on this host. */
+/** The state of the replicated tree's mount on this host. */
 export interface MountStatus {
   /** The mount point; null if the mount is `off` in the settings. */
   readonly path: string | null;
@@ -308,13 +312,13 @@ export interface BackupStatus {
   readonly next: string | null;
 }
 
-/** A member as the answering node sees it. */
+/** A member as the responding node sees it. */
 export interface NodeStatus {
   readonly name: string;
   readonly id: number;
   readonly self: boolean;
   /**
-   * Boot ID of the member's current incarnation; null if the answering node has never heard from
+   * Boot ID of the member's current incarnation; null if the responding node has never heard from
    * the member.
    */
   readonly boot: string | null;
@@ -326,7 +330,7 @@ export interface NodeStatus {
    */
   readonly failed?: string | undefined;
   /**
-   * `self` for the answering node. Otherwise, for example, `1/2`: one of the two links that both
+   * `self` for the responding node. Otherwise, for example, `1/2`: one of the two links that both
    * nodes have is working.
    */
   readonly links: string;
@@ -336,52 +340,55 @@ export interface NodeStatus {
    */
   readonly links_out: readonly string[];
   /**
-   * True if the answering node receives heartbeats from the member, but not vice versa;
+   * True if the responding node receives heartbeats from the member, but not vice versa;
    * otherwise absent.
    */
   readonly one_way?: true | undefined;
   /**
-   * How often the answering node lost contact with the member in the last ten minutes; absent if
+   * How often the responding node lost contact with the member in the last ten minutes; absent if
    * never.
    */
   readonly losses?: number | undefined;
   /**
-   * Seconds by which the member's clock is ahead of the answering node's clock; null if unknown.
+   * Seconds by which the member's clock is ahead of the responding node's clock; null if unknown.
    */
   readonly clock_s: number | null;
   /**
-   * For a silent node: how long until waiting alone proves the node's death, so that its resources
-   * start elsewhere. Null if waiting never proves it, if the node is not silent, or if its death is
-   * already proven.
+   * For a silent node: the time until its silence alone proves its death, so that its resources can
+   * start elsewhere. Null if silence can never prove it, if the node is not silent, or if its death
+   * is already proven.
    */
   readonly dead_in_ms: number | null;
   /**
    * What can prove the member's death without an administrator, and how soon, fastest first; for a
    * member that is not silent, as if it died now. Empty if nothing can, or if the death is already
-   * proven. Missing from daemons of older versions.
+   * proven. Older daemons omit this field.
    */
   readonly proofs?: readonly ProofAhead[] | undefined;
   /** Names of the members that this member reports being in contact with, including itself. */
   readonly touches: readonly string[];
   readonly rtt_ms: number | null;
-  /** Time since the member's last sign of life; null for the answering node. */
+  /** Time since the member's last sign of life; null for the responding node. */
   readonly silent_ms: number | null;
   readonly disk_pulse_s: number | null;
   readonly armed: boolean | null;
   readonly load: number | null;
   readonly memory: number | null;
   readonly io_delay: number | null;
-  /** Missing if the member has not reported its size; older versions never do. */
+  /**
+   * The member's capacity for resources; absent if the member has not reported it, which older
+   * versions never do.
+   */
   readonly size?: NodeSizeStatus | undefined;
-  /** Missing if the member has mains power, or no power supply that reports to pentad. */
+  /** Absent if the member is on mains power, or has no UPS that reports to pentad. */
   readonly battery?: "battery" | "low" | undefined;
   readonly resources: readonly string[];
 }
 
-/** A copy of a virtual machine that did not start. */
+/** A virtual machine whose copy on another node failed its boot test. */
 export interface BootTestStatus {
   readonly id: string;
-  /** The node with the copy. */
+  /** The node that holds the copy of the virtual machine. */
   readonly node: string;
   readonly at: string;
   readonly said: string;
@@ -400,7 +407,7 @@ export interface NodeSizeStatus {
   readonly free_bytes: number;
 }
 
-/** The state of one core of the answering node; users see the cores as `streams`. */
+/** The state of one of the responding node's cores, which users know as streams. */
 export interface StreamStatus {
   readonly name: StreamName;
   readonly state: "ok" | "degraded" | "failed" | "idle";
@@ -414,20 +421,21 @@ export interface ResourceStatus {
   readonly wanted: string;
   readonly node: string | null;
   /**
-   * The node that the resource moves back to once that node accepts it again; absent or null if the
-   * resource stays where it is.
+   * The node that the resource will move back to once that node can run it again; absent or null if
+   * the resource stays where it is.
    */
   readonly home?: string | null | undefined;
   readonly reason: string;
   /**
-   * How long the resource has been running without interruption, as seen by the answering node;
+   * How long the resource has been running without interruption, as seen by the responding node;
    * null if it is not running.
    */
   readonly running_s?: number | null | undefined;
   /** The error that the resource's node reported at the last failure; empty if there was none. */
   readonly detail: string;
   /**
-   * The resource's requirements; missing if both are unknown. If only one is unknown, it is zero.
+   * The memory and cores that the resource needs; absent if both are unknown. If only one is
+   * unknown, it is zero.
    */
   readonly size?: { readonly memory_bytes: number; readonly cores: number } | undefined;
   /**
@@ -445,7 +453,10 @@ export interface GroupMembers {
   readonly members: readonly string[];
 }
 
-/** The first words of `reason` for each resource that stopped because the answering node failed. */
+/**
+ * The prefix of `ResourceStatus.reason` for a resource that stopped because the responding node
+ * failed.
+ */
 export const ENDED_HERE = "ended on this node";
 
 /** Why a node was stopped. */
@@ -475,9 +486,9 @@ export interface EventLine {
 export interface PastEvent extends Pick<EventLine, "at" | "stream" | "text" | "code"> {
   /** Sequence number in this node's event log. */
   readonly seq: number;
-  /** The member that reported this about itself; null if this node did. */
+  /** The other member that reported this event about itself; null for this node's own events. */
   readonly node: string | null;
-  /** The values in the reason's sentence, by name. */
+  /** The values for the placeholders in the event's reason message, keyed by name. */
   readonly args: Readonly<Record<string, string | number>>;
 }
 

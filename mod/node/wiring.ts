@@ -1,14 +1,15 @@
 /**
- * The only tables that connect the five cores: which cores receive each fact, and which cores serve
- * each request. The cores take their turns in the order in which they are listed.
+ * The only tables that connect the five cores: which cores receive each fact (a state change that a
+ * core announces), and which cores serve each request. The cores take their turns in the order in
+ * which they are listed.
  *
  * @module
  */
 import type { Fact, Request, StreamName } from "../streams.ts";
 
 /**
- * The cores that receive a fact. A fact without receivers is only for observers, such as the status
- * document.
+ * The cores that receive each kind of fact (a state change that a core announces). A fact without
+ * receivers is only for observers, such as the status document.
  */
 export const HEARD_BY: Readonly<Record<Fact["fact"], readonly StreamName[]>> = {
   "heartbeat.view": ["config", "ha", "storage"],
@@ -55,7 +56,7 @@ export const HEARD_BY: Readonly<Record<Fact["fact"], readonly StreamName[]>> = {
   "join.keys": ["heartbeat"],
 };
 
-/** The cores that serve a request. */
+/** The cores that handle each kind of request. */
 export const SERVED_BY: Readonly<Record<Request["request"], readonly StreamName[]>> = {
   "config.propose": ["config"],
   "config.propose-all": ["config"],
@@ -68,7 +69,7 @@ export const SERVED_BY: Readonly<Record<Request["request"], readonly StreamName[
   "storage.fence": ["storage"],
   "storage.distress": ["storage"],
   // Once the HA core reports that nothing runs here, the storage core writes the shutdown marker,
-  // and the config core hands over leadership and no longer campaigns.
+  // and the config core hands over leadership and stops standing for election.
   "ha.shutdown": ["storage", "config", "ha"],
   "ha.confirm-dead": ["ha"],
   "join.invite": ["join"],

@@ -1,5 +1,5 @@
 /**
- * Records everything that the decisions of a node depend on. The cores do no I/O and read no clock:
+ * Records all the inputs that a node's decisions depend on. The cores do no I/O and read no clock:
  * the same inputs always give the same decisions, so a recording can be replayed.
  *
  * @module
@@ -16,7 +16,10 @@ export const FORMAT = "pentad.recording/1";
 /** The first line of a recording. */
 export interface Beginning {
   readonly format: typeof FORMAT;
-  /** The version of pentad. Another version may decide differently. */
+  /**
+   * The pentad version that made the recording. Other versions may make different decisions from
+   * the same inputs.
+   */
   readonly version: string;
   readonly options: Omit<NodeOptions, "wall">;
   readonly now: Instant;
@@ -30,7 +33,10 @@ export interface Entry {
   readonly ahead: number;
   /** Null for the first step, which starts the node. */
   readonly event: NodeEvent | null;
-  /** Heartbeats that were due during the step: the number of the pause, and the time. */
+  /**
+   * Heartbeats that were sent in the middle of a long step, each as the number of the `pause()`
+   * call that sent it and the time of that call.
+   */
   readonly beats: readonly (readonly [pause: number, now: Instant])[];
   readonly crc: number;
 }
@@ -40,7 +46,7 @@ export interface Settled {
   readonly settled: readonly [began: Instant, now: Instant];
 }
 
-/** Returns the checksum of effects. */
+/** Returns the checksum of a list of effects. */
 export function crcOf(effects: readonly NodeEffect[]): number {
   return crc32(encodeText(printData(effects)));
 }

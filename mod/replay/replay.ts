@@ -1,5 +1,5 @@
 /**
- * Replays a recording through a node, and checks that the node makes the same decisions.
+ * Feeds a recording to a node, and checks that the node makes the same decisions.
  *
  * @module
  */
@@ -30,11 +30,11 @@ class FormerWall extends Wall {
 
 /** One step of a replay. */
 export interface Replayed {
-  /** Number of the step, from 1. */
+  /** Step number, starting at 1. */
   readonly step: number;
   readonly now: Instant;
   readonly effects: readonly NodeEffect[];
-  /** False if the node decides differently now than it did in the recording. */
+  /** False if the step's effects differ from those in the recording. */
   readonly same: boolean;
 }
 
@@ -58,7 +58,7 @@ export class Replay {
     this.#core = new NodeCore({ ...options, wall: this.#wall }, now);
   }
 
-  /** Processes the next line; null if it contains no step. */
+  /** Processes the next line of the recording; returns null if the line is not a step. */
   next(line: string): Replayed | null {
     const entry = parseData(line) as Entry | Settled;
     if ("settled" in entry) {

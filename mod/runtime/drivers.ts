@@ -62,7 +62,7 @@ export function makeDrivers(parts: DriverParts): Drivers {
   const { self, boot, clusterKey, otherKey = null, spec, bind } = options;
   const { clock, random, udp, tcp } = ports;
   const onMissing = (why: string) => {
-    const text = `${why}; pentad keeps trying`;
+    const text = `${why}; pentad will keep trying`;
     options.onSaying?.({ stream: "heartbeat", text, routine: false, because: null });
   };
   const made: { close(): void }[] = [];
@@ -106,7 +106,8 @@ export function makeDrivers(parts: DriverParts): Drivers {
       }),
     );
     const feedHa = (event: HaEvent) => feed({ stream: "ha", event });
-    // Both ends of a live migration derive its key from the cluster key that is in use by then.
+    // Keep track of key renewals: both ends of a live migration derive its encryption key from the
+    // current cluster key.
     let current = clusterKey;
     const migrationKey = (name: string) => deriveKey(current, `pentad migration ${name}`);
     const setKeys = (keys: KeyRing) => {
@@ -125,8 +126,8 @@ export function makeDrivers(parts: DriverParts): Drivers {
 
 /**
  * Ends all communication with other nodes and with the disks. Resources keep running for as long as
- * this node holds its lease. `speaks`: the node still sends frames to the other members, until the
- * peer driver is closed.
+ * this node holds its lease. If `speaks` is true, the peer channel stays open so that the node can
+ * still send frames to the other members; the caller closes it later.
  */
 export function closeDrivers({ udp, peer, persist, disk }: Drivers, speaks: boolean): void {
   for (const driver of [udp, persist, disk]) driver.close();

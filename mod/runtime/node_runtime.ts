@@ -59,7 +59,7 @@ export class NodeRuntime {
   readonly board = new Board();
   /** When this run of the node's daemon began. */
   readonly begun: Instant;
-  /** When the cores last ran; null before the first time. */
+  /** When the cores last ran; null if they have not run yet. */
   turned: Instant | null = null;
   readonly #ports: Ports;
   readonly #options: RuntimeOptions;
@@ -222,8 +222,8 @@ export class NodeRuntime {
   }
 
   /**
-   * Repeats the shutdown request while the node drains, which cuts short every wait that can be
-   * skipped.
+   * Sends the shutdown request again while the node is stopping its resources, which skips all
+   * optional waiting.
    */
   hurry(): void {
     if (this.#draining !== null) this.request({ request: "ha.shutdown", tag: "hurry" });
@@ -367,7 +367,8 @@ export class NodeRuntime {
   }
 
   /**
-   * Runs one step. If the step is slow, a heartbeat that falls due goes out in one of its pauses.
+   * Processes one event. Long computations pause periodically, so that a heartbeat that falls due
+   * in the meantime is still sent.
    */
   #step(event: NodeEvent, began: Instant): NodeEffect[] {
     const core = this.node;
@@ -385,7 +386,7 @@ export class NodeRuntime {
 
   #perform(each: NodeEffect): void {
     const drivers = this.#drivers;
-    assert(drivers !== null, "Effects come from a running node");
+    assert(drivers !== null, "Only a running node produces effects");
     this.tap?.sent(each);
     switch (each.stream) {
       case "heartbeat":
@@ -482,7 +483,8 @@ export class NodeRuntime {
     if (LASTING.includes(code)) this.#onlyReads = true;
     else this.stop();
     this.#abandon();
-    // A step that the failure interrupted no longer sets the timer, so set it here.
+    // The timer is normally set after an event has been processed. The failure may have interrupted
+    // that, so set it here.
     if (this.#onlyReads && this.#core !== null) this.#timer.set(this.now());
     const drivers = this.#drivers;
     this.mayRun = drivers !== null;
@@ -509,7 +511,7 @@ export class NodeRuntime {
   }
 }
 
-/** Describes an event in reports of long steps. */
+/** Describes an event, for reports about events that took a long time to process. */
 function nameOf({ stream, event }: NodeEvent): string {
   if (event.kind === "tick") {
     return stream === "node" ? "a periodic check" : `a periodic check of ${stream}`;
@@ -519,5 +521,5 @@ function nameOf({ stream, event }: NodeEvent): string {
 }
 
 function nothing(): void {
-  // Nothing waits for the unmount to finish.
+  // Intentionally empty: this is the callback for an unmount that no caller waits for.
 }

@@ -1,4 +1,4 @@
-/** Options of a node's runtime. @module */
+/** Options for a node's runtime. @module */
 import type { ClusterSpec } from "../base/cluster/cluster.ts";
 import type { PastTest } from "../base/cluster/disk_test.ts";
 import type { BootId, NodeId } from "../base/id.ts";
@@ -58,7 +58,7 @@ export interface RuntimeOptions extends KeyRing {
   /** Called when another member becomes reachable again. */
   readonly onConnected?: (node: NodeId) => void;
   readonly onSaying?: (saying: Saying) => void;
-  /** Reports how long a step of the cores took, its effects included. */
+  /** Reports how long the cores took to process an event, including carrying out its effects. */
   readonly onStep?: (what: string, ms: Millis) => void;
   /** Called when the node has started. */
   readonly onReady?: () => void;

@@ -53,7 +53,7 @@ export function runResources(
 }
 
 type ConfigTree = NodeRuntime["node"]["config"];
-/** Builds a change for the current configuration tree. */
+/** Builds a change based on the current configuration tree. */
 type Make = (config: ConfigTree) => Pick<Transaction, "expect" | "operations">;
 
 /** Changes the cluster's files as an administrator would. */
@@ -162,9 +162,13 @@ class Changes {
   readonly #signer: Signer;
   readonly #waiting: Make[] = [];
   readonly #again = new Happening(() => this.#ask());
-  /** The request for the first change; null if there is none, or if it must be rebuilt. */
+  /**
+   * The transaction for the oldest queued change; null if there is none, or if it must be rebuilt.
+   */
   #transaction: Transaction | null = null;
-  /** Number of attempts at the first change; each attempt goes to a different node. */
+  /**
+   * Number of attempts to apply the oldest queued change; each attempt goes to a different node.
+   */
   #tries = 0;
 
   constructor(cluster: SimCluster, signer: Signer) {
@@ -201,7 +205,8 @@ class Changes {
     this.#transaction = null;
     this.#tries = 0;
     if (code === null || !OUTDATED.includes(code)) this.#waiting.shift();
-    // Ask in a later event, never while the node that answers is still running a step.
+    // Send the next request from a later simulation event, because the node that just answered must
+    // not be re-entered.
     this.#cluster.world.move(this.#again, this.#cluster.world.now);
   }
 }

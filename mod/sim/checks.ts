@@ -78,7 +78,7 @@ export class Checks {
     return Math.max(...got);
   }
 
-  /** Checks each fact that a node reports. */
+  /** Checks each fact (notification) that a node emits. */
   onFact(node: SimNode, fact: Fact): void {
     if (fact.fact === "config.position") this.#onPosition(node, fact.position);
     else if (fact.fact === "ha.takeover") this.#onTakeover(node, fact);
@@ -116,8 +116,9 @@ export class Checks {
   }
 
   /**
-   * Share of the voters that received a packet that the node sent at `provenAt` or later. If there
-   * is a shared disk or another witness, returns 1, because the proof may have come from there.
+   * Returns the fraction of voters that received a packet that the node sent at `provenAt` or
+   * later. If there is a shared disk or another witness, returns 1, because the proof may have come
+   * from there.
    */
   #shareThatGot(node: SimNode, provenAt: Instant): number {
     const spec = node.runtime?.spec ?? this.#cluster.spec;
@@ -228,8 +229,8 @@ export class Checks {
     const until = keeper?.lease ?? null;
     if (!powered || until === null || clock === undefined || until <= clock.now()) return;
     if (proof === "clean-stop" || proof === "confirmed" || proof === "storage") return;
-    // The former owner may have come back with a new lease. By then it knows which resources it
-    // owns, so the takeover is a violation only if the resource is still running there.
+    // The former owner may have come back with a new lease. In that case it knows which resources
+    // it still owns, so the takeover is a violation only if the resource is still running there.
     const runs = this.#cluster.site.plant.running().get(id);
     if (runs?.has(dead?.host.index ?? -1)) {
       this.fail("no start before proof of death", `${node.name} took ${id} from ${dead?.name}`);

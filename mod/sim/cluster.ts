@@ -24,7 +24,7 @@ import { World } from "./world.ts";
 
 /** Path of the first shared disk on every host. */
 export const SHARED_DISK = "/dev/shared";
-/** Time between two polls of a witness that is not a disk, while no tie needs to be broken. */
+/** Polling interval for a non-disk witness while no tie needs to be broken. */
 const IDLE_MS = 3000;
 /** Mount point of the configuration tree. */
 export const TARGET = "/etc/pve";
@@ -76,7 +76,7 @@ export interface ClusterEvents {
 
 /** One host and the node on it. */
 export class SimNode {
-  /** The node's ID; for a spare host, the ID that it was given last. */
+  /** The node's ID; for a spare host, the ID that it was given most recently. */
   id: NodeId;
   /** The cluster spec with which the node starts; null while it is not a member. */
   spec: ClusterSpec | null = null;
@@ -198,8 +198,8 @@ export class SimCluster {
   }
 
   /**
-   * The cluster keys that a member would give to a joining node now. Null, which stands for the
-   * initial key, if no member is running.
+   * The cluster keys that a member would give to a joining node now. If no member is running,
+   * returns null, which stands for the initial key.
    */
   #keysNow(): KeyRing | null {
     const runtime = this.nodes.find((each) => each.runtime !== null)?.runtime;
@@ -307,7 +307,10 @@ export class SimCluster {
       options: { target: TARGET, source: "pentad" },
       onLost: nothing,
     };
-    runtime.mount(ask, (failure) => assert(failure === null, "A dead mount is taken over"));
+    runtime.mount(
+      ask,
+      (failure) => assert(failure === null, "A new daemon can take over a dead mount"),
+    );
   }
 
   #onEnd(node: SimNode, how: string): void {

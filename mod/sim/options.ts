@@ -12,8 +12,8 @@ import type { Prng } from "../base/prng.ts";
 export type Range = readonly [low: number, high: number];
 
 /**
- * The parameters of a simulated world. With them and the seed, which callers print, a run can be
- * reproduced.
+ * The parameters of a simulated world. Together with the seed, which callers print, they are enough
+ * to reproduce a run.
  */
 export interface WorldOptions {
   /**
@@ -21,7 +21,7 @@ export interface WorldOptions {
    * this value.
    */
   readonly clockRate: number;
-  /** The time that a host's monotonic clock shows when the host has booted. */
+  /** The time that a host's monotonic clock shows right after the host boots. */
   readonly clockStartMs: Range;
   readonly wallSkewSeconds: Range;
   readonly timerLateMs: Range;
@@ -55,7 +55,7 @@ export interface WorldOptions {
   readonly diskCrashExecuted: number;
   /** Probability that a write that is carried out during a power cut is torn. */
   readonly diskCrashTorn: number;
-  /** How long commands of a host that was preempted without ABORT may still take effect. */
+  /** How long commands from a host that was preempted without ABORT may still take effect. */
   readonly diskLingerMs: Range;
   /**
    * Probability that a disk call that hung is carried out late when the path recovers; otherwise it
@@ -63,8 +63,8 @@ export interface WorldOptions {
    */
   readonly diskHungExecuted: number;
   /**
-   * True if each open handle to a disk is a nexus of its own; otherwise a host has one nexus per
-   * disk, as in SCSI.
+   * True if a disk treats each open handle as a separate initiator (nexus); otherwise all of a
+   * host's handles to a disk share one nexus, as in SCSI.
    */
   readonly diskOwnNexuses: boolean;
   /**
@@ -87,8 +87,8 @@ export interface WorldOptions {
   readonly databaseCrashDurable: number;
 
   /**
-   * A node keeps at least this number of bytes of applied log entries, or as many bytes as a
-   * snapshot has, if that is less.
+   * Minimum size of the applied log entries that a node keeps, in bytes. If a snapshot is smaller
+   * than this, its size is the minimum instead.
    */
   readonly logTailBytes: number;
   /** Minimum number of applied log entries that a node keeps. */
@@ -115,9 +115,9 @@ export interface WorldOptions {
   readonly processKillMs: Range;
   readonly processMonitorMs: Range;
   readonly processListMs: Range;
-  /** Delay until the daemon learns that a process of an earlier daemon has exited. */
+  /** Delay until the daemon learns that a process started by an earlier daemon has exited. */
   readonly processAdoptedMs: Range;
-  /** How late the keeper acts on the end of the lease. */
+  /** Delay between the lease expiring and the keeper reacting. */
   readonly keeperLateMs: Range;
 
   readonly watchdogPresent: boolean;

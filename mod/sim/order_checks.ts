@@ -40,7 +40,8 @@ export class OrderChecks {
     this.#checks = checks;
     cluster.site.plant.onChange((id, host, runs, how) => {
       if (runs) {
-        // A virtual machine that migrates live does not start, so it may arrive before the others.
+        // A live migration does not count as a start, so the virtual machine may arrive before the
+        // resources that it depends on.
         if (this.#ended.get(id)?.how === PAUSED_HOW) return;
         this.#onStart(id, host);
         return this.#onStartBefore(id, host);
@@ -117,8 +118,8 @@ export class OrderChecks {
     if (this.#cluster.world.now - toldFrom < NEWS_MS) return true;
     if (host < 0) return false;
     const node = this.#cluster.node(host);
-    // A start that began while nothing was known about this host may complete after the host is
-    // back.
+    // A dependent resource may have begun to start while this host was unreachable, and may finish
+    // starting shortly after the host has regained its lease.
     const since = this.#leases.get(node)?.since ?? -Infinity;
     return node.runtime?.node.ha.view().guard.held !== true ||
       this.#cluster.world.now - since < START_MS;

@@ -19,7 +19,10 @@ const KILL_LIMIT_MS: Millis = 10_000;
 /** The port on which the first virtual machine waits for an incoming live migration. */
 const FIRST_PORT = 40_000;
 
-/** `how`: how a process exited; null if it is running, or if its host lost power. */
+/**
+ * Called when a resource starts or stops on a host. `how` is the exit reason; it is null if the
+ * process is running, or if its host lost power.
+ */
 type OnChange = (id: ResourceId, host: number, runs: boolean, how: string | null) => void;
 
 type Command = Pick<ProcessSpec, "id" | "command" | "sum">;
@@ -40,7 +43,7 @@ export class SimPlant {
   readonly #listeners: OnChange[] = [];
   /** How many times each resource was started or resumed, on any host. */
   readonly #ages = new Map<ResourceId, number>();
-  /** Virtual machines that wait for their memory from a live migration, by port. */
+  /** Virtual machines that are waiting for their memory from a live migration, by port. */
   readonly #awaited = new Map<number, { readonly proc: Proc; readonly processes: HostProcesses }>();
   /** False once everything has been repaired; live migrations then no longer fail at random. */
   migrationsFail = true;
@@ -91,8 +94,8 @@ export class SimPlant {
   }
 
   /**
-   * Makes a virtual machine wait for its memory from a live migration; returns the port at which it
-   * waits.
+   * Makes a virtual machine wait for an incoming live migration; returns the port on which it
+   * listens.
    */
   await(proc: Proc, processes: HostProcesses): number {
     const port = FIRST_PORT + this.#awaited.size;
@@ -101,7 +104,9 @@ export class SimPlant {
     return port;
   }
 
-  /** The virtual machine that waits at this port for its memory; null if it is gone. */
+  /**
+   * The virtual machine that is waiting for an incoming migration on this port; null if it is gone.
+   */
   awaitedAt(port: number): Proc | null {
     const { proc, processes } = this.#awaited.get(port) ?? {};
     return proc !== undefined && processes?.get(proc.id) === proc ? proc : null;
@@ -208,8 +213,8 @@ export class HostProcesses {
   }
 
   /**
-   * Adds a resource for which the daemon called `hold`. It counts as running from now on, unless it
-   * is a virtual machine that waits for its memory.
+   * Adds a resource that the daemon has registered with `hold` instead of starting it as a command.
+   * It counts as running from now on, unless it is a virtual machine that waits for its memory.
    */
   hold(id: ResourceId, incarnation: number, note: string): void {
     this.#begin(id, incarnation, note);

@@ -37,12 +37,12 @@ export interface SimulatedNode {
   readonly maintenance?: boolean;
 }
 
-/** An event of the simulation. */
+/** An event to simulate. */
 export type SimulatedEvent =
   | { readonly event: "power" | "network"; readonly node: string; readonly to: "on" | "off" }
   | { readonly event: "disk"; readonly node: string; readonly to: DiskPath }
   | { readonly event: "service"; readonly id: string; readonly state: string }
-  /** Adds a resource, or changes these properties of it; an empty value removes a property. */
+  /** Adds a resource, or changes some of its properties; an empty value removes a property. */
   | {
     readonly event: "define";
     readonly id: string;
@@ -66,7 +66,10 @@ export type SimulatedEvent =
 export interface SimulationOptions {
   readonly seed: number;
   readonly profile: ClusterSpec["profile"];
-  /** `remote`: the witness is not a disk, so it cannot preempt a node. */
+  /**
+   * Whether the cluster has a witness. `remote` means that it is not a disk, so it cannot preempt a
+   * node.
+   */
   readonly witness: boolean | "remote";
   readonly nodes: readonly SimulatedNode[];
   /** Properties of each resource, as in `ha/resources.cfg`. */
@@ -118,7 +121,7 @@ export interface Simulation {
   /** Nodes that were proven dead, in the order in which that happened. */
   readonly fenced: readonly string[];
   readonly quorate: boolean;
-  /** Guarantees of pentad that were broken; must be empty. */
+  /** Any of pentad's guarantees that were violated; must be empty. */
   readonly violations: readonly string[];
 }
 
@@ -249,7 +252,8 @@ class Stage {
     until(() => machines.every(({ path }) => tree()?.stat(path) !== null));
     const maintained = maintainedIn(this.#ask).length > 0;
     if (this.#ask.placed.size + this.#ask.failed.size > 0 || maintained) {
-      // The manager leaves `ignored` resources alone, so they begin where `placed` says.
+      // Define the resources as `ignored` at first, so that the manager does not place them before
+      // its initial status, which puts them where `placed` says, has been written.
       this.#define("ignored");
       this.#write("ha/manager_status", this.#status());
     }
@@ -314,7 +318,8 @@ class Stage {
     switch (what.event) {
       case "power": {
         const { host } = this.#node(what.node);
-        // A fence device cannot bring back power that has failed.
+        // Disable the host's fence device during a power failure, so that it cannot switch the host
+        // back on.
         site.power.set(what.node, what.to === "on" ? "works" : "idles");
         return what.to === "on" ? host.powerOn() : void host.powerCut(null);
       }
@@ -397,7 +402,8 @@ class Stage {
 
   #end(): Omit<Simulation, "lines"> {
     const { nodes, site } = this.#cluster;
-    // A node with a majority knows the state; if there is none, any node will do.
+    // Prefer a node with a majority, because its state is current; if there is none, any node will
+    // do.
     const knowing = nodes.filter(({ runtime }) => runtime?.board.view?.quorate === true);
     const view = (knowing[0] ?? nodes.find(({ runtime }) => runtime !== null))?.runtime?.node.ha
       .view();
@@ -420,7 +426,7 @@ class Stage {
         state: shown?.state ?? "unknown",
         node: nameOf(shown?.node ?? null),
         why: why === undefined
-          ? past ?? shown?.reason ?? "no node knows this resource"
+          ? past ?? shown?.reason ?? "no node knows about this resource"
           : `cannot be read: ${why}`,
         runs: (running.get(id as ResourceId)?.size ?? 0) > 0,
         wanted: shown === undefined ? why !== undefined : shown.wanted === "started",

@@ -29,7 +29,9 @@ export class SimSite implements Surroundings {
     this.power = new SimPower(world, (name) => this.hosts.find((host) => host.name === name));
   }
 
-  /** Adds a host, powered and without a daemon. `links` holds its address on each link. */
+  /**
+   * Adds a host that is powered on but has no daemon yet. `links` holds its address on each link.
+   */
   addHost(name: string, links: readonly string[]): SimHost {
     const host = new SimHost(this, { index: this.hosts.length, name, links });
     this.hosts.push(host);

@@ -1,7 +1,7 @@
 /**
- * One virtual clock and one seed for everything that is simulated. Events run in order of time, and
- * at the same time in the order in which they were scheduled, so a seed and a program always give
- * the same history.
+ * One virtual clock and one seed for everything that is simulated. Events run in chronological
+ * order, and simultaneous events run in the order in which they were scheduled, so a seed and a
+ * program always give the same history.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import { Prng } from "../base/prng.ts";
 import type { Millis } from "../base/time.ts";
 import { DEFAULTS, type WorldOptions } from "./options.ts";
 
-/** Maximum number of events at one instant; more mean an endless loop. */
+/** Maximum number of events at one instant; exceeding it indicates an endless loop. */
 export const EVENTS_PER_INSTANT_MAX = 1_000_000;
 
 const FNV_OFFSET = 0x811c9dc5;
@@ -34,7 +34,7 @@ export class Happening {
     this.run = run;
   }
 
-  /** True until the event has run or was cancelled. */
+  /** True until the event has run or has been cancelled. */
   get scheduled(): boolean {
     return this.place >= 0;
   }
@@ -82,7 +82,7 @@ export class World {
 
   /**
    * Returns a random generator for one part of the simulation. Each part has its own, so that the
-   * draws of one part never change those of another.
+   * numbers drawn by one part never affect those drawn by another.
    */
   prng(part: string): Prng {
     let hash = FNV_OFFSET;

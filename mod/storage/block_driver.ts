@@ -26,8 +26,8 @@ interface Pending {
 }
 
 /**
- * A request to open a disk that the port has not completed yet. `tag` is the tag of the newest
- * effect that waits for the result.
+ * A request to open a disk that is still in progress. `tag` identifies the most recent call that is
+ * waiting for the result.
  */
 interface Opening {
   readonly path: string;
@@ -46,7 +46,7 @@ export class DiskDriver {
    */
   readonly #openings = new Map<number, Opening>();
   /**
-   * Disks that were opened only after the deadline of the call. The next attempt to open such a
+   * Disks that finished opening after the call had timed out. The next attempt to open such a
    * disk uses the open handle; no other call has been made on it.
    */
   readonly #late = new Map<number, { readonly path: string; readonly opened: Disk }>();
@@ -68,7 +68,7 @@ export class DiskDriver {
     else this.#run(open, tag, call);
   }
 
-  /** Closes every disk; from then on, the driver feeds no more events. */
+  /** Closes every disk; from then on, the driver delivers no more events to the storage core. */
   close(): void {
     this.#pending.clear();
     this.#timer.set(NEVER);

@@ -26,7 +26,8 @@ interface KnownDisk {
 }
 
 /**
- * The shared state of one core. The core sets the time and collects the effects that its parts add.
+ * The shared state of one core. The core sets the current time here, and collects the effects that
+ * its components produce.
  */
 export class StorageContext implements CallSink {
   readonly self: NodeId;
@@ -35,8 +36,8 @@ export class StorageContext implements CallSink {
   /** Results of the self-tests that earlier incarnations of this node ran, by the disk's UUID. */
   readonly tests: ReadonlyMap<string, PastTest>;
   /**
-   * True while the other voter of a pair is silent, so that the witness disks decide which of the
-   * two continues.
+   * True while the other voter of a pair is silent, in which case the witness disks decide which of
+   * the two continues.
    */
   inTieBreak = false;
   /**
@@ -107,7 +108,7 @@ export class StorageContext implements CallSink {
 
   /**
    * Describes, as a clause, a registered key that does not belong to a node of this cluster; null
-   * if there is none. While such a key is registered, no node can win the disk.
+   * if there is none. While such a key is registered, no node can win a tie-break on the disk.
    */
   strangerOn({ path, reservation }: KnownDisk): string | null {
     const us = { cluster: this.#spec.id, self: this.self, key: null };

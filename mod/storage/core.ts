@@ -1,6 +1,7 @@
 /**
  * The storage core: the shared disks. Passes events to the disks (`lun.ts`), the witness vote
- * (`witness.ts`) and the procedures, and turns requests into procedures.
+ * (`witness.ts`) and the running procedures (sequences of disk calls), and starts a procedure for
+ * each request.
  *
  * @module
  */
@@ -25,8 +26,8 @@ import { GENERATION_MAX } from "./reservation_keys.ts";
 import { Witness } from "./tie_break/witness.ts";
 
 /**
- * Maximum number of queued requests to swap the witness register; further ones are refused
- * immediately.
+ * Maximum number of queued compare-and-swap requests for the witness register (the block on the
+ * witness that says which nodes may commit); further ones are refused immediately.
  */
 export const SWAPS_MAX = 16;
 
@@ -164,15 +165,16 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
     this.#context.say(`scsi_res: key of this node removed from ${lun.path}`, because);
     // Between two voters, losing the registration on one of several witness disks does not decide
     // the tie-break, unless this node was competing for that disk and another node won it. With
-    // more voters, this node's resources may be moved after an ejection from a single disk.
+    // more voters, this node's resources may be moved as soon as its registration is removed from a
+    // single disk.
     const votes = opponent(this.#context) !== null && this.#witness.isSeat(lun);
     if (votes && !this.#witness.beaten && !raced) return;
     this.#lose(because);
   }
 
   /**
-   * Reports that everything that runs here must stop. This node may register again only after
-   * `ha.empty`.
+   * Reports that everything that runs here must stop. This node may register again only after all
+   * resource processes have exited (`ha.empty`).
    */
   #lose(because: Reason): void {
     this.#context.standing.onLapse();
@@ -191,7 +193,9 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
     return this.#luns.some((other) => other.index < lun.index && other.uuid === uuid);
   }
 
-  /** Returns the current faults that have no effect on decisions, one sentence each. */
+  /**
+   * Returns the current problems that are only reported and trigger no action, one sentence each.
+   */
   #degraded(): string[] {
     const said = this.#luns.filter(({ state }) => state !== "ready")
       .map(({ path, state, detail }) => `${path} is ${state}: ${detail}`);
@@ -293,7 +297,7 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
     else this.#context.tell({ fact: "storage.swapped", tag: ask.tag, ok: false, register: null });
   }
 
-  /** Starts the next swap of the witness register; only one runs at a time. */
+  /** Starts the next compare-and-swap on the witness register; only one runs at a time. */
   #nextSwap(): void {
     while (!this.#swapping) {
       const ask = this.#swaps.shift();
@@ -314,7 +318,8 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
     this.#swapping = false;
     const { ok, register, why } = end;
     this.#context.tell({ fact: "storage.swapped", tag: ask.tag, ok, register });
-    // A swap that expects a version below 0 can only fail: it is used to read the register.
+    // A compare-and-swap that expects a negative version is only a way to read the register. It
+    // always fails, so do not log the failure.
     if (!ok && ask.expect < 0) return;
     if (!ok) return this.#context.say(`register: not written, ${why}`, null);
     const set = ask.register.set.map((id) => this.#context.name(id)).join("+");

@@ -16,7 +16,9 @@ export type DiskCall =
     readonly expect: Uint8Array;
     readonly bytes: Uint8Array;
   }
-  /** Ensures that no earlier write of this host reaches the disk after this call. */
+  /**
+   * Ensures that no write previously issued by this host can still reach the disk after this call.
+   */
   | { readonly call: "drain" }
   | { readonly call: "register"; readonly key: string }
   /**
@@ -31,7 +33,7 @@ export type DiskCall =
     readonly key: string;
     readonly victim: string;
     readonly type: ReservationType;
-    /** True: PREEMPT AND ABORT, which some targets lack. False: a plain PREEMPT. */
+    /** True to send PREEMPT AND ABORT, which some targets lack; false to send a plain PREEMPT. */
     readonly abort: boolean;
   }
   /** Checks whether the disk would accept a write from this host now; writes nothing. */
@@ -52,8 +54,8 @@ export type DiskResult =
   | { readonly result: "bytes"; readonly bytes: Uint8Array }
   | { readonly result: "reservations"; readonly state: ReservationState }
   /**
-   * The target's traits. `persists`: whether APTPL is active; null if the target does not report
-   * it.
+   * The target's capabilities. `persists` is true if registrations survive a power loss (APTPL),
+   * and null if the target does not report this.
    */
   | { readonly result: "traits"; readonly persists: boolean | null }
   | { readonly result: "failed"; readonly failure: DiskFailure };
@@ -75,16 +77,16 @@ export type StorageEffect =
   | CommonEffect
   | { readonly kind: "disk"; readonly disk: number; readonly tag: number; readonly call: DiskCall };
 
-/** The options of the storage core. */
+/** Options for the storage core. */
 export interface StorageOptions {
   readonly self: NodeId;
   readonly boot: BootId;
   readonly spec: ClusterSpec;
-  /** Paths of the shared disks on this host, in the settings' order. */
+  /** Paths of the shared disks on this host, in the order in which the settings list them. */
   readonly disks: readonly string[];
   /** The location of a witness that is not a disk: see `base/cluster/witness_home.ts`. */
   readonly home?: string | null;
-  /** Seed for the first generation of this node's reservation keys, which is random. */
+  /** Seed for the random generation number in this node's first reservation key. */
   readonly seed: number;
   /** Results of the self-tests that earlier incarnations of this node ran. */
   readonly tests?: readonly PastTest[];
@@ -115,11 +117,12 @@ export interface StorageView {
     readonly heard: readonly { readonly node: NodeId; readonly ageMs: number }[];
     readonly reservation: ReservationState | null;
     /**
-     * The latest of the daily self-tests. `former`: an earlier incarnation of this node ran it.
+     * The latest of the daily self-tests. `former` is true if an earlier incarnation of this node
+     * ran it.
      */
     readonly test: (DiskTest & { readonly ageMs: number; readonly former: boolean }) | null;
   }[];
-  /** Faults that have no effect on decisions, one sentence each. */
+  /** Problems that are only reported and trigger no action, one sentence each. */
   readonly degraded: readonly string[];
   readonly witnessHeld: boolean;
   readonly pulses: readonly {
@@ -127,7 +130,10 @@ export interface StorageView {
     readonly seq: number;
     readonly ageMs: number;
   }[];
-  /** Which node would win if the network and the pulse failed now, and why, as a sentence. */
+  /**
+   * Which node would win the tie-break if the network and the pulse failed now, and why, as a
+   * sentence.
+   */
   readonly verdict: string;
   /** This node's shutdown marker, once all disks are known to carry it; until then `none`. */
   readonly words: LastWords;

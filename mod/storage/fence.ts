@@ -45,8 +45,8 @@ export class Fences {
    * separately. If `disks` is null, removes it from all disks.
    */
   fence(node: NodeId, disks: readonly string[] | null): void {
-    // A witness holds no data, and a node whose registration it removes may still write to other
-    // disks.
+    // Skip a witness that is not a disk: it holds no data, so removing a node's registration there
+    // would not stop the node from writing to the real disks.
     const luns = this.#luns.filter(({ isWitness }) => !isWitness);
     if (node === this.#context.self || luns.length === 0) return;
     if (disks === null) return this.#fence(node, null, luns);
@@ -58,12 +58,12 @@ export class Fences {
   }
 
   /**
-   * Called when `node` is heard from again. Its removals in progress fail, because it may have
-   * registered again on a disk from which it was removed earlier.
+   * Called when `node` is heard from again. Any attempt to fence it that is still in progress
+   * fails, because it may have registered again on a disk from which its key was already removed.
    */
   heard(node: NodeId): void {
     for (const fence of this.#fencing.values()) {
-      if (fence.node === node) fence.why = "this node has heard from that node again";
+      if (fence.node === node) fence.why = "the node has been heard from again";
     }
   }
 

@@ -21,8 +21,8 @@ export class Mailbox {
   /** The boot id of each member's last known incarnation. */
   readonly #lives = new Map<NodeId, BootId>();
   /**
-   * Pills that this daemon has already obeyed, each as its writer, the writer's boot id, and its
-   * number.
+   * Poison pills that this daemon has already obeyed, each as its writer, the writer's boot id, and
+   * its number.
    */
   readonly #taken = new Set<string>();
   #pills = 0;
@@ -31,13 +31,15 @@ export class Mailbox {
     this.#context = context;
   }
 
-  /** Withdraws the letters to a node that is heard from again. */
+  /** Withdraws the poison pills for a node that is heard from again. */
   onMember({ node, state, boot }: MemberHealth): void {
     if (boot !== null) this.#lives.set(node, boot);
     if (isHeard(state)) this.#keep((letter) => letter.to !== node);
   }
 
-  /** Leaves a pill for the last known incarnation of `node`. */
+  /**
+   * Leaves a poison pill (an order to stop all resources) for the last known incarnation of `node`.
+   */
   pill(node: NodeId): void {
     const boot = this.#lives.get(node);
     const { mail } = this.#context.content;
@@ -45,7 +47,8 @@ export class Mailbox {
     if (mail.some((letter) => letter.to === node && letter.boot === boot)) return;
     this.#keep((letter) => letter.to !== node);
     if (this.#context.content.mail.length >= MAIL_MAX) {
-      // A former member is never heard from again, so its letter would take up space forever.
+      // A former member is never heard from again, so a poison pill addressed to it would never be
+      // withdrawn and would take up space forever.
       const former = mail.find(({ to }) => !this.#isMember(to));
       this.#keep((letter) => letter !== former);
     }
@@ -58,8 +61,8 @@ export class Mailbox {
   }
 
   /**
-   * Looks for a pill in another node's slot. Returns why this daemon must stop its resources, or
-   * null if it need not.
+   * Looks for a poison pill in another node's pulse slot. Returns why this daemon must stop its
+   * resources, or null if it need not.
    */
   read(slot: PulseSlot): Reason | null {
     const { self, boot } = this.#context;

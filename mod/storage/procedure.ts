@@ -1,7 +1,7 @@
 /**
  * Sequences of disk calls, written as generators: `yield` a call and receive its result. Nothing
- * here blocks: a procedure is suspended until a step delivers its answer. So the order of events
- * alone determines what happens, in the daemon and in the simulator alike.
+ * here blocks: a procedure is suspended until the result of its call arrives as an event. So the
+ * order of events alone determines what happens, in the daemon and in the simulator alike.
  *
  * @module
  */
@@ -22,7 +22,7 @@ interface Running {
   readonly procedure: Procedure<void>;
 }
 
-/** Tells the time, and performs the calls that procedures yield. */
+/** Provides the current time, and performs the calls that procedures yield. */
 export interface CallSink {
   now(): Instant;
   call(disk: number, tag: number, call: DiskCall): void;

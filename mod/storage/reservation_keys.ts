@@ -112,16 +112,16 @@ export function isHolder(state: ReservationState, key: string): boolean {
 /**
  * True if no key is registered at all. A preemption leaves the preempting node's key, and pentad
  * never removes that key, so an empty list means that the target lost its registrations: no node
- * won anything.
+ * was preempted.
  */
 export function isForgotten(state: ReservationState): boolean {
   return state.keys.length === 0 && state.holder === null;
 }
 
 /**
- * Determines how our key disappeared since the state `before` was read. True: the target lost all
- * registrations. False: another node removed our key, or may have. `recent`: hardly any time passed
- * between the two reads.
+ * Determines how our key disappeared since the state `before` was read. Returns true if the target
+ * lost all registrations, and false if another node removed our key or may have. `recent` is true
+ * if hardly any time passed between the two reads.
  */
 export function isLossOfAll(
   before: ReservationState | null,

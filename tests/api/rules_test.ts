@@ -74,7 +74,7 @@ Deno.test("GET /v1/status names enabled rules with a node or resource that does 
   node.put("ha/rules.cfg", many.join(""));
   const found = await remarks();
   assert.equal(found.length, 17);
-  assert.match(found.at(-1).why, /^14 more unknown names from this line on/);
+  assert.match(found.at(-1).why, /^14 more unknown names, starting at this line/);
 });
 
 Deno.test("a rule file that was emptied by a slip is not overwritten", async () => {

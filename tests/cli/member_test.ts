@@ -114,7 +114,7 @@ Deno.test("config force-single says what it would cost, and is 7 until that is a
     const { err } = done(await cli(args));
     assert.match(
       err,
-      /as the only member of the cluster\nnext: pentad status, then pentad node confirm-dead/,
+      /is now the only member of the cluster\nnext: pentad status, then pentad node confirm-dead/,
     );
     assert.deepEqual(node.calls.at(-1), {
       force: { commit: true, author: "root", reason: "burnt" },

@@ -96,7 +96,7 @@ Deno.test("orders with --wait; a death and its reasons, told by all, the dead to
       ({ quorate, guard, resources }) =>
         !quorate && guard.state === "lapsed" && resources[0]?.state !== "started",
     );
-    assert.match(resources[0]?.reason ?? "", /no majority hears from this node/);
+    assert.match(resources[0]?.reason ?? "", /no majority is receiving this node's heartbeats/);
     assert.deepEqual(chain(await logOf(alone)), wanted);
     assert.equal((await alone.cli("ha", "stop", "exec:web")).code, 4);
   });

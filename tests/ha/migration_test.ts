@@ -274,7 +274,7 @@ Deno.test("a hand-over that fails leaves it where it is, and maintenance moves i
   assert.deepEqual([where(desk), desk.broken], [["nodeA"], []]);
   assert.equal(ofKind(desk.node(1), "stop").length, 1, "what waited for it is taken away");
   const shown = desk.node(0).core.view().resources[0];
-  assert.match(shown?.reason ?? "", /keeps running on nodeA, .*: the line broke/);
+  assert.match(shown?.reason ?? "", /is still running on nodeA because .*: the line broke/);
   desk.write("ha/crm_commands", "maintenance nodeA on\n");
   desk.run(4000);
   assert.deepEqual(desk.broken, []);

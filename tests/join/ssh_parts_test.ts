@@ -171,7 +171,7 @@ Deno.test("what stands against a join", () => {
     [{}, { quorate: false }, /no quorum/],
     [{ time_ms: 4_600_000 }, {}, /clocks differ by 3600 s/],
     [{ time_ms: 1_029_000 }, {}, null],
-    [{ node: "nodeA" }, {}, /already called "nodeA"/],
+    [{ node: "nodeA" }, {}, /already has a member named "nodeA"/],
     [
       { nodes: MEMBER.nodes.map((each) => ({ ...each, name: "nodeB" })) },
       {},
@@ -191,7 +191,7 @@ Deno.test("a machine that is no member has nothing of a member's forgotten", () 
     [{}, null],
     [{ cluster: { id: "c1", name: "prod" }, node: "nodeA" }, null],
     [{ cluster: { id: "c2", name: "other" } }, /is in another cluster/],
-    [{ node: "nodeA" }, /already called "nodeA"/],
+    [{ node: "nodeA" }, /already has a member named "nodeA"/],
     [
       { nodes: MEMBER.nodes.map((each) => ({ ...each, name: "nodeB" })) },
       /already has the address/,

@@ -1,6 +1,6 @@
 /**
- * Decides whether a client accepts the media type of an answer: the Accept header (RFC 9110 section
- * 12.5.1).
+ * Decides whether a client accepts the media type of a response, based on the Accept header (RFC
+ * 9110 section 12.5.1).
  *
  * @module
  */

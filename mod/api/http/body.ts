@@ -6,8 +6,8 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { Patience } from "./patience.ts";
 
 /**
- * Maximum size of a request body in bytes: a file of the tree holds at most 1 MiB, and no JSON body
- * needs more.
+ * Maximum size of a request body in bytes: a file in the replicated tree holds at most 1 MiB, and
+ * no JSON body needs more.
  */
 export const BODY_BYTES_MAX = 1024 * 1024 + 4096;
 

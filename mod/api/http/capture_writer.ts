@@ -1,4 +1,4 @@
-/** Formats captured messages, for Wireshark or as lines. @module */
+/** Formats captured messages, either for Wireshark or as lines of text. @module */
 import manifest from "../../../deno.json" with { type: "json" };
 import { concat, encodeText } from "../../base/codec/bytes.ts";
 import { decoded } from "../../capture/decoded.ts";

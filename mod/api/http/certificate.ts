@@ -1,4 +1,4 @@
-/** The TLS certificate of a listening port, which is read again when its files change. @module */
+/** The TLS certificate for a listening port. It is reloaded when its files change. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 
 /** The files of a certificate, in PEM format. */

@@ -5,7 +5,7 @@
  */
 import { ProblemError } from "../../base/problem/problem.ts";
 
-/** What a client requires of the current state of a path, from the headers of the request. */
+/** The precondition on a path that a client states in its request headers. */
 export type Condition =
   | { readonly kind: "none" }
   /** `If-None-Match: *`: the path must not exist. */

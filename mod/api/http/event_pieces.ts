@@ -1,5 +1,5 @@
 /**
- * The event log in chunks, in the format in which it is sent. Readers at the same position of the
+ * The event log in chunks, in the format in which it is sent. Readers at the same position in the
  * log share a chunk: however many readers there are, the node is asked once and the text is
  * formatted and encoded once.
  *
@@ -12,7 +12,7 @@ import type { RunningNode } from "../node/running_node.ts";
 
 /** Maximum number of events in one chunk. */
 const PIECE_LINES_MAX = 256;
-/** Maximum number of chunks that are stored; each has about 64 KiB. */
+/** Maximum number of chunks that are stored; each is about 64 KiB. */
 const PIECES_MAX = 16;
 
 /** Which events a reader wants, and the reader's position in the log. */
@@ -63,8 +63,8 @@ export class EventPieces {
       isFull = piece.more;
       return piece;
     } finally {
-      // Keep a full chunk for other readers: it never changes, because new events only come after
-      // its last one.
+      // Keep a full chunk for other readers: it never changes, because new events go into later
+      // chunks.
       if (!isFull) this.#pieces.delete(key);
       const [oldest] = this.#pieces.keys();
       if (oldest !== undefined && this.#pieces.size > PIECES_MAX) this.#pieces.delete(oldest);

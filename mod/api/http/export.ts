@@ -1,6 +1,6 @@
 /**
  * The format of an exported tree: JSON lines. The first line is a header, every directory comes
- * before its content, and the last line confirms that the export is complete.
+ * before its contents, and the last line confirms that the export is complete.
  *
  * @module
  */
@@ -35,5 +35,5 @@ export interface ExportEnd {
   readonly end: true;
 }
 
-/** Headers of an HTTP answer that contains an export. */
+/** Headers of an HTTP response that contains an export. */
 export const EXPORT_HEADERS = { "Content-Type": LINES_TYPE, "Cache-Control": "no-store" } as const;

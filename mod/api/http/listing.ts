@@ -1,5 +1,5 @@
 /**
- * Passes long lists, and contents of the tree, from the node's thread to the API thread. A
+ * Passes long lists, and file contents, from the node's thread to the API thread. A
  * directory may hold a hundred thousand files, and a cluster ten thousand resources. So the node
  * returns a list as a stream of small JSON arrays, and the API thread does the expensive work, such
  * as sorting.
@@ -32,7 +32,7 @@ export function streamItems<Item>(items: Iterable<Item>): ReadableStream<Uint8Ar
   }, { highWaterMark: 0 });
 }
 
-/** Reads all items of a stream; other requests are answered in between. */
+/** Reads all items of a stream; other requests are served between chunks. */
 export async function readItems<Item>(stream: ReadableStream<Uint8Array>): Promise<Item[]> {
   const items: Item[] = [];
   for await (const piece of stream) {
@@ -47,8 +47,8 @@ export async function readEntries(stream: ReadableStream<Uint8Array>): Promise<T
 }
 
 /**
- * Returns the content of several paths. `entry` and `read` are synchronous, so all contents are
- * from the same moment.
+ * Returns the content of several paths. `entry` and `read` are synchronous, so the results form a
+ * consistent snapshot.
  */
 export function contentsIn(
   node: Pick<RunningNode, "entry" | "read">,

@@ -1,10 +1,10 @@
-/** JSON answers with a list of thousands of items. @module */
+/** JSON responses with a list of thousands of items. @module */
 import { SLICE_ITEMS } from "../../base/slices.ts";
 import { json } from "../route.ts";
 import { inTurns } from "../turns.ts";
 
 /**
- * Returns `document` as a JSON answer, with `items` as the value of its key `name`. The list is
+ * Returns `document` as a JSON response, with `items` as the value of its key `name`. The list is
  * formatted in slices, and other requests are answered in between.
  */
 export async function jsonWithList(

@@ -1,5 +1,5 @@
 /**
- * The answer to a request that no route matches: 404 if the path is wrong, 405 if only the method
+ * The response to a request that no route matches: 404 if the path is wrong, 405 if only the method
  * is.
  *
  * @module
@@ -7,11 +7,12 @@
 import { problemResponse } from "./problem_json.ts";
 import type { Route } from "../route.ts";
 
-/** Maximum number of characters of the requested path that the answer repeats. */
+/** Maximum number of characters of the requested path that are echoed in the response. */
 const ADDRESS_CHARACTERS_MAX = 200;
 
 /**
- * Returns a 404 or 405 answer (RFC 9110 sections 15.5.5 and 15.5.6); a 405 answer includes `Allow`.
+ * Returns a 404 or 405 response (RFC 9110 sections 15.5.5 and 15.5.6); a 405 response includes
+ * `Allow`.
  */
 export function noRoute(
   { method, path }: { readonly method: string; readonly path: string },
@@ -32,7 +33,7 @@ export function noRoute(
   return problemResponse(problem, requestId, { Allow: allow });
 }
 
-/** True if a path matches a route's pattern, by the rules of the router. */
+/** True if a path matches a route's pattern, using the same rules as the router. */
 function fits(pattern: string, path: string): boolean {
   const wanted = pattern.split("/");
   const given = path.split("/");

@@ -7,7 +7,7 @@
  */
 
 interface Wait {
-  /** The deadline of the wait, on the clock of `performance.now()`. */
+  /** The deadline, as a `performance.now()` timestamp. */
   readonly until: number;
   readonly end: () => void;
 }
@@ -16,7 +16,7 @@ interface Wait {
 export class Patience {
   readonly #waits = new Set<Wait>();
   #timer: ReturnType<typeof setTimeout> | undefined;
-  /** When the timer fires, on the clock of `performance.now()`. */
+  /** When the timer fires, as a `performance.now()` timestamp. */
   #due = Infinity;
 
   /**

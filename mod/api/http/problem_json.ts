@@ -1,17 +1,17 @@
-/** Problems as HTTP answers: RFC 9457, Problem Details for HTTP APIs. @module */
+/** Problems as HTTP responses: RFC 9457, Problem Details for HTTP APIs. @module */
 import { type Problem, ProblemError, PROBLEMS } from "../../base/problem/problem.ts";
 
 /** Seconds after which a client may retry a refused request (RFC 9110 section 10.2.3). */
 const RETRY_AFTER_SECONDS = 1;
 
-/** The HTTP answer that reports a problem. `instance` is the ID of the request. */
+/** The HTTP response that reports a problem. `instance` is the ID of the request. */
 export function problemResponse(
   { code, why }: Problem,
   instance: string,
   more: Readonly<Record<string, string>> = {},
 ): Response {
   const { title, remedy, status } = PROBLEMS[code];
-  // `Pentad-Problem` repeats the problem's code for HEAD requests, whose answers have no body.
+  // `Pentad-Problem` repeats the problem's code for HEAD requests, whose responses have no body.
   const headers = new Headers({
     "Content-Type": "application/problem+json",
     "Pentad-Problem": code,

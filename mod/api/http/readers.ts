@@ -1,6 +1,6 @@
 /**
- * The requests that a read-only client may send, for monitoring without root. Their answers contain
- * no files of the tree, no resource definitions and no keys.
+ * The requests that a read-only client may send, for monitoring without root. Their responses
+ * contain no files from the replicated tree, no resource definitions and no keys.
  *
  * @module
  */
@@ -11,7 +11,7 @@ const OPEN: ReadonlySet<string> = new Set([
   ...["/v1/heartbeat", "/v1/heartbeat/timing"],
 ]);
 
-/** Why a read-only client may not send this request; null if it may. */
+/** Returns null if a read-only client may send this request, and otherwise the reason why not. */
 export function readerFault(method: string, path: string): Problem | null {
   if ((method === "GET" || method === "HEAD") && OPEN.has(path)) return null;
   return problem("api.read-only", `${method} ${path}`);

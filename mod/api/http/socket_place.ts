@@ -12,15 +12,15 @@ const SOCKET_MODE = 0o660;
 /** Mode of the private directory in which sockets are created. */
 const ROOM_MODE = 0o700;
 /**
- * The name of the private directory is shorter than the socket's own name by this number of
- * characters, which leaves room for the name of the socket that is created in the directory.
+ * A socket is first created in a private directory, which is named after the socket. That name is
+ * shortened by this many characters, so that the temporary path is no longer than the final one.
  */
 const ROOM_NAME_SHORTER = 3;
 /** Mode bit of a directory (stat(2)): other users may write to it. */
 const OTHERS_WRITE = 0o002;
 /** Mode bit of a directory (stat(2)): only the owner of a file may remove the file. */
 const STICKY = 0o1000;
-/** Mode bits for any permission of the group or of other users. */
+/** All permission bits for the group and for other users. */
 const OTHERS_ANY = 0o077;
 
 /** Creates the socket's directory, and removes a leftover socket on which nothing is listening. */
@@ -82,7 +82,10 @@ export function openTo(made: string, socket: string, group: number | null = null
   Deno.renameSync(made, socket);
 }
 
-/** Removes a socket on which nothing listens any more; the next check creates a new one. */
+/**
+ * Removes a socket that nothing is listening on any more. The server checks its sockets
+ * periodically and recreates missing ones.
+ */
 export function dropSocket(socket: string): void {
   try {
     if (Deno.lstatSync(socket).isSocket) Deno.removeSync(socket);
@@ -102,8 +105,8 @@ export function isInPlace(socket: string): boolean {
 }
 
 /**
- * Why a directory is unsafe for the socket; null if it is safe. Any user who can write to the
- * directory could replace the socket and receive requests that are meant for the daemon.
+ * Returns why a directory is unsafe for the socket, or null if it is safe. Any user who can write
+ * to the directory could replace the socket and receive requests that are meant for the daemon.
  */
 export function ownerFault(
   { mode, uid }: Pick<Deno.FileInfo, "mode" | "uid">,

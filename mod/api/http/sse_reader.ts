@@ -17,23 +17,23 @@ export const RETRY = "retry: 1000\n\n";
  */
 export const STILL_HERE = ": still here\n\n";
 
-/** Headers of an answer with server-sent events. */
+/** Headers of a response with server-sent events. */
 export const SSE_HEADERS = { "Content-Type": "text/event-stream", "Cache-Control": "no-store" };
 
 /** Where an event stream gets its chunks from. */
 export interface SseSource {
-  /** Calls `wake` whenever there may be new events; returns a function that stops this. */
+  /** Calls `wake` whenever there may be new events; returns a function that unsubscribes. */
   readonly watch: (wake: () => void) => () => void;
   /**
-   * The next chunk; empty if there are no new events, null at the end of the stream. `quiet`:
-   * nothing has been sent for so long that a keepalive is due.
+   * The next chunk; empty if there are no new events, null at the end of the stream. `quiet` is
+   * true if nothing has been sent for so long that a keepalive is due.
    */
   readonly next: (quiet: boolean) => Promise<Uint8Array | null>;
   /** Called once, when the reader has disconnected or the stream has ended. */
   readonly done: () => void;
 }
 
-/** Returns the body of an answer that streams the events from `source`. */
+/** Returns the body of a response that streams the events from `source`. */
 export function sseStream(
   call: Pick<Call<unknown, unknown>, "stopping" | "keepAliveMs" | "stallMs">,
   source: SseSource,

@@ -27,27 +27,27 @@ const DESCRIPTORS_PER_CONNECTION = 6;
 const HEAD_MS = 10_000;
 const HEAD_BYTES_MAX = 64 * 1024;
 /**
- * Size in bytes of the buffer for a request's headers, most of which are shorter. Every
- * unauthenticated connection has such a buffer, so larger buffers would be the main cost of a
+ * Size in bytes of the read buffer for request headers; the headers of most requests fit in it.
+ * Every unauthenticated connection has such a buffer, so larger buffers would be the main cost of a
  * connection flood.
  */
 const HEAD_PIECE_BYTES = 2048;
 /**
- * Pause before the next connection is accepted while the maximum number of connections is reached,
- * so that a flood of new connections does not keep the thread from serving other clients.
+ * Delay between accepting connections while the server is at its connection limit, so that a flood
+ * of new connections cannot keep the thread from serving other clients.
  */
 const CROWDED_MS = 2;
 /**
- * A connection is closed if no data passes for this long after an answer; event streams send
+ * A connection is closed if no data passes for this long after a response; event streams send
  * keepalives.
  */
 const IDLE_MS = 120_000;
 /**
- * Time limit for the answer to a request. It is longer than any request takes: the test of a fence
- * device waits for a whole boot, and a shutdown waits until the resources have moved.
+ * Time limit for the response to a request. It is longer than any request takes: the test of a
+ * fence device waits for a whole boot, and a shutdown waits until the resources have moved.
  */
 const ANSWER_MS = 1_800_000;
-/** Delay before a wrong token is answered. */
+/** Delay before responding to a request with a wrong token. */
 const WRONG_TOKEN_MS = 1000;
 /** Minimum interval between two events that report wrong tokens. */
 const TELL_MS = 60_000;
@@ -65,7 +65,7 @@ export interface TcpFrontOptions {
   readonly listener: Deno.Listener<TcpConn, Deno.NetAddr>;
   /** The path of the Unix socket on which the HTTP server listens for the forwarded connections. */
   readonly inner: () => string;
-  /** Why an `Authorization` header is refused; null if it is accepted. */
+  /** Returns why an `Authorization` header is rejected, or null if it is accepted. */
   readonly refusal: (authorization: string | null) => Problem | null;
   /** Logs an event with this text. */
   readonly tell: (text: string) => void;
@@ -111,7 +111,7 @@ export class TcpFront {
   async #accept(): Promise<void> {
     while (!this.#closed) {
       try {
-        // deno-lint-ignore no-await-in-loop -- accepts one connection after the other
+        // deno-lint-ignore no-await-in-loop -- accepts one connection at a time
         this.#greet(await this.#options.listener.accept());
         // deno-lint-ignore no-await-in-loop
         if (this.#isFull) await new Promise((next) => setTimeout(next, CROWDED_MS));
@@ -186,7 +186,7 @@ export class TcpFront {
   }
 
   /**
-   * Delays the answer to a wrong token and reports the attempt, so that guessing a token is slow
+   * Delays the response to a wrong token and reports the attempt, so that guessing a token is slow
    * and visible.
    */
   async #onWrongToken({ remoteAddr: { hostname } }: TcpConn): Promise<void> {
@@ -216,7 +216,7 @@ function connectionsMax(): number {
     const limits = Deno.readTextFileSync("/proc/self/limits");
     soft = Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? Infinity);
   } catch {
-    // Without /proc, the limit of open files is unknown, and {@link CONNECTIONS_MAX} applies.
+    // Without /proc, the limit on open files is unknown, and {@link CONNECTIONS_MAX} applies.
   }
   return Math.max(1, Math.min(CONNECTIONS_MAX, Math.floor(soft / DESCRIPTORS_PER_CONNECTION)));
 }

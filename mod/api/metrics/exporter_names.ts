@@ -34,7 +34,7 @@ export function exporterMetrics(status: Overview): readonly Metric[] {
 /** Returns the metric about resources: one sample for each, with its current role. */
 export function exporterResources(resources: readonly ResourceStatus[]): readonly Metric[] {
   return [
-    gauge("ha_cluster_pacemaker_resources", "1 for the status that a resource has", [
+    gauge("ha_cluster_pacemaker_resources", "1 for the current status of a resource", [
       ...resources.map(({ id, state, wanted, node }): Sample => [{
         agent: id.slice(0, id.indexOf(":")),
         managed: String(wanted !== "ignored"),

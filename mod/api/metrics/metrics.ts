@@ -19,7 +19,10 @@ const RESOURCE_STATES = [
   ...["fence", "recovery", "freeze", "error"],
 ] as const;
 
-/** Returns the metrics of a node; those of the resources are separate, because there may be many. */
+/**
+ * Returns a node's metrics; resource metrics are generated separately, because there may be
+ * many resources.
+ */
 export function nodeMetrics(status: Overview, version: string): readonly Metric[] {
   const { node, cluster } = status;
   const build = { version, node: node?.name ?? "", cluster: cluster?.name ?? "" };
@@ -40,7 +43,7 @@ function memberMetrics(status: Overview): readonly Metric[] {
     gauge("pentad_quorate", "Whether this node is in contact with a majority of the votes", [
       [{}, flag(status.quorate)],
     ]),
-    gauge("pentad_votes", "Votes: all of them, those present, and those needed for a quorum", [
+    gauge("pentad_votes", "Number of votes: total, present, and needed for a quorum", [
       [{ kind: "expected" }, votes.expected],
       [{ kind: "present" }, votes.present],
       [{ kind: "needed" }, votes.needed],
@@ -51,7 +54,7 @@ function memberMetrics(status: Overview): readonly Metric[] {
     gauge("pentad_node_silence_seconds", "Time since a node's last sign of life", [
       ...of(nodes, ({ silent_ms }) => seconds(silent_ms)),
     ]),
-    gauge("pentad_node_round_trip_seconds", "Round trip time of heartbeats", [
+    gauge("pentad_node_round_trip_seconds", "Heartbeat round-trip time", [
       ...of(nodes, ({ rtt_ms }) => seconds(rtt_ms)),
     ]),
     gauge("pentad_node_links_down", "Links to a node that are down while another link is up", [
@@ -73,10 +76,10 @@ function memberMetrics(status: Overview): readonly Metric[] {
     gauge("pentad_ha_file_faults", "Lines of the HA files that cannot be read", [
       [{}, ha.faults.length],
     ]),
-    gauge("pentad_fence_device_faults", "Fence devices that this node found unable to fence", [
+    gauge("pentad_fence_device_faults", "Fence devices that failed this node's test", [
       [{}, ha.fence_devices?.length ?? 0],
     ]),
-    gauge("pentad_stream_state", "1 for the state of a part of this node, otherwise 0", [
+    gauge("pentad_stream_state", "1 for the current state of a stream, otherwise 0", [
       ...streams.flatMap(({ name, state }) => oneOf(STREAM_STATES, state, { stream: name })),
     ]),
     ...configMetrics(status),
@@ -91,10 +94,10 @@ function configMetrics({ config, leader, dc, node, mount, backup }: Overview): r
     gauge("pentad_config_version", "Number of the latest configuration transaction", [
       [{}, config.version],
     ]),
-    gauge("pentad_config_free_bytes", "Free space for the state directory", [
+    gauge("pentad_config_free_bytes", "Free space on the state directory's file system", [
       [{}, config.free_bytes],
     ]),
-    gauge("pentad_config_damaged", "Damaged parts of the database, at the last verification", [
+    gauge("pentad_config_damaged", "Errors found by the last database verification", [
       [{}, config.verified?.damaged.length],
     ]),
     gauge("pentad_config_leader", "Whether this node is the configuration leader", [
@@ -130,7 +133,7 @@ export function warningMetrics(status: StatusDocument): Metric {
   ]);
 }
 
-/** Returns the metrics of the resources. */
+/** Returns the resource metrics. */
 export function resourceMetrics(resources: readonly ResourceStatus[]): readonly Metric[] {
   const counts = new Map<string, number>();
   for (const { state } of resources) counts.set(state, (counts.get(state) ?? 0) + 1);
@@ -161,7 +164,10 @@ function starts({ starting_ms }: Overview): boolean {
   return starting_ms !== null;
 }
 
-/** The length of a lease; null if a newer version has set a profile that this one does not know. */
+/**
+ * The lease duration; null if a newer pentad version has set a profile that this version does not
+ * know.
+ */
 function leaseMs({ cluster }: Overview): number | null {
   const profile = PROFILE_NAMES.find((name) => name === cluster?.profile);
   return profile === undefined ? null : timingOf(profile).leaseMs;

@@ -10,7 +10,7 @@ export interface RenewKeyRequest {
 
 /** The progress of the key renewal. */
 export interface RenewKeyAnswer {
-  /** The current stage; `done`: no renewal is in progress. */
+  /** The current stage; `done` means that no renewal is in progress. */
   readonly stage: "offer" | "use" | "done";
   /** Identifies the key that is offered or in use, without revealing the key. */
   readonly id: string;

@@ -14,7 +14,7 @@ export interface MemberRow {
    * `unknown`.
    */
   readonly state: string;
-  /** How many entries of the leader's log the member lacks; null if this node is not the leader. */
+  /** How many log entries the member is behind the leader; null if this node is not the leader. */
   readonly lag: number | null;
   /** A remark, such as the progress of a member that is catching up. */
   readonly note: string;
@@ -70,7 +70,8 @@ export interface MembershipNode {
    */
   members(): { readonly leader: string | null; readonly members: readonly MemberRow[] };
   /**
-   * Gives a learner its vote, which otherwise happens automatically once the learner has caught up.
+   * Promotes a learner to a voter, which otherwise happens automatically once the learner has
+   * caught up.
    */
   promote(name: string): Promise<void>;
   /** Removes a member that runs no resources. */
@@ -87,7 +88,7 @@ export interface MembershipNode {
    */
   changeProfile(profile: ProfileName): Promise<void>;
   /**
-   * Transfers the leadership to the node `name`; if null, to the voter that is most up to date.
+   * Transfers leadership to the node `name`, or to the most up-to-date voter if `name` is null.
    * Returns the name of the new leader.
    */
   transferLead(name: string | null): Promise<string>;

@@ -1,8 +1,9 @@
 /** The request to check a new container on a node, and the response. @module */
 
 /**
- * The image with its digest; null for a compose file. Otherwise what is wrong with the definition
- * (`fault`), or why the container would not start on this node (`why`).
+ * The result of checking a container. On success, `image` is the image name with its digest, or
+ * null for a compose file. On failure, `fault` describes an error in the definition, or `why`
+ * explains why the container would not start on this node.
  */
 export type Prepared =
   | { readonly image: string | null }

@@ -20,7 +20,7 @@ import type { MembershipNode } from "./membership_node.ts";
 import type { StorageNode } from "./storage_node.ts";
 import type { TicketNode } from "./ticket_node.ts";
 
-/** The current state of a file or directory of the replicated tree on this node. */
+/** The current state of a file or directory in the replicated tree on this node. */
 export interface TreeEntry {
   readonly path: string;
   readonly kind: "file" | "directory";
@@ -37,11 +37,11 @@ export interface ContentRequest {
   readonly known?: number;
 }
 
-/** The content of a path; `entry` and `data` are from the same moment. */
+/** The content of a path; `entry` and `data` are read together, so they are consistent. */
 export interface TreeContent {
   /** Null if the path does not exist, or is the root of the tree. */
   readonly entry: TreeEntry | null;
-  /** The content of the file; null for a directory, and if the caller already has the data. */
+  /** The content of the file; null for a directory, or if the caller already has the data. */
   readonly data: Uint8Array | null;
 }
 
@@ -59,18 +59,18 @@ export interface HistoryEntry {
   readonly damaged?: string | undefined;
 }
 
-/** Which transactions to return, the newest first. */
+/** Selects the transactions to return, newest first. */
 export interface HistoryPageRequest {
   readonly limit: number;
   readonly path: string | null;
   /**
-   * Return only transactions that are older than the one with this log index; null: begin with the
-   * newest.
+   * Return only transactions that are older than the one with this log index; if null, start with
+   * the newest.
    */
   readonly after: number | null;
 }
 
-/** One page of the history of transactions, and how far back the history goes. */
+/** One page of the transaction history, and how far back the history goes. */
 export interface HistoryList {
   readonly entries: readonly HistoryEntry[];
   /** The value of `after` in the request for the next page; null if this is the last page. */
@@ -139,7 +139,7 @@ export interface ResourceLogRequest {
   readonly limit: number;
 }
 
-/** The history of a resource, the oldest line first. */
+/** The history of a resource, oldest line first. */
 export interface ResourceLog {
   readonly id: string;
   readonly lines: readonly StoryLine[];
@@ -152,12 +152,12 @@ export interface ResourceLog {
   readonly since: number;
 }
 
-/** Which recorded events to return: the newest in this time range. */
+/** A request for the newest recorded events in a time range. */
 export interface PastEventsRequest {
   /** Milliseconds since 1970. */
   readonly from: number;
   readonly to: number;
-  /** Only events with a lower number. */
+  /** Return only events with a sequence number below this one. */
   readonly below: number;
   readonly limit: number;
 }
@@ -180,9 +180,9 @@ export interface UndoAnswer extends FileDiffs {
 export interface PathEvent {
   readonly path: string;
   readonly kind: "file" | "directory" | "gone";
-  /** The new size of the file; null for a directory, and if the size is no longer stored. */
+  /** The new size of the file; null for a directory, or if the size is no longer stored. */
   readonly size: number | null;
-  /** The new content of the file; null for a directory, and if the content is no longer stored. */
+  /** The new content of the file; null for a directory, or if the content is no longer stored. */
   readonly data: Uint8Array | null;
 }
 
@@ -220,7 +220,7 @@ export interface RestoreRequest {
   /** The backup to restore, as an absolute path on the node's host. */
   readonly file: string;
   /**
-   * True if an administrator confirms that no other member of the cluster in the backup is alive.
+   * True if an administrator confirms that no other member of the backed-up cluster is alive.
    */
   readonly alone: boolean;
   /** True to disarm HA in the new cluster, so that none of the resources in the backup start. */
@@ -250,11 +250,10 @@ export interface InitOptions {
   readonly name: string;
   readonly profile: "standard" | "fast";
   /**
-   * Path of a disk to format as the witness disk, which gets the witness vote; null for no witness
-   * disk.
+   * Path of a shared disk to format and use as the witness; null if there is none.
    */
   readonly disk: string | null;
-  /** Additional disks, which together with `disk` form one witness. */
+  /** Additional disks that form a single witness together with `disk`. */
   readonly with: readonly string[];
 }
 
@@ -263,7 +262,7 @@ export interface JoinRequest {
   readonly disk: string | null;
 }
 
-/** Which node answers a request, and how current its state is. */
+/** Identifies the node that is responding to a request, and how up to date its state is. */
 export interface Stamp {
   readonly node: string | null;
   readonly quorate: boolean;
@@ -290,23 +289,23 @@ export interface RunningNode {
   /** The status document without the resources. */
   overview(): Overview;
   /**
-   * The status of all resources as of one moment, in no particular order. Each chunk of the stream
+   * A snapshot of the status of all resources, in no particular order. Each chunk of the stream
    * is a JSON array of `ResourceStatus`.
    */
   resources(): Promise<ReadableStream<Uint8Array>>;
   /** The status of one resource; null if no resource has this ID. */
   resource(id: string): ResourceStatus | null;
   /**
-   * The part of the status that every answer of the API contains. If the last known stamp is at
-   * most `ageMs` old, it is returned immediately, without asking the node's thread.
+   * The short status that is included in the headers of every API response. If the cached value is
+   * at most `ageMs` old, it is returned immediately, without asking the node's thread.
    */
   stamp(ageMs?: number): Stamp;
   /** The whole state of a core as plain JSON, for example for `heartbeat show` and HA scores. */
   streamView(stream: "heartbeat" | "config" | "ha"): unknown;
   timing(): readonly TimingRow[];
   /**
-   * The last output of a resource and of its agent on this node; empty if the resource never ran
-   * here.
+   * The most recent output of a resource and its agent on this node; empty if the resource has
+   * never run here.
    */
   resourceOutput(id: ResourceId): Promise<string>;
   /** Checks a new container on this node, and looks up the digest of its image. */
@@ -315,22 +314,22 @@ export interface RunningNode {
   switchPower(device: FenceDevice, action: FenceAction): Promise<DeviceAnswer>;
   entry(path: string): TreeEntry | null;
   read(path: string): Uint8Array | null;
-  /** The contents of several paths, all as of the same moment. */
+  /** The contents of several paths, read as one consistent snapshot. */
   contents(asks: readonly ContentRequest[]): Promise<readonly TreeContent[]>;
   /**
-   * The children of a directory, all as of the same moment and in no particular order; null if
+   * A snapshot of a directory's entries, in no particular order; null if
    * there is no such directory. Each chunk of the stream is a JSON array of `TreeEntry`, because
    * returning a large directory at once would block the node.
    */
   listing(path: string): Promise<ReadableStream<Uint8Array> | null>;
   /**
-   * Applied transactions, the newest first; if `ask` contains a path, only those that concern it.
+   * Applied transactions, newest first; if `ask` contains a path, only those that concern it.
    */
   history(ask: HistoryPageRequest): Promise<HistoryList>;
   /** One transaction with all its details. */
   transaction(txn: number): Promise<TransactionDetail>;
   /**
-   * The differences between the tree at two points of its history; if `path` is given, only those
+   * The differences between the tree at two points in its history; if `path` is given, only those
    * at or below it.
    */
   diff(from: Point, to: Point, path: string | null): Promise<TreeDiff>;
@@ -347,14 +346,14 @@ export interface RunningNode {
    */
   provenTiming(from: number): Promise<ProvenTiming>;
   /**
-   * Streams what this node exchanges with other nodes and with disks, in chunks as
-   * `capture/exchange.ts` describes them, until the stream is cancelled.
+   * Streams what this node exchanges with other nodes and with disks, in the chunk format described
+   * in `capture/exchange.ts`, until the stream is cancelled.
    */
   capture(): Promise<ReadableStream<Uint8Array>>;
   /** Undoes a transaction by committing a new one. */
   undo(ask: UndoRequest): Promise<UndoAnswer>;
   /**
-   * Streams the tree as it was at a point of its history, in the format of `export.ts`. Cancelling
+   * Streams the tree as it was at a point in its history, in the format of `export.ts`. Cancelling
    * the stream releases its resources.
    */
   exportTree(at: Point): Promise<ReadableStream<Uint8Array>>;
@@ -367,17 +366,17 @@ export interface RunningNode {
    * called.
    */
   onApplied(listener: () => void): () => void;
-  /** Verifies the whole database of this node, and reports which parts of it are damaged. */
+  /** Verifies this node's entire database, and reports which parts of it are damaged. */
   verify(): Promise<VerifyReport>;
   /**
-   * Creates a verified backup at `file`, an absolute path on the host; if null, in the state
-   * directory. Throws if any user other than root and `sudoer` could replace files in the
-   * directory.
+   * Creates a verified backup at `file`, an absolute path on the host; if `file` is null, the
+   * backup goes into the state directory. Throws if anyone other than root and `sudoer` (the user
+   * who ran sudo) could replace files in the target directory.
    */
   backup(file: string | null, sudoer: Account | null): Promise<BackupReport>;
   /**
-   * Turns this host, which must not be a member, into the only member of a new cluster with the
-   * tree of a backup.
+   * Turns this host, which must not be a member, into the only member of a new cluster whose
+   * configuration is restored from a backup.
    */
   restore(ask: RestoreRequest): Promise<RestoreReport>;
   /**
@@ -393,8 +392,9 @@ export interface RunningNode {
    */
   barrier(): Promise<void>;
   /**
-   * The events that follow the event number `after` (0: from the oldest one stored), at most
-   * `most`, the oldest first. `gap`: some events after `after` are no longer stored.
+   * Returns up to `most` events that follow event number `after`, oldest first. If `after` is 0,
+   * starts with the oldest stored event. In the result, `gap` is true if some of the requested
+   * events are no longer stored.
    */
   eventsAfter(
     after: number,
@@ -406,22 +406,22 @@ export interface RunningNode {
   note(text: string): void;
   init(ask: InitOptions): Promise<void>;
   join(ask: JoinRequest): Promise<void>;
-  /** Describes this host for another host, before one of the two joins the cluster of the other. */
+  /** Describes this host to another host, before one of them joins the other's cluster. */
   describe(): Description;
   /**
-   * Leaves the cluster. `isOut`: an administrator confirms that the other members have removed this
-   * node; this has an effect only without a quorum.
+   * Leaves the cluster. `isOut` is true if an administrator confirms that the other members have
+   * already removed this node; it matters only if there is no quorum.
    */
   leave(isOut: boolean): Promise<void>;
   confirmDead(node: string, author: string): Promise<void>;
   /**
    * Labels a disk as a shared disk of this cluster; if `commit` is false, only checks the disk.
-   * `with`: additional disks, which together with this one form one witness.
+   * `with` lists additional disks that form a single witness together with this one.
    */
   formatDisk(
     path: string,
     how: { readonly with: readonly string[]; readonly commit: boolean },
   ): Promise<{ readonly uuid: string; readonly found: string }>;
-  /** Stops the daemon after it has stopped its resources. */
+  /** Stops this node's resources, and then the daemon. */
   shutdown(): Promise<void>;
 }

@@ -17,7 +17,7 @@ export interface WitnessDisk {
 export interface WitnessState {
   /** UUID of the witness in the cluster spec; null if there is no witness. */
   readonly disk: string | null;
-  /** True if the witness has a vote, which it has only in a cluster with two voters. */
+  /** True if the witness has a vote, which is the case only in a cluster with two voters. */
   readonly votes: boolean;
   /** Number of the witness's disks that a node needs to win the vote. */
   readonly needed: number;
@@ -35,7 +35,7 @@ export interface WitnessState {
 
 /** A request to make these disks the witness. */
 export interface WitnessRequest {
-  /** Paths or UUIDs of the disks; empty to have no witness. */
+  /** Paths or UUIDs of the disks; an empty list removes the witness. */
   readonly disks: readonly string[];
   /** True to make the change; false to only report what would be changed. */
   readonly commit: boolean;
@@ -45,14 +45,17 @@ export interface WitnessRequest {
 export interface WitnessChange {
   readonly before: string | null;
   readonly after: string | null;
-  /** The witnesses that the cluster changes to, one after the other; null stands for no witness. */
+  /**
+   * The sequence of witnesses that the cluster switches through to make the change; null stands for
+   * no witness.
+   */
   readonly steps: readonly (string | null)[];
   readonly warnings: readonly string[];
 }
 
 /**
- * A location for a witness that is not a shared disk: a directory, a bucket, or another host, for
- * which `pentad witness ticket` prints the ticket.
+ * A location for a witness that is not a shared disk: a directory, a bucket, or another host. A
+ * host is identified by the ticket that `pentad witness ticket` prints there.
  */
 export type WitnessPlace =
   | { readonly kind: "ticket"; readonly ticket: string }
@@ -88,7 +91,7 @@ export interface StorageNode {
   setWitness(ask: WitnessRequest): Promise<WitnessChange>;
   /**
    * Moves the witness to a location that is not a shared disk. The witness gets its vote there as
-   * soon as both nodes reach it.
+   * soon as both nodes can reach it.
    */
   placeWitness(ask: PlaceRequest): Promise<PlaceChange>;
 }

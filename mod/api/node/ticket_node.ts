@@ -4,7 +4,7 @@ import type { TicketState } from "../../base/cluster/ticket_state.ts";
 /** A complete join ticket; any host that has the text can join. */
 export interface NewTicket {
   readonly ticket: string;
-  /** The ID that ticket lists and events show. */
+  /** The ID that is shown in ticket lists and events. */
   readonly id: string;
 }
 
@@ -15,7 +15,7 @@ export interface NewTicket {
 export interface TicketNode {
   /** Creates a one-time ticket that is valid for `minutes`. */
   make(minutes: number): Promise<NewTicket>;
-  /** The valid tickets that this node created; the texts of the tickets are not stored. */
+  /** The valid tickets that this node created; their secret text is not stored. */
   list(): readonly TicketState[];
   /** Revokes a ticket and returns its state before the revocation. */
   revoke(id: string): Promise<TicketState>;

@@ -1,4 +1,4 @@
-/** Composes the notifications that administrators receive. Pure. @module */
+/** Composes the notifications that administrators receive. Has no side effects. @module */
 import { oneLine } from "../../base/text/one_line.ts";
 import { type Incident, summaryOf, type Warning } from "../../explain/mod.ts";
 import type { Occasion } from "./notices.ts";
@@ -12,14 +12,14 @@ export interface News {
   readonly cluster: string;
   /** The node that sends the message. */
   readonly node: string;
-  /** When it was written: RFC 3339, UTC. */
+  /** When the message was written: RFC 3339, UTC. */
   readonly at: string;
   /** The new warnings, which are listed before all others. */
   readonly fresh: readonly Warning[];
   readonly others: readonly Warning[];
   /** The newest incident on record; null if there is none. */
   readonly incident: Incident | null;
-  /** The node that is in a drill now; null if none is. */
+  /** The node that is currently undergoing a drill; null if none is. */
   readonly drill: string | null;
 }
 
@@ -52,7 +52,8 @@ export function messageOf(news: News): Message {
     "more: pentad explain",
     `sent by ${node} of the cluster ${cluster}, ${at}`,
   ];
-  // A failure during a drill may be unrelated to the drill, so nothing is omitted.
+  // A failure during a drill may be unrelated to the drill, so the drill is mentioned in the
+  // subject, but no warning is suppressed.
   const during = drill === null ? "" : ` (during a drill of ${drill})`;
   // A subject is a header, so it must not contain a line break.
   const subject = oneLine(`[pentad ${cluster}] ${headline}${during}`, SUBJECT_MAX);

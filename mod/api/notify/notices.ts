@@ -1,13 +1,13 @@
 /**
  * Decides which notification a target gets, by comparing the current conditions with those already
  * reported to it. As a result, a delayed message is never out of date when it is finally sent, and
- * another node can continue if the manager fails. Pure.
+ * another node can continue if the manager fails. Has no side effects.
  *
  * @module
  */
 import type { Incident, Warning } from "../../explain/mod.ts";
 
-/** Something that needs attention, and since when. */
+/** A problem that needs attention, and when it began. */
 export interface Condition extends Warning {
   /** Identifies the condition on every node, for as long as it lasts. */
   readonly key: string;
@@ -37,7 +37,7 @@ export type Occasion = "new" | "over" | "daily" | "quiet";
 /** A message that is due. */
 export interface Due {
   readonly occasion: Occasion;
-  /** What the message reports first; the other conditions are known to the target. */
+  /** The conditions that are new to the target; the message lists them first. */
   readonly fresh: readonly Condition[];
   /** The other conditions that need attention. */
   readonly others: readonly Condition[];
@@ -51,7 +51,10 @@ export const NOTHING_TOLD: Told = { open: [], at: 0, day: "" };
  * events.
  */
 const LASTS_MS = { bad: 15_000, warn: 60_000 } as const;
-/** Administrators often disarm HA deliberately, to work on the cluster. */
+/**
+ * How long HA must stay disarmed before that is reported. The delay is long because administrators
+ * often disarm HA deliberately, to work on the cluster.
+ */
 const DISARMED_MS = 3_600_000;
 /**
  * After a message, less severe conditions are held back for this long, because they usually belong
@@ -84,7 +87,7 @@ export class Conditions {
     );
     for (const warning of warnings) {
       const key = keyOf(warning);
-      // If the clock is set back, the condition counts from then on.
+      // If the clock has been set back, make sure that the start time is not in the future.
       const since = Math.min(this.#known.get(key)?.since ?? now, now);
       known.set(key, { ...warning, key, since, seen: now });
     }
@@ -98,8 +101,9 @@ export class Conditions {
 }
 
 /**
- * A warning's text may contain numbers that change, such as a remaining time. The key omits these
- * numbers and the details that follow; names such as `exec:web` and `node2` stay intact.
+ * Returns a stable key for a warning. Its text may contain numbers that change, such as a remaining
+ * time, so the key masks numbers and omits everything after the first clause; names such as
+ * `exec:web` and `node2` stay intact.
  */
 function keyOf({ code, what }: Warning): string {
   const [said = ""] = what.split(/[;:] | \(/, 1);
@@ -107,8 +111,8 @@ function keyOf({ code, what }: Warning): string {
 }
 
 /**
- * Returns the message that a target must get now; null if there is none. `daily` is the time of its
- * daily message, if it wants one, and `local` the local time as `2026-11-22 08:00`.
+ * Returns the message that is now due for a target; null if there is none. `daily` is the time of
+ * its daily message, if it wants one, and `local` is the local time as `2026-11-22 08:00`.
  *
  * A node that has just become the manager, or has just lost contact with the others, has not
  * observed any condition for long. So conditions already reported to the target count immediately,
@@ -149,8 +153,9 @@ export function dueFor(
 }
 
 /**
- * Maximum time between the last event of an incident and the start of a related condition. A new
- * manager dates existing conditions from the moment it takes over.
+ * Maximum time between the last event of an incident and the start of a related condition. The
+ * limit is generous because a new manager treats existing conditions as having begun when it took
+ * over.
  */
 const RELATED_MS = 600_000;
 

@@ -1,10 +1,10 @@
 /**
  * Notifies administrators of conditions that need attention. The manager does this for the whole
  * cluster, and records in the tree what each target has been sent, so that the next manager
- * continues where it left off. Without a quorum there is no manager; in that case the first of the
- * nodes that are still in contact sends the notifications.
+ * continues where it left off. Without a quorum there is no manager; in that case the node with the
+ * lowest ID among those that are still in contact sends the notifications.
  *
- * Runs on the API's thread: a mail server that hangs delays neither heartbeats nor decisions.
+ * This code runs on the API thread, so a hung mail server cannot delay heartbeats or HA decisions.
  *
  * @module
  */
@@ -36,7 +36,7 @@ const AGAIN_MS = 60_000;
 const AGAIN_MAX_MS = 3_600_000;
 const INCIDENT_EVENTS = 500;
 
-/** Why a target cannot be reached, and when it is tried again. */
+/** Why a target cannot be reached, and when to try again. */
 interface Trouble {
   readonly why: string;
   readonly waitMs: number;
@@ -67,7 +67,10 @@ export class Notifier {
     clearInterval(this.#timer);
   }
 
-  /** Why a target could not be reached the last time; null if it was, or was never tried. */
+  /**
+   * Returns why the last attempt to reach a target failed; null if it succeeded, or if there has
+   * been no attempt.
+   */
   troubleOf(name: string): string | null {
     return this.#troubles.get(name)?.why ?? null;
   }
@@ -185,7 +188,7 @@ export class Notifier {
   }
 }
 
-/** Sends a test message, and returns why that failed, or null. */
+/** Sends a test message. Returns null on success, and otherwise the reason for the failure. */
 export async function sendTest(node: Asked, target: Target): Promise<string | null> {
   const { node: self, cluster, at } = node.overview();
   const news: News = {
@@ -203,7 +206,7 @@ export async function sendTest(node: Asked, target: Target): Promise<string | nu
 
 /**
  * True if this node sends the cluster's notifications: either it is the manager, or there is no
- * quorum and it is the first of the nodes that it is in contact with.
+ * quorum and it has the lowest ID among the nodes that it is in contact with.
  */
 function speaks({ node, dc, quorate, nodes, failed }: Pick<
   StatusDocument,
@@ -215,7 +218,7 @@ function speaks({ node, dc, quorate, nodes, failed }: Pick<
   return first?.self === true;
 }
 
-/** The node that is in a drill at the time `now`; null if none is. */
+/** The node that is undergoing a drill at time `now`; null if none is. */
 function drillIn(bytes: Uint8Array | null, now: number): string | null {
   const drill = parseDrill(bytes);
   return isUnderWay(drill, now) ? drill.node : null;
@@ -230,7 +233,8 @@ function toldIn(bytes: Uint8Array | null): ReadonlyMap<string, Told> {
       }),
     );
   } catch {
-    // There is no record yet, or it was edited by hand: at worst, a message is sent again.
+    // The file that records sent notifications is missing, or was edited by hand. At worst, a
+    // message is sent again.
     return new Map();
   }
 }

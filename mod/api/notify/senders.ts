@@ -1,6 +1,6 @@
 /**
- * Sends one message to one target, and returns why that failed, or null. Every wait has a timeout,
- * and only the start of an error message is kept from the response.
+ * Sends one message to one target. The result is null on success, and otherwise the reason for the
+ * failure. Every wait has a timeout, and long error messages from the receiver are truncated.
  *
  * @module
  */
@@ -81,7 +81,10 @@ async function post({ url, secret }: WebhookTarget, letter: Letter): Promise<voi
   if (!response.ok) throw new Error(`The server responded with ${response.status}`);
 }
 
-/** The program gets the message on standard input, and the rest in its environment. */
+/**
+ * Runs the target's program. It receives the message text on standard input, and the subject and
+ * other details in `PENTAD_*` environment variables.
+ */
 async function run({ command }: ScriptTarget, { id, subject, text, news }: Letter): Promise<void> {
   const [program = "", ...args] = command;
   const child = new Deno.Command(program, {
@@ -96,7 +99,7 @@ async function run({ command }: ScriptTarget, { id, subject, text, news }: Lette
   const late = setTimeout(() => child.kill("SIGKILL"), LIMIT_MS);
   try {
     const writer = child.stdin.getWriter();
-    // A program need not read the message.
+    // Ignore write errors: the program does not have to read the message.
     await writer.write(encodeText(text)).then(() => writer.close()).catch(() => {});
     const { code } = await child.status;
     if (code !== 0) throw new Error(`${program} exited with ${code}`);

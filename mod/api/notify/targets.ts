@@ -1,6 +1,6 @@
 /**
  * `priv/notifications.cfg`: the targets that pentad notifies when something needs attention. The
- * file has the section format of Proxmox VE, and is below `priv` because it contains passwords.
+ * file uses Proxmox VE's section format, and is stored under `priv` because it contains passwords.
  *
  * ```text
  * mail: oncall
@@ -35,7 +35,7 @@ export interface MailTarget extends Common {
   readonly from: string;
   readonly host: string;
   readonly port: number;
-  /** `tls` from the first byte on, `starttls`, or `none`. */
+  /** How the connection is encrypted: `tls` (implicit TLS), `starttls`, or `none`. */
   readonly security: "tls" | "starttls" | "none";
   readonly user: string | null;
   readonly password: string;
@@ -49,7 +49,7 @@ export interface WebhookTarget extends Common {
   readonly secret: string | null;
 }
 
-/** A program on the node that sends the message. */
+/** A local program that is run to deliver the message. */
 export interface ScriptTarget extends Common {
   readonly kind: "script";
   readonly command: readonly string[];
@@ -69,7 +69,7 @@ const SUBMISSION_PORT = 587;
 /** A rough approximation of an RFC 5321 address: a typo is more likely than an unusual address. */
 const ADDRESS = /^[^\s<>,;"]+@[^\s<>,;"]+$/;
 
-/** Returns the targets of a file, and the errors in its invalid sections. */
+/** Returns the targets defined in a file, and the errors in its invalid sections. */
 export function readTargets(
   bytes: Uint8Array | null,
 ): { readonly targets: readonly Target[]; readonly faults: readonly string[] } {

@@ -25,11 +25,12 @@ export const backupRoutes: readonly Route[] = [
     body: z.strictObject({
       file: FILE.nullable().default(null).meta({
         description:
-          "A file that does not exist yet; null: a new file in the directory of the scheduled " +
-          "backups",
+          "The file to create, which must not exist yet; if null, the backup is stored with " +
+          "the scheduled backups",
       }),
       sudoer: z.strictObject({ uid: ID, gid: ID }).nullable().default(null).meta({
-        description: "The user who runs sudo; besides root, only this user may own the directory",
+        description: "The user who ran sudo; the backup directory must be owned by this user " +
+          "or by root",
       }),
     }),
     answer: {
@@ -44,7 +45,7 @@ export const backupRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/config-verify",
-    summary: "Verifies the whole database of this node; needs no quorum",
+    summary: "Verifies this node's entire database; works without quorum",
     answer: {
       status: 200,
       content: z.strictObject({ schema: z.literal("pentad.verified/1"), ...VERIFIED.shape }),

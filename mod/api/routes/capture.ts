@@ -1,5 +1,6 @@
 /**
- * `/v1/capture`: what the node exchanges with other nodes and with disks, for Wireshark or as lines.
+ * `/v1/capture`: the node's traffic to and from other nodes and disks, either for Wireshark or as
+ * lines of text.
  *
  * @module
  */
@@ -12,7 +13,9 @@ const PCAPNG_TYPE = "application/x-pcapng";
 const LINES_TYPE = "text/plain; charset=utf-8";
 const QUERY = z.strictObject({
   format: z.enum(["pcapng", "lines"]).default("pcapng"),
-  stream: z.enum(STREAMS).optional().meta({ description: "Only the messages of this stream" }),
+  stream: z.enum(STREAMS).optional().meta({
+    description: "Capture only messages from this stream",
+  }),
 });
 
 export const captureRoutes: readonly Route[] = [
@@ -29,7 +32,8 @@ export const captureRoutes: readonly Route[] = [
       const type = format === "lines" ? LINES_TYPE : PCAPNG_TYPE;
       const headers = { "Content-Type": type, "Cache-Control": "no-store" };
       if (request.method === "HEAD") return new Response(null, { headers });
-      // Captures are rare, and the layouts of all messages take some memory.
+      // Load this module on demand: captures are rare, and its descriptions of all message formats
+      // use memory.
       const { captureWriter } = await import("../http/capture_writer.ts");
       const captured = await node.capture();
       return new Response(captured.pipeThrough(captureWriter(format, stream)), { headers });

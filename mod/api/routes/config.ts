@@ -1,5 +1,5 @@
 /**
- * `/v1/config/…`: reads and changes single files and directories of the replicated tree.
+ * `/v1/config/…`: reads and changes individual files and directories in the replicated tree.
  *
  * @module
  */
@@ -87,7 +87,7 @@ export const LISTING = z.strictObject({
 function pathOf(call: Pick<Call<unknown, unknown>, "request">): string {
   const raw = rawBelow(call.request.url, PREFIX);
   if (raw === null) {
-    throw new ProblemError("api.no-such-route", "the path has an invalid percent-encoding");
+    throw new ProblemError("api.no-such-route", "the path contains invalid percent-encoding");
   }
   return decodeTreePath(raw);
 }
@@ -157,7 +157,8 @@ async function writePath(call: Call<z.infer<typeof PUT_QUERY>, unknown>): Promis
     throw new ProblemError("api.bad-request", "a directory can be created, but not replaced");
   }
   const isDirectory = () => !directory && call.node.entry(path)?.kind === "directory";
-  // Created only when needed: an error records its stack, which takes longer than the rest of this.
+  // Create the error only when needed: capturing its stack trace takes longer than the rest of this
+  // function.
   const taken = () => new ProblemError("config.is-a-directory", `"${path}" is a directory`);
   const create = condition.kind === "absent";
   if (!create && isDirectory()) throw taken();
@@ -184,7 +185,7 @@ async function removePath(call: Call<unknown, unknown>): Promise<Response> {
   if (condition.kind === "absent") {
     throw new ProblemError(
       "api.bad-request",
-      "a removal cannot require that the path does not exist",
+      "If-None-Match cannot be used when removing a path",
     );
   }
   const operations: readonly Operation[] = [
@@ -194,8 +195,9 @@ async function removePath(call: Call<unknown, unknown>): Promise<Response> {
 }
 
 /**
- * Returns the newest entry of a path; null if the path does not exist. This replica may lag behind,
- * so a majority must confirm that the path does not exist.
+ * Returns the newest entry of a path; null if the path does not exist. This node's copy of the tree
+ * may be out of date, so if the path is missing, the node catches up with the cluster and checks
+ * again.
  */
 async function newestEntry(
   { node }: Call<unknown, unknown>,

@@ -23,17 +23,17 @@ export const STREAMS_MAX = 64;
 const FLAG = z.enum(["true", "false"]);
 const QUERY = z.strictObject({
   since: z.string().optional().meta({
-    description: "Start after this event: its number, or its full id",
+    description: "Start after this event: its number, or its full ID",
   }),
   stream: z.enum([...STREAMS, "node"]).optional(),
   routine: FLAG.default("false").meta({
     description: "Include routine events, such as those logged for every heartbeat",
   }),
-  follow: FLAG.default("true").meta({ description: "false: stop after the existing events" }),
+  follow: FLAG.default("true").meta({ description: "If false, stop after the existing events" }),
 });
 type Query = z.infer<typeof QUERY>;
 
-/** Maximum number of past events in one answer. */
+/** Maximum number of past events in one response. */
 const PAST_MAX = 5000;
 /** A time in a query, as milliseconds since 1970. */
 export const TIME = z.string().transform((text, { addIssue }) => {
@@ -43,7 +43,7 @@ export const TIME = z.string().transform((text, { addIssue }) => {
 });
 const PAST_QUERY = z.strictObject({
   from: TIME.default(0).meta({ description: "Only events since this time" }),
-  to: TIME.default(Number.MAX_SAFE_INTEGER).meta({ description: "Only events until this time" }),
+  to: TIME.default(Number.MAX_SAFE_INTEGER).meta({ description: "Only events up to this time" }),
   below: z.string().regex(/^\d{1,15}$/, "must be a whole number").transform(Number)
     .default(Number.MAX_SAFE_INTEGER)
     .meta({ description: "Only events with a lower number, for paging back to older events" }),
@@ -57,9 +57,10 @@ export const eventRoutes: readonly Route[] = [
     path: "/v1/events",
     summary: "Streams the events of this node; to resume, send Last-Event-ID or since",
     query: QUERY,
-    headers: { "Last-Event-ID": "The id of the last event that was received" },
+    headers: { "Last-Event-ID": "The ID of the last event received" },
     answer: { status: 200, content: "text/event-stream" },
-    // Many readers may connect at once, so do not ask the node for its state each time.
+    // Many readers may connect at once, so use the node's cached status instead of querying the
+    // node each time.
     stampAgeMs: REPORTED_MS,
     problems: ["api.busy"],
     handle: openStream,
@@ -114,7 +115,7 @@ function placeOf(text: string | undefined, incarnation: string): Place {
   if (text === undefined) return { after: 0, begun: false, lost: false };
   const match = /^(?:([0-9a-f]{1,16})\.)?(\d{1,15})$/.exec(text.trim());
   if (match === null) {
-    throw new ProblemError("api.bad-request", "an event id is INCARNATION.SEQ, or SEQ alone");
+    throw new ProblemError("api.bad-request", "an event ID must be INCARNATION.SEQ, or just SEQ");
   }
   if (match[1] !== undefined && match[1] !== incarnation) {
     return { after: 0, begun: false, lost: true };
@@ -122,7 +123,7 @@ function placeOf(text: string | undefined, incarnation: string): Place {
   return { after: Number(match[2]), begun: false, lost: false };
 }
 
-/** The events for one reader, from the reader's position on. */
+/** The events for one reader, starting at the reader's position. */
 class Lines {
   readonly #call: Call<Query, unknown>;
   readonly #place: Place;

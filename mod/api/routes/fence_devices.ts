@@ -141,12 +141,12 @@ export const fenceDeviceRoutes: readonly Route[] = [
     method: "POST",
     path: "/v1/nodes/{name}/power-cycle",
     summary:
-      "Tests the fence devices of one level: switches a node that runs no resources off and on " +
-      "again",
+      "Tests the fence devices at one level by power-cycling a node that is not running any " +
+      "resources",
     body: z.strictObject({
       level: z.int().min(1).max(9),
       accept_risk: z.literal("not-ok-to-stop").optional().meta({
-        description: "Do this even if resources are running on the node; they will stop",
+        description: "Proceed even if resources are running on the node; they will stop",
       }),
     }),
     answer: {

@@ -132,7 +132,7 @@ export const groupRoutes: readonly Route[] = [
     summary: "Removes a stopped group and its members",
     query: z.strictObject({
       keep_members: z.enum(["true", "false"]).default("false").meta({
-        description: "true: remove only the group, even if it is running; its members are kept",
+        description: "If true, remove only the group, even if it is running; its members are kept",
       }),
     }),
     answer: { status: 200, content: DONE },
@@ -151,7 +151,8 @@ export const groupRoutes: readonly Route[] = [
     problems: [...MOVE_PROBLEMS, ...RESOURCE_PROBLEMS],
     async handle(call) {
       const { members } = await show(call);
-      // The manager moves all resources that must be together, whichever of them is named.
+      // It is enough to name one member: the manager also moves all resources that must run on the
+      // same node.
       const moved = members.find(({ wanted }) => wanted === "started") ??
         members.find(({ id }) => id.startsWith("vm:")) ?? members[0];
       if (moved !== undefined) await moveResource(call, moved.id);
@@ -194,7 +195,8 @@ async function allGroups({ node }: AnyCall): Promise<z.infer<typeof GROUP>[]> {
     const members = ids.flatMap((id): ResourceStatus[] => {
       const [now, defined] = [node.resource(id), written.get(id)];
       if (defined === undefined) return now === null ? [] : [now];
-      // The file is newer than the manager's decisions, which may not include a new resource yet.
+      // Take the wanted state from the resources file: the manager's status lags behind the file,
+      // and may not include a new resource yet.
       const { wanted, remarks } = defined;
       const fresh = { id, state: "unknown", node: null, reason: remarks, detail: "" };
       return [{ ...(now ?? fresh), wanted: wanted ?? now?.wanted ?? "started" }];
@@ -227,7 +229,7 @@ async function update(call: Call<unknown, z.infer<typeof CHANGE>>): Promise<void
     : isPartial
     ? { edit: "change", name, add: add ?? [], remove: leave ?? [] }
     : null;
-  // This node may lag behind, so wait until it knows the newest state of the members.
+  // This node may be lagging behind, so wait until it has the latest state of the members.
   await call.node.barrier();
   const before = await show(call);
   const known = await worldOf(call);
@@ -280,7 +282,7 @@ async function remove(call: AnyCall, keeps: boolean): Promise<void> {
   });
   if (found === null) return;
   if (keeps) return await change(call, { edit: "dissolve", name });
-  // Without the group, its members would stop in any order.
+  // The members must be stopped first: once the group is gone, they would stop in arbitrary order.
   const running = found.members.find(({ state, wanted, node }) =>
     wanted !== "ignored" && state !== "stopped" && node !== null
   );
@@ -300,7 +302,7 @@ async function remove(call: AnyCall, keeps: boolean): Promise<void> {
   }, files);
 }
 
-/** Returns the files to write so that several resources count as removed. */
+/** Returns the files to write in order to remove several resources. */
 function withoutResources(
   call: AnyCall,
   text: string,

@@ -45,7 +45,7 @@ const SECONDS = z.int().min(1).max(86_400);
 
 const PROPERTIES = z.strictObject({
   command: LINE.min(1).optional().meta({
-    description: "exec: the command to run; container: replaces the command of its image",
+    description: "exec: the command to run; container: overrides the image's command",
   }),
   state: z.enum(["started", "stopped", "disabled", "ignored"]).optional(),
   max_restart: TRIES.optional(),
@@ -73,24 +73,25 @@ const PROPERTIES = z.strictObject({
   }),
   agent: LINE.optional().meta({ description: "ocf: the agent as PROVIDER:TYPE" }),
   params: LINE.optional().meta({
-    description: "ocf: parameters of the agent as NAME=VALUE words, quoted as in a shell",
+    description: "ocf: agent parameters as NAME=VALUE pairs, quoted as in a shell",
   }),
   check_level: z.int().min(0).max(100).optional(),
   image: LINE.min(1).optional().meta({
-    description: "container: its image; without a digest, the latest image with that name is " +
-      "looked up",
+    description: "container: its image; if no digest is given, pentad looks up the current one",
   }),
   compose: LINE.optional().meta({
     description: "container: path of a compose file, instead of an image",
   }),
   volumes: LINE.optional().meta({
-    description: "container: words of the form /PATH/ON/THE/HOST:/PATH/IN/THE/CONTAINER",
+    description: "container: space-separated mounts of the form " +
+      "/PATH/ON/THE/HOST:/PATH/IN/THE/CONTAINER",
   }),
   publish: LINE.optional().meta({
-    description: "container: words of the form [ADDRESS:]HOST_PORT:CONTAINER_PORT",
+    description: "container: space-separated port mappings of the form " +
+      "[ADDRESS:]HOST_PORT:CONTAINER_PORT",
   }),
   env: LINE.optional().meta({
-    description: "container: environment as NAME=VALUE words, quoted as in a shell",
+    description: "container: environment variables as NAME=VALUE pairs, quoted as in a shell",
   }),
   options: LINE.optional().meta({
     description: "container: additional options for docker run, quoted as in a shell",
@@ -119,8 +120,8 @@ const PROPERTIES = z.strictObject({
     description: "Processor cores that the resource needs, such as 2 or 0.5",
   }),
   "auto-rebalance": z.int().min(0).max(1).optional().meta({
-    description: "Whether rebalancing may move it: 1 even if that requires a restart, 0 never; " +
-      "default: only if it can migrate live",
+    description: "Whether rebalancing may move the resource: 1 allows it even if that " +
+      "requires a restart, 0 forbids it; by default, only live migration is allowed",
   }),
   comment: LINE.optional(),
 });
@@ -128,7 +129,7 @@ type Properties = z.infer<typeof PROPERTIES>;
 
 const ID = z.string().refine(
   isResourceId,
-  "must be kind:name, such as exec:web; a name has at most 64 characters of A-Z a-z 0-9 _ . - " +
+  "must be kind:name, such as exec:web; a name has at most 64 characters from A-Z a-z 0-9 _ . - " +
     '(for an IPv6 address, choose a name, as in ip:NAME, and give the address as "address" or ' +
     "--address)",
 );
@@ -265,7 +266,7 @@ export const haRoutes: readonly Route[] = [
       ...nullable(),
       param_changes: LINE.optional().meta({
         description:
-          "ocf: parameters of the agent to change, as NAME=VALUE words, quoted as in a shell; " +
+          "ocf: agent parameters to change, as NAME=VALUE pairs, quoted as in a shell; " +
           "NAME= removes one, and the others are kept",
       }),
     }),
@@ -278,7 +279,7 @@ export const haRoutes: readonly Route[] = [
     async handle(call) {
       const id = idOf(call);
       if (isStart(call.body)) {
-        // This node may lag behind, so wait until it knows the newest state of the resource.
+        // This node may be lagging behind, so wait until it has the latest state of the resource.
         await call.node.barrier();
         const now = await show(call, id);
         // The file already says `started`, so writing it again would have no effect. Ask the
@@ -369,7 +370,8 @@ async function mustBeMovable(
   node: string,
 ): Promise<void> {
   const { id, wanted, state, reason } = now;
-  // If a guest is not running, only its definition moves, which is always possible.
+  // A stopped virtual machine or Proxmox VE container can always be moved, because only its
+  // configuration is reassigned to the other node.
   const isOwned = /^(vm|ct):/.test(id) && wanted !== "ignored" && state === "stopped";
   if (!isOwned && (wanted !== "started" || !MOVABLE.includes(state))) {
     const why = wanted === "started"
@@ -400,8 +402,8 @@ function idOf(call: AnyCall): string {
 }
 
 /**
- * Returns one resource. A removed resource is returned, too, as long as parts of it may still be
- * running.
+ * Returns one resource. A removed resource is returned, too, as long as it may not have stopped
+ * completely.
  */
 async function show(call: AnyCall, id: string): Promise<z.infer<typeof FULL>> {
   const all = await writtenResources(await haFilesOf(call.node));
@@ -424,8 +426,8 @@ function whole(
     wanted: wanted ?? properties.get("state") ?? "started",
     node: now?.node ?? null,
     home: now?.home ?? null,
-    // If the manager cannot read the section of a resource, it decides nothing about the resource;
-    // then the reason is the error in the file.
+    // If the manager cannot read the section of a resource, it reports no state for that resource;
+    // in that case, show the error in the file as the reason.
     reason: now?.reason ?? remarks,
     running_s: now?.running_s ?? null,
     detail: now?.detail ?? "",
@@ -440,7 +442,7 @@ function removed(now: ResourceStatus): z.infer<typeof FULL> {
   return { ...now, remarks: "", properties: {} };
 }
 
-/** True if the resource has been removed, but parts of it may still be running. */
+/** True if the resource has been removed, but may not have stopped completely yet. */
 function isLeft({ wanted }: { readonly wanted: string }): boolean {
   return wanted === "removed";
 }
@@ -448,8 +450,8 @@ function isLeft({ wanted }: { readonly wanted: string }): boolean {
 /** Adds a resource, and returns the new text of the resources file. */
 async function add(call: AnyCall, id: string, properties: Properties): Promise<string> {
   const old = call.node.resource(id);
-  // If parts of a removed resource with this ID are still running, the manager would mistake them
-  // for the new resource, although their definition is gone.
+  // If a removed resource with this ID has not stopped completely, the manager would mistake its
+  // remnants for the new resource.
   if (old !== null && isLeft(old) && old.state !== "stopped") {
     mustBeArmed(call);
     const why = `"${id}" is still being removed: ${old.state} on ${old.node}`;

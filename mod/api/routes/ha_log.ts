@@ -6,16 +6,16 @@ import type { EventLine } from "../../node/view.ts";
 import { type Call, json, type Route, route } from "../route.ts";
 import { EVENT, STORY_LINE } from "../schemas.ts";
 
-/** Maximum number of transactions in one answer. */
+/** Maximum number of transactions in one response. */
 const STORY_MAX = 1000;
 const STORY_DEFAULT = 50;
-/** Maximum number of this node's events in one answer; older ones are left out. */
+/** Maximum number of this node's events in one response; older ones are left out. */
 const HERE_MAX = 100;
 
 const QUERY = z.strictObject({
   limit: z.string().regex(/^[1-9]\d{0,3}$/, "must be a positive whole number").transform(Number)
     .pipe(z.int().max(STORY_MAX)).default(STORY_DEFAULT)
-    .meta({ description: "Number of transactions about the resource to read, newest first" }),
+    .meta({ description: "How many of the resource's most recent transactions to read" }),
 });
 
 export const haLogRoutes: readonly Route[] = [
@@ -83,7 +83,7 @@ const PAGE_LINES = 256;
 
 /**
  * Returns the HA events on this node that name the resource or report that all resources were
- * stopped. Returns none if the API reads the files of a stopped node.
+ * stopped. The result is empty if the API is serving a stopped node's data from disk.
  */
 async function saidHere({ node }: Call<unknown, unknown>, id: ResourceId): Promise<EventLine[]> {
   const name = id.slice(id.indexOf(":") + 1).replace(/[.*+?^${}()|[\]\\]/g, "\\$&");
@@ -94,7 +94,7 @@ async function saidHere({ node }: Call<unknown, unknown>, id: ResourceId): Promi
   try {
     const lines: EventLine[] = [];
     for (let after: number | undefined = 0; after !== undefined;) {
-      // deno-lint-ignore no-await-in-loop -- page by page, because all at once would delay the node
+      // deno-lint-ignore no-await-in-loop -- reading all pages at once would delay the node
       const page: readonly EventLine[] = (await node.eventsAfter(after, PAGE_LINES)).lines;
       lines.push(
         ...page.filter(({ stream, text, code }) =>

@@ -29,8 +29,8 @@ export const haModeRoutes: readonly Route[] = [
     problems: ["ha.not-settled", "config.no-quorum", "join.not-a-member"],
     async handle(call) {
       const status = call.node.overview();
-      // Without a majority no state ever settles, and the command itself reports that the majority
-      // is missing. In a disarmed cluster, resources stay in whatever state they are in.
+      // Require nodes and resources to be in a stable state, except where they never will be:
+      // without a quorum (the command below then reports that error), or if HA is already disarmed.
       if (status.config.writable && status.ha.mode !== "disarmed") await mustRest(call);
       await order(call, "disarm");
       return done(202);

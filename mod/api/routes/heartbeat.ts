@@ -1,6 +1,6 @@
 /**
- * `/v1/heartbeat`: the state of the heartbeat core, its timeouts, and the measurements that support
- * them.
+ * `/v1/heartbeat`: the state of the heartbeat core, its timeouts, and the measurements that show
+ * whether those timeouts are safe.
  *
  * @module
  */
@@ -23,13 +23,15 @@ const PROVEN = z.strictObject({
       description: "The longest pause that is never mistaken for a node failure",
     }),
     close_calls: z.int().meta({
-      description: "How often a heartbeat was late by half the tolerance",
+      description: "How often a heartbeat was late by at least half the tolerated pause",
     }),
     alarm_interval_ms: z.number().nullable().meta({
       description: "Minimum mean time between false alarms, at 95 % confidence",
     }),
   })),
-  fastest: PROFILE.nullable().meta({ description: "The fastest profile without a close call" }),
+  fastest: PROFILE.nullable().meta({
+    description: "The fastest profile that never came close to a false alarm",
+  }),
 });
 
 export const heartbeatRoutes: readonly Route[] = [
@@ -49,8 +51,8 @@ export const heartbeatRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/heartbeat/timing",
     summary:
-      "Lists every timeout with its formula, and how long a takeover takes with each proof of " +
-      "death",
+      "Lists every timeout with its formula, and how long a takeover takes for each way of " +
+      "proving a node dead",
     answer: {
       status: 200,
       content: z.strictObject({

@@ -1,6 +1,6 @@
 /**
  * `/v1/history`, `/v1/config-diff`, `/v1/config-export`:
- * earlier states of the tree, and its changes.
+ * earlier states of the replicated tree, and the changes made to it.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { type Call, json, type Route, route } from "../route.ts";
 import { DIFFS, HISTORY, TRANSACTION } from "../schemas.ts";
 import { checkTreePath } from "../tree_path.ts";
 
-/** Maximum number of transactions in one answer. */
+/** Maximum number of transactions in one response. */
 export const HISTORY_MAX = 10_000;
 const HISTORY_DEFAULT = 100;
 const TXN_HELP = "A transaction: 0x7f3e or 32574";
@@ -26,7 +26,7 @@ const LIST_QUERY = z.strictObject({
 });
 const DRY_RUN = z.strictObject({
   "dry-run": z.enum(["true", "false"]).default("false")
-    .meta({ description: "true: only return what would change" }),
+    .meta({ description: "If true, only report what would change" }),
 });
 
 export const historyRoutes: readonly Route[] = [

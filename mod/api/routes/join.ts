@@ -78,9 +78,8 @@ export const joinRoutes: readonly Route[] = [
     summary: "Moves or stops this node's resources, and leaves the cluster",
     body: z.strictObject({
       removed: z.boolean().default(false).meta({
-        description:
-          "Leave without asking the other members; only for a node that they have already " +
-          "removed and no longer respond to",
+        description: "Leave without asking the other members; use this only if they have already " +
+          "removed this node and no longer respond to it",
       }),
     }),
     answer: { status: 200, content: DONE },

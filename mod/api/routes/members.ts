@@ -25,7 +25,7 @@ const REPORT = z.strictObject({
 
 const ADDRESS = z.string().refine(
   (text) => parseAddress(text) !== null,
-  "must be HOST:PORT, IPv6 as [ADDRESS]:PORT",
+  "must be HOST:PORT, or [ADDRESS]:PORT for IPv6",
 ).refine(
   (text) => !isWildcard(parseAddress(text)?.hostname ?? ""),
   "must be an address that peers can reach, not a wildcard",
@@ -36,7 +36,7 @@ export const memberRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: PREFIX,
-    summary: "Lists the members, their votes, the leader, and how far each one lags behind",
+    summary: "Lists the members with their votes and replication lag, and names the leader",
     answer: {
       status: 200,
       content: z.strictObject({
@@ -51,8 +51,8 @@ export const memberRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: `${PREFIX}/{name}/promote`,
-    summary: "Gives a learner its vote now, if it has caught up; otherwise it gets the vote " +
-      "automatically later",
+    summary: "Promotes a learner to a voter now, if it has caught up; otherwise it is " +
+      "promoted automatically later",
     body: NOTHING,
     answer: { status: 200, content: DONE },
     problems: [
@@ -67,7 +67,8 @@ export const memberRoutes: readonly Route[] = [
   route({
     method: "DELETE",
     path: `${PREFIX}/{name}`,
-    summary: "Removes a member that runs no resources; a leader first hands over the leadership",
+    summary: "Removes a member that runs no resources; if it is the leader, it hands over " +
+      "leadership first",
     answer: { status: 200, content: DONE },
     problems: [
       ...["ha.no-such-node", "config.member-in-use", "config.last-voter"] as const,
@@ -97,7 +98,8 @@ export const memberRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/config-readdress",
-    summary: "Updates the addresses of a member; null: use those in this node's settings",
+    summary: "Updates a member's addresses; if member is null, updates this node's addresses " +
+      "from its settings",
     body: z.strictObject({
       member: z.strictObject({
         name: z.string(),
@@ -127,7 +129,7 @@ export const memberRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/config-leader",
-    summary: "Transfers the leadership to a node; null: to the voter that is most up to date",
+    summary: "Transfers leadership to the given node or, by default, to the most up-to-date voter",
     body: z.strictObject({ node: z.string().nullable().default(null) }),
     answer: {
       status: 200,

@@ -13,7 +13,7 @@ export const DRY: z.ZodOptional<z.ZodBoolean> = z.boolean().optional().describe(
   "Only check whether the command would be refused",
 );
 
-/** States of a node that some member still hears from. */
+/** The states that a node can be in while at least one member still hears from it. */
 const LIVES: readonly string[] = ["online", "maintenance", "stopping", "isolated", "unheard"];
 
 export const nodeOrderRoutes: readonly Route[] = [
@@ -62,7 +62,8 @@ export const nodeOrderRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/nodes/{name}/reboot",
-    summary: "Moves all resources away from a node, reboots its host, and lets them return",
+    summary: "Moves all resources away from a node, reboots its host, and then lets the " +
+      "resources move back",
     body: NOTHING,
     answer: { status: 202, content: DONE },
     problems: ["ha.no-such-node", "ha.node-unfit", "ha.disarmed", "config.no-quorum"],
@@ -89,8 +90,8 @@ export const nodeOrderRoutes: readonly Route[] = [
     async handle(call) {
       mustBeArmed(call);
       const name = call.parameters.name ?? "";
-      // Do not refuse a name that no member has: it may belong to a removed member, which
-      // `confirmDead` finds.
+      // Do not reject an unknown name here: it may belong to a removed member, which `confirmDead`
+      // will look up.
       const { nodes, quorate } = call.node.overview();
       const member = nodes.find((each) => each.name === name) ??
         nodes.find((each) => String(each.id) === name);

@@ -128,7 +128,7 @@ function shown(target: Target): z.infer<typeof TARGET> {
     ? target.to
     : target.kind === "script"
     ? target.command.join(" ")
-    // The path and the query of a chat webhook URL are often its only secret.
+    // Show only the origin: the path or query of a chat webhook URL often contains its secret.
     : new URL(target.url).origin;
   return { name, kind, to, daily, only_bad };
 }

@@ -1,6 +1,6 @@
 /**
- * `/v1/ha/rules`: on which nodes resources may run, which resources run together or apart, and in
- * which order they start.
+ * `/v1/ha/rules`: which nodes resources may run on, which resources run together or apart, and the
+ * order in which they start.
  *
  * @module
  */
@@ -73,7 +73,9 @@ const RULE = z.strictObject({
    * rule.
    */
   holds: z.boolean(),
-  /** Why the rule is not in force; if it is in force, which resources currently violate it. */
+  /**
+   * If the rule is not in force, the reason. Otherwise, the resources that currently violate it.
+   */
   why: z.string(),
   properties: z.record(z.string(), z.string()),
 });
@@ -173,8 +175,8 @@ async function change(call: AnyCall, asked: RuleEdit): Promise<void> {
     if ("code" in edit) throw new ProblemError(edit.code, edit.why);
     const next = rulesAfter(text, [edit], world);
     if (!("code" in next)) return next;
-    // An earlier attempt of this request may already have made the change; then nothing is left to
-    // do.
+    // An earlier attempt of this request may already have made the change; in that case there is
+    // nothing left to do.
     if (call.mayBeRetry && isDone(text, edit)) return null;
     throw new ProblemError(next.code, next.why);
   }, [recordOf(RULES_FILE)]);
@@ -224,13 +226,13 @@ async function listOf(call: AnyCall): Promise<z.infer<typeof LIST>> {
     const own = [undefined, ...section.lines].flatMap((_, at) => byLine.get(section.at + at) ?? []);
     const fault = own.find(({ holds }) => !holds)?.why ?? null;
     const good = fault?.includes(KEPT) === true ? inForce.get(section.id) : undefined;
-    // Show the rule that applies, and not the one with the error.
+    // If the rule's last valid definition is still in force, show it instead of the invalid one.
     return good === undefined
       ? rowOf(nodeOf, section, { fault, remark: own[0]?.why ?? "" })
       : rowOf(nodeOf, good, { fault: null, remark: fault ?? "" });
   });
-  // If a line cannot be read, the rules that it may have defined stay in force. So do the groups of
-  // Proxmox VE 8.
+  // Also list the rules that are in force although the rules file does not show them: those that an
+  // unreadable line may have defined, and those derived from Proxmox VE 8 HA groups.
   const hidden = parseSections(files.recordIn(RULES_FILE) ?? "").sections
     .filter(({ id }) => files.missingRules.has(id))
     .map((section) => {

@@ -1,4 +1,4 @@
-/** `/v1/status`, and the health checks of load balancers and supervisors. @module */
+/** `/v1/status`, and health checks for load balancers and supervisors. @module */
 import * as z from "zod";
 import manifest from "../../../deno.json" with { type: "json" };
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -56,8 +56,8 @@ export const statusRoutes: readonly Route[] = [
     answer: { status: 200, content: "text/plain" },
     stampAgeMs: REPORTED_MS,
     handle: ({ node }) => {
-      // This request asks whether the node is alive. If the node has not reported its state
-      // recently, it must prove that by responding to a call.
+      // Check that the node's thread is alive: if it has not sent its status recently, this call
+      // waits for it to respond.
       node.stamp(REPORTED_MS);
       return new Response("ok\n");
     },

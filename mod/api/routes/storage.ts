@@ -1,4 +1,4 @@
-/** `/v1/storage`: the state of the storage core, and the labelling of disks. @module */
+/** `/v1/storage`: the state of the storage core, and disk labelling. @module */
 import * as z from "zod";
 import { DISKS_MAX } from "../../base/settings.ts";
 import { json, type Route, route } from "../route.ts";
@@ -16,7 +16,7 @@ export const storageRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/storage",
-    summary: "Returns the shared disks, their registrations, and the witness",
+    summary: "Returns the shared disks, their SCSI registrations, and the witness",
     answer: {
       status: 200,
       content: z.strictObject({ schema: z.literal("pentad.storage/1"), view: z.unknown() }),

@@ -12,8 +12,8 @@ const TICKETS = "/v1/join/tickets";
 const TICKET_MINUTES_MAX = 24 * 60;
 const TICKET_MINUTES_DEFAULT = 30;
 /**
- * The ID of a ticket, or its first digits: with fewer than eight digits, another ticket could
- * match.
+ * A ticket ID, or a prefix of one. At least eight digits are required, because a shorter prefix
+ * could match another ticket.
  */
 const TICKET_ID = /^[0-9a-f]{8,32}$/;
 

@@ -47,8 +47,7 @@ export const watchRoutes: readonly Route[] = [
     summary: "Streams changes to the tree; to resume, send Last-Event-ID or after",
     query: QUERY,
     headers: {
-      "Last-Event-ID":
-        "The id of the last event that was received, which is the number of a transaction",
+      "Last-Event-ID": "The ID of the last event received, which is a transaction number",
     },
     answer: { status: 200, content: "text/event-stream" },
     problems: ["api.busy", "config.bad-path", "join.not-a-member"],
@@ -74,7 +73,8 @@ function openWatch(call: Call<Query, unknown>): Response {
     next: (quiet) => watch.next(quiet),
     done: () => shared.watchers--,
   });
-  // Count the reader only here, because the lines above throw if this host is not a member.
+  // Increment the count last: the code above throws if this host is not a member, and the count
+  // would then never be decremented.
   shared.watchers++;
   return new Response(stream, { headers: SSE_HEADERS });
 }
@@ -86,7 +86,7 @@ function placeOf(text: string): number {
   return text.trim() === "0" ? 0 : txnOf(text);
 }
 
-/** The changes for one reader, from the reader's position on. */
+/** The changes for one reader, starting at the reader's position. */
 class Watch {
   readonly #call: Call<Query, unknown>;
   readonly #paths: readonly string[];
@@ -112,7 +112,7 @@ class Watch {
     this.#told = after;
   }
 
-  /** The new events for this reader; null if the node cannot read them or stops. */
+  /** The new events for this reader; null if the node cannot read them or is stopping. */
   async next(quiet: boolean): Promise<Uint8Array | null> {
     if (this.#call.stopping.aborted) return null;
     const page = await this.#page();
@@ -161,8 +161,9 @@ class Watch {
   }
 
   /**
-   * Returns a keepalive. If the position has moved, the keepalive includes it as an ID without
-   * data: the client does not receive an event then, but it will resume from the new position.
+   * Returns a keepalive. If the reader's position has advanced, the keepalive includes it as an ID
+   * without data: the client does not receive an event then, but it will resume from the new
+   * position.
    */
   #sign(): string {
     const moved = this.#after > this.#told;

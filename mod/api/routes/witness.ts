@@ -59,7 +59,7 @@ export const witnessRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/storage/witness",
-    summary: "Returns the witness, which nodes reach it, and which one would win a tie-break",
+    summary: "Returns the witness, which nodes can reach it, and which one would win a tie-break",
     answer: { status: 200, content: STATE },
     problems: ["join.not-a-member"],
     handle: ({ node }) => json({ schema: "pentad.witness/1", ...node.storage.witness() }),
@@ -68,7 +68,8 @@ export const witnessRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/storage/witness",
     summary:
-      "Uses these disks as the witness (an empty list: no witness); without commit, changes nothing",
+      "Uses these disks as the witness, or removes the witness if the list is empty; this is " +
+      "a dry run unless commit is set",
     body: z.strictObject({ disks: z.array(DISK).max(DISKS_MAX), commit: z.boolean() }),
     answer: { status: 200, content: CHANGE },
     problems: [
@@ -84,7 +85,8 @@ export const witnessRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/storage/witness/place",
     summary:
-      "Uses another host, a directory or a bucket as the witness; without commit, changes nothing",
+      "Uses another host, a directory or a bucket as the witness; this is a dry run unless " +
+      "commit is set",
     body: z.strictObject({ place: PLACE, commit: z.boolean() }),
     answer: { status: 200, content: PLACED },
     problems: [

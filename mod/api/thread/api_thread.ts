@@ -30,7 +30,7 @@ export interface ApiThreadOptions extends ServeOptions {
 
 const API = new URL("./api_worker.ts", import.meta.url);
 
-/** Starts to serve the API in a separate thread; see {@link serveApi}. */
+/** Starts serving the API in a separate thread; see {@link serveApi}. */
 export async function startApi(
   node: RunningNode,
   { onLost, onCall = () => {}, module = API, ...options }: ApiThreadOptions,
@@ -70,8 +70,8 @@ class ApiThread {
   readonly #outcomes: [number, NodeAnswer][] = [];
   readonly #watched = new Map<number, () => void>();
   /**
-   * Watchers that were notified and have not confirmed it yet. Until they do, another notification
-   * would tell them nothing new.
+   * Watchers on the API thread that have been notified of a change, but have not acknowledged the
+   * notification yet. Until they do, another notification would tell them nothing new.
    */
   readonly #waking = new Map<number, { again: boolean }>();
   readonly #stamping = setInterval(
@@ -122,7 +122,7 @@ class ApiThread {
     }
   }
 
-  /** Closes the API; requests in progress have some time to finish. */
+  /** Closes the API; requests in progress are given some time to finish. */
   async close(): Promise<void> {
     const late = setTimeout(this.#closed.resolve, CLOSE_MS);
     this.#post({ kind: "close" });
@@ -183,7 +183,7 @@ class ApiThread {
   }
 
   /**
-   * Calls the method that the message names. The API thread runs code of this same program, so its
+   * Calls the method that the message names. The API thread is part of this same program, so its
    * messages are trusted.
    */
   #call({ part, name, args }: NodeCall): unknown {

@@ -1,6 +1,6 @@
 /**
  * The API thread: handles connections, HTTP, JSON and the parsing of HA files. Expensive requests
- * of one client therefore delay only other clients, not the node.
+ * from one client therefore delay only other clients, not the node.
  *
  * @module
  */

@@ -18,8 +18,8 @@ import type { FarStream, NodeAnswer, NodeCall, NodeParts, ToNode } from "./messa
 
 const NO_STAMP: Stamp = { node: null, quorate: false, version: 0 };
 /**
- * Only changes within these bounds are batched, so that no message occupies the node's thread for
- * long.
+ * Only changes within these limits on size and number of operations are batched, so that no message
+ * occupies the node's thread for long.
  */
 const SHORT_BYTES = 4096;
 const SHORT_STEPS = 4;
@@ -41,7 +41,8 @@ export class FarNode implements RunningNode {
   /** Listeners for new events. */
   readonly #readers = new Set<() => void>();
   /**
-   * Cancels the watch that all listeners for new events share; null while there are no listeners.
+   * Cancels the subscription to the node's thread that all event listeners share; null while there
+   * are no listeners.
    */
   #unwatch: (() => void) | null = null;
   readonly #askStamp = this.#now("node", "stamp");
@@ -113,8 +114,8 @@ export class FarNode implements RunningNode {
   readonly shutdown = this.#later("node", "shutdown");
 
   /**
-   * A message between the threads costs as much as a short change itself. So while other calls are
-   * pending, short changes from the same turn of the event loop are sent as one batch.
+   * Sending a message between the threads costs as much as making a small change. So while other
+   * calls are pending, small changes from the same turn of the event loop are sent as one batch.
    */
   readonly change: RunningNode["change"] = (ask) => {
     const [id, outcome] = this.#expect();
@@ -157,8 +158,8 @@ export class FarNode implements RunningNode {
   }
 
   /**
-   * All listeners share one watch, because with thousands of events every message between the
-   * threads counts.
+   * All listeners share one subscription to the node's thread, because with thousands of events
+   * every message between the threads counts.
    */
   readonly onEvent: RunningNode["onEvent"] = (listener) => {
     this.#readers.add(listener);
@@ -202,7 +203,7 @@ export class FarNode implements RunningNode {
     }
   }
 
-  /** Called when the node's thread reports a change that a listener waits for. */
+  /** Called when the node's thread reports a change that a listener is waiting for. */
   wake(id: number): void {
     this.#watching.get(id)?.();
     this.#line.post({ kind: "woken", id });
@@ -232,7 +233,7 @@ export class FarNode implements RunningNode {
     return answer;
   }
 
-  /** Returns the ID of a new call, and its answer. */
+  /** Returns the ID of a new call, and a promise of its answer. */
   #expect(): readonly [number, Promise<unknown>] {
     const id = this.#next++;
     const waiting = Promise.withResolvers<unknown>();

@@ -22,8 +22,8 @@ export interface NodeCall {
 }
 
 /**
- * The answer to a call, with the node's state at that time, which every HTTP answer of the API
- * includes.
+ * The answer to a call, along with the node's current status, which goes into the headers of every
+ * HTTP response.
  */
 export type NodeAnswer =
   & { readonly stamp: Stamp }
@@ -70,7 +70,7 @@ export type ToNode =
   | { readonly kind: "changes"; readonly changes: readonly (readonly [number, ChangeRequest])[] }
   /** Requests the next chunk of a stream that a call returned, or cancels the stream. */
   | { readonly kind: "pull" | "cancel"; readonly id: number; readonly stream: number }
-  /** Confirms a `wake` message, so that the next one may be sent. */
+  /** Acknowledges a `wake` message, so that the next one may be sent. */
   | { readonly kind: "woken"; readonly id: number }
   /** Requests a `wake` message for every new event until `unwatch`. */
   | { readonly kind: "watch-events"; readonly id: number }

@@ -1,6 +1,6 @@
 /**
- * `ha/boot_tests`: the schedule and the results of test boots from copies of virtual machines.
- * Versions that do not know the file ignore it.
+ * `ha/boot_tests`: the schedule and results of boot tests, which check that a virtual machine
+ * starts from its copy on another node. Older pentad versions ignore the file.
  *
  * @module
  */
@@ -15,7 +15,7 @@ const RESULTS = ["worked", "failed", "skipped"] as const;
 export interface BootTestResult {
   /** When the test began: milliseconds since 1970. */
   readonly at: number;
-  /** The node that booted its copy. */
+  /** The node that booted its copy of the virtual machine. */
   readonly node: string;
   readonly result: typeof RESULTS[number];
   /** The result as a sentence without its subject, such as `would have been back in 41 s`. */
@@ -23,13 +23,16 @@ export interface BootTestResult {
 }
 
 export interface BootTestPlan {
-  /** Minutes after midnight, in local time, at which all machines are tested; null: never. */
+  /**
+   * Local time of the daily test of all virtual machines, in minutes after midnight; null if no
+   * tests are scheduled.
+   */
   readonly minute: number | null;
   /** When `minute` was set: milliseconds since 1970. */
   readonly since: number;
   /** When a test was requested for each machine, in milliseconds since 1970. */
   readonly asked: Readonly<Record<string, number>>;
-  /** The newest result of each machine. */
+  /** The latest test result for each virtual machine. */
   readonly results: Readonly<Record<string, BootTestResult>>;
 }
 

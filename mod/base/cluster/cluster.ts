@@ -27,9 +27,12 @@ export interface Member {
   readonly id: NodeId;
   readonly name: string;
   readonly role: "voter" | "learner";
-  /** Votes in the quorum of the heartbeat core; in Raft each voter has one vote. */
+  /**
+   * Number of votes that the member has when the heartbeat core computes the quorum. In Raft, each
+   * voter always has one vote.
+   */
   readonly votes: number;
-  /** UDP addresses `HOST:PORT` of the member's heartbeat, one per link. */
+  /** The member's UDP heartbeat addresses (`HOST:PORT`), one per link. */
   readonly links: readonly string[];
   /** TCP address `HOST:PORT` for connections from peers. */
   readonly peer: string;
@@ -50,7 +53,7 @@ export interface ClusterSpec {
   readonly witness: WitnessSpec | null;
 }
 
-/** A change to the cluster spec, which concerns at most one member. */
+/** A change to the cluster spec, which affects at most one member. */
 export type SpecChange =
   | {
     readonly change: "add-learner";
@@ -131,8 +134,9 @@ export function formerName(spec: ClusterSpec, id: NodeId, name: string): string 
 }
 
 /**
- * Returns the addresses at which a node accepts connections from peers: its `peer` address, then
- * the same port at the host of each of its `links`, in case the first network fails.
+ * Returns the addresses at which a node accepts connections from peers: its `peer` address,
+ * followed by the IP address of each of its `links` with the same port, in case the first network
+ * fails.
  */
 export function peerWays({ links, peer }: Pick<Member, "links" | "peer">): readonly string[] {
   const [own = "", ...hosts] = [peer, ...links].map((each) => each.replace(/:\d+$/, ""));

@@ -1,7 +1,7 @@
 /**
- * Predicts whether waiting helps: which proofs of a node's death need no administrator, and how
- * long they take. Whether a node is dead is decided in `ha/manager/death.ts`; this file only
- * computes what users are told in advance. Pure.
+ * Predicts whether a node's death can be proven without an administrator, and how long that takes.
+ * Whether a node is dead is decided in `ha/manager/death.ts`; this file only computes what users
+ * are told in advance. Pure.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import type { DeathProof } from "./death_proof.ts";
 import { formatMillis, type Millis } from "../time.ts";
 import type { Timing } from "../timing.ts";
 
-/** The properties of a node that decide how its death can be proven. */
+/** The properties of a node that determine how its death can be proven. */
 export interface ProofMeans {
   /** True if a watchdog guards the node, so that its silence can prove its death. */
   readonly armed: boolean;
@@ -67,7 +67,7 @@ export function proofTimes(means: ProofMeans, timing: Timing): readonly ProofTim
 
 /**
  * Proofs of death that do not depend on the node itself: a host without power cannot leave a
- * marker.
+ * shutdown marker.
  */
 const FROM_OUTSIDE: readonly DeathProof[] = ["storage", "fence-agent", "wait"];
 
@@ -100,7 +100,8 @@ export function outlookText(ahead: readonly ProofAhead[], word: string): string 
 
 /** Returns the text of {@link outlookText} without the advice. */
 export function takeoverText(ahead: readonly ProofAhead[]): string {
-  // Storage proof releases only resources that accept it: those with recover_on=storage.
+  // Locking a node out of the shared disks allows a takeover only for resources with
+  // recover_on=storage.
   const [storage] = ahead.filter(({ proof }) => proof === "storage");
   const [first] = ahead.filter(({ proof }) => proof !== "storage");
   const sooner = storage !== undefined && (first === undefined || storage.in_ms < first.in_ms)

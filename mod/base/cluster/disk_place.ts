@@ -5,7 +5,10 @@
  * @module
  */
 
-/** The node chooses: a volume group if it has one, otherwise a file. */
+/**
+ * Lets the node choose where to store its copy: in a volume group if it has one, otherwise in a
+ * file.
+ */
 export const ANYWHERE = "*";
 /**
  * The directory for file-backed copies. They are user data, so it is outside the state directory.
@@ -14,7 +17,7 @@ export const FILES_FOLDER = "/var/lib/pentad-disks/";
 
 /** A device path, limited to characters that need no quoting in DRBD's configuration files. */
 const DEVICE = /^\/dev(\/[\w+.:@-]+)+$/;
-/** The name of a volume group, as lvm(8) allows it. */
+/** The name of a volume group, as permitted by lvm(8). */
 const GROUP = /^[A-Za-z0-9_+.][\w+.-]{0,126}$/;
 const PATH_MAX = 1024;
 

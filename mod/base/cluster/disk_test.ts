@@ -1,5 +1,5 @@
 /**
- * The result of testing whether a shared disk can fence. The newest result of each disk is saved,
+ * The result of testing whether a shared disk can fence. The latest result for each disk is saved,
  * so that it outlives the process that obtained it. A saved result is validated completely when it
  * is read back.
  *
@@ -53,7 +53,7 @@ export interface PastTest {
 
 /** Maximum number of steps that are saved; no test has that many. */
 export const KEPT_STEPS_MAX = 32;
-/** Maximum length of any saved text, in bytes. */
+/** Maximum length of any saved string, in bytes. */
 export const KEPT_TEXT_MAX = 512;
 
 const VERDICTS: readonly unknown[] = ["fences", "unproven", "cannot-fence"];
@@ -69,8 +69,8 @@ export function failedSteps({ steps }: DiskTest): string[] {
 }
 
 /**
- * Truncates a result to the size limits for saved results, because the target may return texts of
- * any length.
+ * Truncates a result to the size limits for saved results, because the storage target may return
+ * strings of any length.
  */
 export function boundedTest({ by, at, disk, path, unit, verdict, steps }: KeptTest): KeptTest {
   const clip = (text: string) => clipText(text, KEPT_TEXT_MAX);

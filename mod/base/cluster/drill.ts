@@ -1,7 +1,7 @@
 /**
  * `ha/drill`: the cluster's most recent drill. An administrator's command writes the request, the
  * target node replies in the same file, and all other nodes learn from the file that the coming
- * failure is a drill. Versions that do not know the file ignore it.
+ * failure is a drill. Older pentad versions ignore the file.
  *
  * @module
  */
@@ -15,8 +15,8 @@ export const DRILL_KINDS = ["kill", "cut", "hang"] as const;
 export type DrillKind = typeof DRILL_KINDS[number];
 
 /**
- * Bounds for the duration of a drill. Even at the maximum, the node returns before anyone needs to
- * investigate.
+ * Minimum and maximum duration of a drill. The maximum is short enough that the node is back before
+ * anyone needs to investigate.
  */
 export const DRILL_SECONDS = { min: 5, max: 900 } as const;
 
@@ -27,8 +27,9 @@ export const DRILL_SECONDS = { min: 5, max: 900 } as const;
 export const DRILL_NOTICE_MS = 1000;
 
 /**
- * `ordered`: the node has not answered yet. `refused`: it did nothing. `begun`: it is carrying out
- * the drill and will return automatically. `over`: the command has reported the result.
+ * `ordered`: the node has not answered yet. `refused`: it declined and did nothing. `begun`: it is
+ * carrying out the drill and will return automatically. `over`: `pentad drill` has reported the
+ * result.
  */
 export type DrillState = "ordered" | "refused" | "begun" | "over";
 const STATES: readonly DrillState[] = ["ordered", "refused", "begun", "over"];
@@ -113,7 +114,7 @@ function valueIn(text: string): Readonly<Record<string, unknown>> | null {
     const value: unknown = JSON.parse(text);
     return typeof value === "object" ? value as Record<string, unknown> | null : null;
   } catch {
-    // Another program has written to the file.
+    // The file is not valid JSON, so another program must have written to it.
     return null;
   }
 }

@@ -1,5 +1,6 @@
 /**
- * Forcing one node to continue alone: the administrator's request, and its possible cost.
+ * Forcing one node to continue alone: the administrator's request, and a report on the data that
+ * may be lost.
  *
  * @module
  */
@@ -7,7 +8,7 @@ import type { NodeId, RequestId } from "../id.ts";
 
 /** An administrator's request to let one node continue alone. */
 export interface ForceOptions {
-  /** False: change nothing, only report the cost. */
+  /** If false, nothing is changed, and the node only reports what may be lost. */
   readonly commit: boolean;
   readonly id: RequestId;
   readonly author: string;
@@ -33,7 +34,10 @@ export interface ForceReport {
     readonly name: string;
     readonly answers: boolean;
   }[];
-  /** The replication set of the witness register and its term, as this node last read them. */
+  /**
+   * The term and the replication set (the nodes that must store an entry for it to commit) that
+   * this node last read from the witness.
+   */
   readonly register: { readonly term: number; readonly set: readonly NodeId[] } | null;
   /** Sentences for the administrator, the most serious first. */
   readonly warnings: readonly string[];

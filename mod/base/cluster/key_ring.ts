@@ -17,7 +17,7 @@ export function keysOf({ clusterKey, otherKey = null }: KeyRing): readonly Uint8
   return otherKey === null ? [clusterKey] : [clusterKey, otherKey];
 }
 
-/** True if both rings have the same keys in the same roles. */
+/** True if both key rings have the same keys in the same roles. */
 export function sameRing(a: KeyRing, b: KeyRing): boolean {
   const [mine, theirs] = [keysOf(a), keysOf(b)];
   return mine.length === theirs.length &&

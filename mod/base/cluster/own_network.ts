@@ -42,8 +42,8 @@ export function hostIn(
 }
 
 /**
- * Returns the addresses that all these members use for large transfers: those in the network if
- * every one of them has a link there, otherwise the ones that they use for everything else.
+ * Returns the address that each of these members uses for large transfers: its address in the
+ * dedicated network if all of them have a link there, otherwise its regular address.
  */
 export function transferHosts(
   network: OwnNetwork | null,

@@ -1,8 +1,8 @@
 /**
  * `ha/databases/NAME`: the instances of the database `ocf:NAME`. One instance is the writer and the
  * others replicate from it. The file records which instances have every confirmed transaction and
- * may therefore become the writer. Each change needs a majority. Versions that do not know the file
- * ignore it, and never start such a resource.
+ * may therefore become the writer. Each change needs a majority. Older pentad versions ignore the
+ * file and never start such a resource.
  *
  * @module
  */
@@ -12,15 +12,15 @@ import { isBetween } from "./replicated_disk.ts";
 
 export const DATABASES_FOLDER = "ha/databases";
 
-/** The program that the driver of a database resource runs to query the daemon. */
+/** The program that pentad's database resource driver runs to query the daemon. */
 export const DATABASE_COMMAND = "pentad-database";
 
 /** Maximum number of nodes that can have an instance. */
 export const INSTANCES_MAX = 8;
 
 /**
- * Marks an instance whose data is durable. Any other value is the id of the run that holds the data
- * in memory.
+ * Marks a database instance whose data is safely on disk. An instance that holds its data only in
+ * memory is marked with the run ID of its server process instead.
  */
 export const DURABLE = "durable";
 
@@ -33,8 +33,9 @@ export interface ReplicatedDatabase {
   /** The node that a majority last recorded as the writer; null until the resource has run. */
   readonly writer: string | null;
   /**
-   * The nodes whose instances have every confirmed transaction. The value is {@link DURABLE}, or the id
-   * of the run that holds them only in memory: once that run has ended, the instance is old.
+   * The nodes whose instances have every confirmed transaction. The value is {@link DURABLE}, or
+   * the run ID of a server process that holds them only in memory; once that process exits, the
+   * instance is no longer current.
    */
   readonly current: Readonly<Record<string, string>>;
   /** Incremented whenever a node becomes the writer. */
@@ -57,7 +58,7 @@ export function databasePath(name: string): string {
   return `${DATABASES_FOLDER}/${name}`;
 }
 
-/** The resource of a database. */
+/** Returns the resource ID of a database. */
 export function databaseResource(name: string): ResourceId {
   return `ocf:${name}` as ResourceId;
 }
@@ -85,7 +86,7 @@ export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
   try {
     value = JSON.parse(text ?? "");
   } catch {
-    // Another program has written to the file.
+    // The file is not valid JSON, so another program must have written to it.
   }
   const { writer, current, generation, at, rejected, checks } = Object(value);
   if (!isRecord(current) || !isRecord(checks) || !Array.isArray(rejected)) return null;
@@ -112,8 +113,9 @@ export function printDatabase(database: ReplicatedDatabase): Uint8Array {
 }
 
 /**
- * Returns the record after an administrator has accepted the loss of all transactions that exist
- * only on other instances. Those instances are kept isolated.
+ * Makes `node` the only current instance, after an administrator has accepted the loss of all
+ * transactions that exist only on other nodes. The previously current instances are marked as
+ * rejected, so that their data is preserved but not used.
  */
 export function withLoss(
   database: ReplicatedDatabase,

@@ -1,7 +1,7 @@
 /**
  * `ha/disks/NAME`: describes a disk that is mirrored on two nodes, and records which copies contain
- * every acknowledged write. Each change needs a majority, so two nodes never both count as the only
- * one with a current copy. Versions that do not know the file ignore it.
+ * every acknowledged write. Each change needs a majority, so the two nodes can never both be
+ * recorded as having the only current copy. Older pentad versions ignore the file.
  *
  * @module
  */
@@ -13,11 +13,14 @@ import { isPlace } from "./disk_place.ts";
 export const DISKS_FOLDER = "ha/disks";
 
 /**
- * The program that asks the daemon about a copy; it exits with 0 if the answer is yes. The daemon puts
- * it in the PATH of resource agents.
+ * The program that asks the daemon a yes/no question about this node's copy of a disk, such as
+ * whether it may be used. It exits with 0 for yes. The daemon puts it in the PATH of resource
+ * agents.
  */
 export const ASK_COMMAND = "pentad-copy";
-/** Asks whether the copy of this node may be used. */
+/**
+ * The argument of {@link ASK_COMMAND} that asks whether this node's copy of the disk may be used.
+ */
 export const PROMOTION = "before-promotion";
 /** The exit status that answers {@link PROMOTION} with yes if this node is already the writer. */
 export const ALREADY_WRITER = 8;
@@ -67,7 +70,7 @@ export interface DiskComparison {
 
 /** A replicated disk. */
 export interface ReplicatedDisk extends DiskCopies {
-  /** Number of the device on both nodes: /dev/drbdMINOR. */
+  /** DRBD minor number, the same on both nodes: /dev/drbdMINOR. */
   readonly minor: number;
   /** TCP port that both nodes use for replication. */
   readonly port: number;
@@ -85,18 +88,21 @@ export interface ReplicatedDisk extends DiskCopies {
   readonly isNew: boolean;
   /** Why a node cannot set up its copy, by node. */
   readonly faults: Readonly<Record<string, string>>;
-  /** The newest comparison; null if there was none. */
+  /** The latest comparison of the two copies; null if there has been none. */
   readonly comparison: DiskComparison | null;
   /**
    * The nodes whose copies contain writes that an administrator abandoned in order to use an older
-   * copy. These copies are kept isolated until the administrator decides to overwrite them.
+   * copy. These copies are preserved, but not used, until the administrator decides to overwrite
+   * them.
    */
   readonly rejected: readonly string[];
-  /** The nodes that overwrite their devices with a new copy, regardless of any existing data. */
+  /**
+   * The nodes that are to overwrite their devices with a new copy, regardless of any existing data.
+   */
   readonly overwritten: readonly string[];
 }
 
-/** Default values for the record of a disk in its normal state. */
+/** Default field values for a replicated disk in its normal state. */
 export const UNEVENTFUL = {
   ...{ size: null, offered: {}, addresses: {}, faults: {}, comparison: null },
   ...{ rejected: [], overwritten: [] },
@@ -138,7 +144,7 @@ export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
   try {
     value = JSON.parse(text ?? "");
   } catch {
-    // Another program has written to the file.
+    // The file is not valid JSON, so another program must have written to it.
   }
   const found = Object(value) as Readonly<Record<string, unknown>>;
   const { minor, port, size, devices, current, at, isNew, faults, comparison } = found;

@@ -1,8 +1,8 @@
 /**
  * `ha/copies/NAME`: a directory or volume on one node whose snapshots are periodically sent to
  * other nodes. The file records which node's data is current, and which snapshot each node has
- * fully received and stored durably. Each change needs a majority. Versions that do not know the
- * file ignore it.
+ * fully received and stored durably. Each change needs a majority. Older pentad versions ignore the
+ * file.
  *
  * @module
  */
@@ -15,10 +15,13 @@ export const SCHEDULED_FOLDER = "ha/copies";
 
 /** Bounds for the interval between two snapshots. */
 export const INTERVAL_MS = { min: 60_000, max: 7 * 86_400_000 } as const;
-/** Maximum period of data loss that can be allowed in advance. */
+/**
+ * Upper limit for `maxLossMs`, the maximum age of a snapshot that a node may use for an automatic
+ * takeover.
+ */
 export const LOSS_MS_MAX: Millis = 365 * 86_400_000;
 
-/** Maximum number of nodes that take part, the source included. */
+/** Maximum number of nodes in a scheduled copy, including the source node. */
 export const COPY_NODES_MAX = 8;
 
 /** Characters that need no quotes in a shell, because paths become part of commands. */
@@ -31,8 +34,8 @@ const BYTES_MAX = 8192;
 const FAULT_MAX = 300;
 
 /**
- * The name of a snapshot, `TERM-NUMBER`. TERM is the term of the source that created it, so nodes
- * that both consider themselves the source never give two snapshots the same name.
+ * The name of a snapshot, `TERM-NUMBER`. TERM increases whenever another node becomes the source of
+ * the snapshots, so names stay unique even if two nodes both consider themselves the source.
  */
 export type SnapshotId = string;
 
@@ -40,8 +43,8 @@ export type SnapshotId = string;
 export interface HeldSnapshot {
   readonly id: SnapshotId;
   /**
-   * The snapshot contains everything that was written before this time: milliseconds since 1970 by
-   * the clock of the node that has it.
+   * The snapshot contains everything that was written before this time: milliseconds since 1970,
+   * according to the clock of the node that holds the snapshot.
    */
   readonly at: number;
 }
@@ -65,21 +68,27 @@ export interface ScheduledCopy {
   readonly since: number;
   /** The node whose data is current. */
   readonly source: string;
-  /** Incremented whenever another node becomes the source. */
+  /**
+   * Incremented whenever another node becomes the source, that is, the node with the current data.
+   */
   readonly term: number;
-  /** The snapshot that the source started from when it took over; null for the first source. */
+  /**
+   * The snapshot that the current source node started from when it took over; null if there has
+   * been no takeover.
+   */
   readonly origin: SnapshotId | null;
   /**
-   * True once the resource has started on the source. Until then, something else may be using the
-   * data there, so the data does not follow the resource to another node.
+   * True once pentad has started the copy's resource on the source node. Until then, a program that
+   * pentad does not manage may be using the data there, so the data is not handed over when the
+   * resource is placed on another node.
    */
   readonly hasRun: boolean;
-  /** True if the source took over with everything that its predecessor had written. */
+  /** True if no data was lost when the current source node took over from the previous one. */
   readonly isWhole: boolean;
   /** True if the source has stopped writing and its newest snapshot contains everything. */
   readonly isFinal: boolean;
   readonly accepted: AcceptedLoss | null;
-  /** The newest snapshot of each node; null if it has none that may be used. */
+  /** The newest snapshot on each node; null if the node has no usable snapshot. */
   readonly snapshots: Readonly<Record<string, HeldSnapshot | null>>;
   /** For each node, the error that prevents it from creating or receiving snapshots. */
   readonly faults: Readonly<Record<string, string>>;
@@ -107,8 +116,9 @@ export function isThinPath(path: string): boolean {
 }
 
 /**
- * Returns the directory for the snapshots of a copy: next to the data, because they share its blocks,
- * and at the same path on all nodes. A new copy that reuses a name gets a separate directory.
+ * Returns the directory for the snapshots of a copy: it is next to the data, because snapshots
+ * share blocks with the data, and has the same path on all nodes. A new copy that reuses a name
+ * gets a separate directory.
  */
 export function snapshotFolder(
   name: string,
@@ -144,7 +154,7 @@ export function parseScheduled(bytes: Uint8Array): ScheduledCopy | null {
   try {
     value = JSON.parse(text ?? "");
   } catch {
-    // Another program has written to the file.
+    // The file is not valid JSON, so another program must have written to it.
   }
   const fields = recordOf(value);
   const snapshots = recordOf(fields?.snapshots);

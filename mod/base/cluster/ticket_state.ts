@@ -3,7 +3,7 @@ import type { Millis } from "../time.ts";
 
 /**
  * A ticket that this node created. `open`: not used yet. `pending`: `node` has asked to join
- * but is not a member yet. `used`: `node` is a member.
+ * but is not a member yet. `used`: `node` has joined.
  */
 export interface TicketState {
   /** The first 8 hex digits of the ticket's id, as shown in events. */

@@ -2,8 +2,9 @@
 import type { Instant } from "../time.ts";
 
 /**
- * The parts that are verified: the tables; `content`: whether rows are missing or there are too
- * many; `file`: SQLite's write-ahead log and the seal file beside the database.
+ * The parts of the database that are verified. Most are tables; `content` is the check for missing
+ * or extra rows, and `file` covers SQLite's write-ahead log and `config.db-seal`, the file that
+ * reveals a lost or outdated database.
  */
 export const VERIFIED_PARTS = [
   ...["meta", "log", "tree", "locks", "requests", "history", "content", "file"] as const,
@@ -49,14 +50,14 @@ export interface Verified {
   readonly at: Instant;
 }
 
-/** The number of rows that were checked, in all tables together. */
+/** The number of rows that were checked, across all tables. */
 export function rowsOf({ rows }: VerifyReport): number {
   return rows.log + rows.tree + rows.locks + rows.requests + rows.history;
 }
 
 /**
- * The first damage to data that the node needs to vote and to answer requests. The history does not
- * count, because it is only shown to users.
+ * Returns the first damaged part that the node needs in order to vote and answer requests. Damage
+ * to the change history does not count, because the history is only for display.
  */
 export function vitalDamage({ damaged }: VerifyReport): DamagedPart | null {
   return damaged.find(({ part }) => part !== "history") ?? null;

@@ -13,8 +13,8 @@ export interface View {
   /** True if all online members report the same set of online members. */
   readonly installed: boolean;
   /**
-   * An online voter that reaches every node that this node reaches, and at least one more voter;
-   * absent if there is none.
+   * An online voter that is better connected than this node: it can reach every node that this node
+   * can, plus at least one more voter. The field is absent if there is none.
    */
   readonly wider?: NodeId;
 }

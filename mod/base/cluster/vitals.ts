@@ -2,8 +2,8 @@
 import type { Millis } from "../time.ts";
 
 /**
- * If the disk of the state directory has less free space than this, it counts as nearly full: one
- * day's backups and history may need that much.
+ * If the disk that holds the state directory has less free space than this, it counts as nearly
+ * full: one day's backups and history may need that much.
  */
 export const LOW_SPACE_BYTES = 100e6;
 
@@ -18,11 +18,11 @@ export interface Vitals {
   readonly armed: boolean;
   readonly guardMarginMs: Millis;
   /**
-   * How much the resources running on this node depend on shared disks. The node with the higher
-   * number may claim the witness vote first.
+   * A measure of how much this node's running resources depend on shared disks. In a tie-break, the
+   * node with the higher number may claim the witness vote first.
    */
   readonly diskLocks: number;
   readonly resources: number;
-  /** True if little space is left on the disk of the state directory; absent if there is enough. */
+  /** True if little space is left on the disk that holds the state directory; otherwise absent. */
   readonly lowSpace?: boolean;
 }

@@ -1,7 +1,7 @@
 /**
- * The location of a witness that is not a shared disk: a `pentad witness serve` on a third host, a
- * folder on a NAS, or a bucket. The cluster stores it in {@link WITNESS_FILE}, and each node opens
- * it like a disk.
+ * The location of a witness that is not a shared disk: a witness server (`pentad witness serve`) on
+ * a third host, a folder on a NAS, or a bucket. The cluster stores it in {@link WITNESS_FILE}, and
+ * each node opens it like a disk.
  *
  * @module
  */
@@ -9,7 +9,7 @@
 /** The file below `/etc/pve` that stores the location and its credentials. */
 export const WITNESS_FILE = "priv/witness.json";
 
-/** `pentad witness serve` on another host. */
+/** A witness server (`pentad witness serve`) on another host. */
 export interface ServerHome {
   readonly kind: "server";
   /** The server's address, as `HOST:PORT`. */
@@ -26,7 +26,7 @@ export interface FolderHome {
   readonly path: string;
 }
 
-/** A bucket of an S3-compatible object store with conditional writes. */
+/** A bucket in an S3-compatible object store that supports conditional writes. */
 export interface BucketHome {
   readonly kind: "s3";
   /** The store's URL, for example `https://s3.eu-central-1.amazonaws.com`. */
@@ -62,7 +62,7 @@ const TEXT_MAX = 8192;
 const HEX_ID = /^[0-9a-f]{32}$/;
 const HEX_SECRET = /^[0-9a-f]{64}$/;
 
-/** Formats the location as the text of {@link WITNESS_FILE}. */
+/** Formats the location as the contents of {@link WITNESS_FILE}. */
 export function printHome(home: WitnessHome): string {
   return `${JSON.stringify({ format: FORMAT, ...home }, null, 2)}\n`;
 }

@@ -1,4 +1,4 @@
-/** The register that the witness keeps on the shared disk. @module */
+/** The witness's Raft state, stored on the shared disk in a compare-and-swap register. @module */
 import type { NodeId } from "../id.ts";
 
 /**

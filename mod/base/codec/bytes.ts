@@ -17,7 +17,7 @@ const TEXT_ENCODER = new TextEncoder();
  * would take longer.
  */
 const SHORT_BYTES = 64;
-/** The first code beyond ASCII (RFC 20). */
+/** The first code point beyond ASCII (RFC 20). */
 const ASCII_END = 0x80;
 const [ZERO, NINE, SMALL_A] = [48, 57, 97] as const;
 const EMPTY = new Uint8Array(0);
@@ -38,8 +38,8 @@ export function decodeText(bytes: Uint8Array): string | null {
 }
 
 /**
- * Like `decodeText`, but for names: it keeps a byte order mark as part of the name. So `encodeText`
- * returns the original bytes.
+ * Like `decodeText`, but for names: it keeps a byte order mark as part of the name, so that
+ * `encodeText` returns the original bytes.
  */
 export function decodeName(bytes: Uint8Array): string | null {
   if (bytes.length <= SHORT_BYTES && isAscii(bytes)) {
@@ -341,7 +341,10 @@ export class Writer {
   }
 }
 
-/** A separate function, so that the message is built only on failure. */
+/**
+ * Throws for a value that is out of range. This is a separate function so that the message is built
+ * only on failure.
+ */
 function unfit(value: number, kind: string): never {
   assert(false, `${value} fits in ${kind}`);
 }

@@ -1,7 +1,7 @@
 /**
- * The content hash of the config core's state: the sum of the hashes of all rows. So it can be
- * updated with each change, and recomputed from the rows in any order. It reveals missing,
- * duplicate and replaced rows, which the CRC-32 of a single row cannot.
+ * The content hash of the config core's state: the sum of the hashes of all rows. Because it is a
+ * sum, it can be updated with each change, and recomputed from the rows in any order. It reveals
+ * missing, duplicate and replaced rows, which the CRC-32 of a single row cannot.
  *
  * It protects against bugs and damage, not against deliberate manipulation.
  *
@@ -10,7 +10,10 @@
 import { encodeText, Writer } from "./bytes.ts";
 import { crc32 } from "./checksum.ts";
 
-/** A row of the tree. The content hash covers all of its fields. */
+/**
+ * A database row that holds a file or directory of the replicated tree. The content hash covers all
+ * of its fields.
+ */
 export interface ContentRow {
   readonly ino: number;
   readonly parent: number;
@@ -22,7 +25,7 @@ export interface ContentRow {
   readonly data: Uint8Array;
 }
 
-/** The locks of one inode. */
+/** The locks on one inode. */
 export interface ContentLocks {
   readonly key: number;
   readonly body: Uint8Array;

@@ -1,5 +1,5 @@
 /**
- * The handshake of encrypted connections: `Noise_NNpsk0_25519_AESGCM_SHA256` (The Noise Protocol
+ * The handshake for encrypted connections: `Noise_NNpsk0_25519_AESGCM_SHA256` (The Noise Protocol
  * Framework, revision 34, sections 5, 7.5 and 9). Two messages:
  *
  * ```
@@ -50,7 +50,10 @@ export class CipherState {
     this.#key = key;
   }
 
-  /** Encrypts the next message in this direction; for `room` see `seal` in `base/codec/seal.ts`. */
+  /**
+   * Encrypts the next message in this direction; `room` reserves that many bytes before the
+   * ciphertext for a header.
+   */
   seal(plain: Uint8Array, clear: Uint8Array = NOTHING, room = 0): Uint8Array {
     return seal({ key: this.#key, nonce: this.#next(), clear }, plain, room);
   }

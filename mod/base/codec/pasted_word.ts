@@ -1,6 +1,6 @@
 /**
- * Bytes as a single word that users copy and paste: a prefix that identifies its purpose, and
- * base64url without padding (RFC 4648, section 5).
+ * Encodes bytes as a single word that users can copy and paste: a prefix that identifies its
+ * purpose, and base64url without padding (RFC 4648, section 5).
  *
  * @module
  */

@@ -7,8 +7,8 @@
  * type Echo = Infer<typeof ECHO>;
  * ```
  *
- * Decoding never throws: damaged bytes return `null`. Every list, text and byte string has a
- * maximum length, which is checked before memory is allocated.
+ * Decoding never throws: it returns `null` for malformed input. Every list, text and byte string
+ * has a maximum length, which is checked before memory is allocated.
  *
  * @module
  */
@@ -17,12 +17,14 @@ import { decodeName, encodeText, Reader, toHex, Writer } from "./bytes.ts";
 
 /**
  * The structure of the encoded bytes, for programs that read them without this module, such as the
- * dissector for Wireshark.
+ * Wireshark dissector.
  */
 export type Shape =
   | { readonly is: "u8" | "u16" | "u32" | "u64" | "f64" | "bool" | "text" }
   | { readonly is: "hex"; readonly length: number }
-  /** `content`: what these bytes contain, if they are encoded by a schema too. */
+  /**
+   * `content` describes the structure of these bytes, if they are themselves encoded with a schema.
+   */
   | { readonly is: "bytes"; readonly content?: Shape }
   | { readonly is: "choice"; readonly names: readonly string[] }
   | { readonly is: "list" | "option"; readonly item: Shape }
@@ -121,7 +123,7 @@ export function bytes(max: number): Schema<Uint8Array> {
   };
 }
 
-/** Like {@link bytes}; the bytes are the encoded form of a value of `content`. */
+/** Like {@link bytes}, for bytes that hold a value encoded with the schema `content`. */
 export function encoded(content: Schema<unknown>, max: number): Schema<Uint8Array> {
   return { ...bytes(max), shape: { is: "bytes", content: content.shape } };
 }
@@ -165,7 +167,7 @@ export function choice<const N extends readonly string[]>(names: N): Schema<N[nu
   };
 }
 
-/** Up to `max` items, preceded by their number as u16. */
+/** Up to `max` items, preceded by their count as u16. */
 export function list<T>(item: Schema<T>, max: number): Schema<readonly T[]> {
   assert(max <= 0xffff, "The length of a list fits in a u16");
   return {
@@ -265,7 +267,10 @@ export function union<C extends Readonly<Record<string, readonly [number, Schema
   };
 }
 
-/** A separate function, so that the message is built only on failure. */
+/**
+ * Throws for a value that is too long. This is a separate function so that the message is built
+ * only on failure.
+ */
 function unfit(length: number, what: string, max: number): never {
   assert(false, `${length} ${what} fit within the limit of ${max}`);
 }

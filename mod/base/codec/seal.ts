@@ -1,6 +1,6 @@
 /**
  * Cryptography: authenticated encryption, key derivation and key agreement. Like `checksum.ts`,
- * this file calls the runtime from pure code. Every function depends on its arguments only; random
+ * this file calls the runtime from pure code. Every function depends only on its arguments; random
  * bytes are passed in.
  *
  * AES-256-GCM: NIST SP 800-38D. HKDF: RFC 5869. X25519: RFC 7748.
@@ -110,7 +110,7 @@ function bytesOf(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
 }
 
-/** Derives a key of 32 bytes for one purpose with HKDF-SHA-256; `info` names the purpose. */
+/** Derives a 32-byte key for one purpose with HKDF-SHA-256; `info` names the purpose. */
 export function deriveKey(secret: Uint8Array, info: string, salt = new Uint8Array(0)): Uint8Array {
   return new Uint8Array(hkdfSync("sha256", secret, salt, encodeText(info), KEY_BYTES));
 }

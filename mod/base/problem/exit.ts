@@ -1,4 +1,4 @@
-/** Exit codes, and the fields of an entry in the registry of problems. @module */
+/** Exit codes, and the fields of an entry in the error registry. @module */
 
 /** The exit codes of all commands; part of the stable interface. */
 export const EXIT = {
@@ -33,7 +33,7 @@ export const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
   bug: "a bug in pentad",
 };
 
-/** An entry in the registry of problems. */
+/** An entry in the error registry. */
 export interface ProblemKind {
   /** What failed, in a few words. */
   readonly title: string;

@@ -23,7 +23,7 @@ import { WITNESS_PROBLEMS } from "./problem_witness.ts";
 
 export { EXIT };
 
-/** All entries of the registry, by their codes. Each has a remedy that always applies. */
+/** All errors, keyed by code. Each remedy applies whatever caused the error. */
 export const PROBLEMS = {
   "api.bad-request": {
     title: "Cannot read the request",
@@ -76,13 +76,13 @@ export const PROBLEMS = {
     exit: EXIT.failed,
   },
   "api.too-large": {
-    title: "Cannot accept a body of that size",
+    title: "Cannot accept a request body of that size",
     remedy: "keep the body within the reported limit",
     status: 413,
     exit: EXIT.usage,
   },
   "api.precondition-required": {
-    title: "Cannot change this without If-Match",
+    title: "Cannot change the file without an If-Match header",
     remedy:
       "read the file first and send its ETag as If-Match; for a new file, send If-None-Match: *",
     status: 428,
@@ -135,7 +135,7 @@ export const PROBLEMS = {
   },
   "config.no-quorum": {
     title: "Cannot do that: this node has no quorum",
-    remedy: "bring missing nodes or the witness back (see pentad status); reading still works",
+    remedy: "bring back the missing nodes or the witness (see pentad status); reads still work",
     status: 503,
     exit: EXIT.noQuorum,
   },
@@ -229,7 +229,8 @@ export const PROBLEMS = {
   ...MEMBER_PROBLEMS,
   "config.no-history": {
     title: "Cannot go that far back in the history",
-    remedy: "see pentad config history for what this node keeps; another node may keep more",
+    remedy: "run pentad config history to see how much history this node has; another node " +
+      "may have more",
     status: 404,
     exit: EXIT.notFound,
   },
@@ -299,7 +300,7 @@ export const PROBLEMS = {
     exit: EXIT.notFound,
   },
   "ha.node-unfit": {
-    title: "Cannot use that node for this",
+    title: "Cannot use that node for this operation",
     remedy: "choose a node that is online and not in maintenance",
     status: 409,
     exit: EXIT.unsafe,
@@ -404,10 +405,7 @@ export const PROBLEMS = {
   },
   "storage.in-use": {
     title: "Cannot test a disk that is in use",
-    remedy:
-      "see the result of its daily self-test in pentad storage show, or specify a disk that " +
-      "is not " +
-      "in use",
+    remedy: "run pentad storage show for its daily self-test result, or specify an unused disk",
     status: 409,
     exit: EXIT.unsafe,
   },
@@ -419,7 +417,7 @@ export const PROBLEMS = {
   },
   "storage.unsupported": {
     title: "Cannot do that: the disk does not support it",
-    remedy: "see the capabilities in pentad storage reservations show DISK",
+    remedy: "run pentad storage reservations show DISK to see what the disk supports",
     status: 409,
     exit: EXIT.failed,
   },
@@ -461,10 +459,10 @@ export function isProblemCode(code: string): code is ProblemCode {
   return Object.hasOwn(PROBLEMS, code);
 }
 
-/** An error that occurred: the code of its entry in the registry, and the cause in this case. */
+/** An error that occurred: its code from {@link PROBLEMS}, and the specific cause. */
 export interface Problem {
   readonly code: ProblemCode;
-  /** The cause in this case: one clause, with values in quotes and without a final period. */
+  /** The specific cause: one clause, with values in quotes and without a final period. */
   readonly why: string;
 }
 
@@ -485,14 +483,14 @@ export class ProblemError extends Error {
 }
 
 /**
- * Returns a sentence of the registry with a lower-case first letter, for use within another
+ * Returns an error's title or remedy with a lower-case first letter, for use within another
  * sentence.
  */
 export function clauseOf(sentence: string): string {
   return sentence.charAt(0).toLowerCase() + sentence.slice(1);
 }
 
-/** Formats the four parts of a problem as lines of text. */
+/** Formats a problem as four lines: title, cause, remedy and code. */
 export function formatProblem({ code, why }: Problem): string {
   const { title, remedy } = PROBLEMS[code];
   return `error: ${title}\n  why    ${why}\n  fix    ${remedy}\n  code   ${code}`;

@@ -1,7 +1,6 @@
-/** Errors of scheduled copies. `problem.ts` combines the whole registry. @module */
+/** Errors related to scheduled copies. `problem.ts` merges them into the error registry. @module */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
-/** The entries for these errors, by their codes. */
 export const COPIES_PROBLEMS = {
   "storage.would-lose": {
     title: "Cannot use that copy without losing data",

@@ -1,7 +1,10 @@
-/** Errors of databases with one writer. `problem.ts` combines the whole registry. @module */
+/**
+ * Errors related to single-writer databases. `problem.ts` merges them into the error registry.
+ *
+ * @module
+ */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
-/** The entries for these errors, by their codes. */
 export const DATABASE_PROBLEMS = {
   "ha.no-database": {
     title: "Cannot find the database",
@@ -22,7 +25,7 @@ export const DATABASE_PROBLEMS = {
     exit: EXIT.failed,
   },
   "ha.database-folder": {
-    title: "Cannot run two databases with the same files",
+    title: "Cannot run two databases that use the same files",
     remedy: "use the agent's parameters to give each database its own files",
     status: 409,
     exit: EXIT.failed,

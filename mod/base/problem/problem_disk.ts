@@ -1,7 +1,6 @@
-/** Errors of replicated disks. `problem.ts` combines the whole registry. @module */
+/** Errors related to replicated disks. `problem.ts` merges them into the error registry. @module */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
-/** The entries for these errors, by their codes. */
 export const DISK_PROBLEMS = {
   "storage.disk-exists": {
     title: "Cannot create the disk: the name is taken",

@@ -1,7 +1,6 @@
-/** Why a drill is refused. @module */
+/** Errors related to drills. `problem.ts` merges them into the error registry. @module */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
-/** The entries for these errors, by their codes. */
 export const DRILL_PROBLEMS = {
   "ha.drill-unsafe": {
     title: "Cannot start the drill: it would be unsafe",

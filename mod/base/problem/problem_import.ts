@@ -1,4 +1,4 @@
-/** Errors of `pentad import`. `problem.ts` combines the whole registry. @module */
+/** Errors related to `pentad import`. `problem.ts` merges them into the error registry. @module */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
 export const IMPORT_PROBLEMS = {
@@ -17,7 +17,7 @@ export const IMPORT_PROBLEMS = {
     exit: EXIT.usage,
   },
   "import.exists": {
-    title: "Cannot import what the cluster already has",
+    title: "Cannot import definitions that already exist in the cluster",
     remedy: "remove the listed names from this cluster or from a copy of the configuration; " +
       "nothing was changed",
     status: 409,

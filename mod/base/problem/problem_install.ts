@@ -1,11 +1,11 @@
 /**
- * Errors of installing and running the program on a host. `problem.ts` combines the whole registry.
+ * Errors related to installing and running pentad on a host. `problem.ts` merges them into the
+ * error registry.
  *
  * @module
  */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
-/** The entries for these errors, by their codes. Each has a remedy that always applies. */
 export const INSTALL_PROBLEMS = {
   "install.no-file": {
     title: "Cannot install: this is not the pentad executable",
@@ -15,7 +15,7 @@ export const INSTALL_PROBLEMS = {
     exit: EXIT.failed,
   },
   "install.in-the-way": {
-    title: "Cannot install: something that does not belong to pentad is in the way",
+    title: "Cannot install: a file or service that does not belong to pentad is in the way",
     remedy: "check what it is, move it aside, and try again",
     status: 500,
     exit: EXIT.failed,
@@ -69,8 +69,7 @@ export const INSTALL_PROBLEMS = {
   "install.not-started": {
     title: "Cannot start the daemon",
     remedy: "the program is installed; find the cause with journalctl -u pentad, then run " +
-      "systemctl " +
-      "start pentad",
+      "systemctl start pentad",
     status: 500,
     exit: EXIT.failed,
   },
@@ -99,7 +98,7 @@ export const INSTALL_PROBLEMS = {
     exit: EXIT.notFound,
   },
   "install.still-member": {
-    title: "Cannot uninstall a member of a cluster",
+    title: "Cannot uninstall pentad from a cluster member",
     remedy: "leave the cluster first (pentad leave); if this is the last node, use --accept-risk " +
       "lose-data",
     status: 409,

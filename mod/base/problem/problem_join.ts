@@ -1,14 +1,14 @@
 /**
- * Errors of joining, leaving and renewing keys. `problem.ts` combines the whole registry.
+ * Errors related to joining, leaving and key renewal. `problem.ts` merges them into the error
+ * registry.
  *
  * @module
  */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
-/** The entries for these errors, by their codes. Each has a remedy that always applies. */
 export const JOIN_PROBLEMS = {
   "join.files-left": {
-    title: "Cannot finish leaving: the membership files of this host cannot be moved aside",
+    title: "Cannot finish leaving: this host's membership files cannot be moved aside",
     remedy: "make sure that the state directory is writable and has free space, then run pentad " +
       "leave again",
     status: 500,
@@ -86,8 +86,7 @@ export const JOIN_PROBLEMS = {
   "join.no-such-ticket": {
     title: "Cannot find that ticket",
     remedy: "run pentad join ticket list on the node that created it; its tickets become invalid " +
-      "when its " +
-      "daemon restarts",
+      "when its daemon restarts",
     status: 404,
     exit: EXIT.notFound,
   },

@@ -1,11 +1,10 @@
 /**
- * Errors of membership and leadership. `problem.ts` combines the whole registry.
+ * Errors related to membership and leadership. `problem.ts` merges them into the error registry.
  *
  * @module
  */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
-/** The entries for these errors, by their codes. Each has a remedy that always applies. */
 export const MEMBER_PROBLEMS = {
   "config.learner-behind": {
     title: "Cannot promote: the learner has not caught up yet",
@@ -23,8 +22,7 @@ export const MEMBER_PROBLEMS = {
   "config.member-in-use": {
     title: "Cannot remove a member that may still be running resources",
     remedy: "move them to other nodes (pentad node maintenance NODE) or, if the node is off, run " +
-      "pentad node " +
-      "confirm-dead NODE --yes --wait 120; then try again",
+      "pentad node confirm-dead NODE --yes --wait 120; then try again",
     status: 409,
     exit: EXIT.unsafe,
   },

@@ -1,5 +1,6 @@
 /**
- * Errors of a node, its daemon and its state directory. `problem.ts` combines the whole registry.
+ * Errors related to a node, its daemon and its state directory. `problem.ts` merges them into the
+ * error registry.
  *
  * @module
  */
@@ -68,7 +69,7 @@ export const NODE_PROBLEMS = {
   },
   "node.twin": {
     title: "Cannot accept a node that is running on two hosts",
-    remedy: "stop the copy, remove the state directory there, and let that host join as a new node",
+    remedy: "stop the cloned host, remove its state directory, and let it join as a new node",
     status: 409,
     exit: EXIT.unsafe,
   },
@@ -104,9 +105,8 @@ export const NODE_PROBLEMS = {
   "node.disk-full": {
     title: "Cannot write the database: its disk is full",
     remedy:
-      "free up space on the disk that holds the state directory (by default /var/lib/pentad; " +
-      "see df -h, " +
-      "and df -i for inodes); once 16 MiB are free, the node continues automatically",
+      "free up space on the disk that holds the state directory (by default /var/lib/pentad; see " +
+      "df -h, and df -i for inodes); once 16 MiB are free, the node continues automatically",
     status: 507,
     exit: EXIT.failed,
   },

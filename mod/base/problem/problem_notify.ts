@@ -1,7 +1,11 @@
-/** Errors in configuring and delivering notifications. @module */
+/**
+ * Errors related to configuring and delivering notifications. `problem.ts` merges them into the
+ * error registry.
+ *
+ * @module
+ */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
-/** The entries for these errors, by their codes. */
 export const NOTIFY_PROBLEMS = {
   "notify.bad-target": {
     title: "Cannot accept that notification target",

@@ -1,6 +1,6 @@
 /**
- * Errors of history, export, backup and of a dead node's files. `problem.ts` combines the whole
- * registry.
+ * Errors related to history, exports, backups and reading a stopped node's files. `problem.ts`
+ * merges them into the error registry.
  *
  * @module
  */
@@ -15,15 +15,15 @@ export const PAST_PROBLEMS = {
   },
   "config.no-transaction": {
     title: "Cannot find that transaction",
-    remedy: "see pentad config history for the transactions that this node has",
+    remedy: "run pentad config history to list the transactions on this node",
     status: 404,
     exit: EXIT.notFound,
   },
   "config.backup-failed": {
     title: "Cannot create a backup",
     remedy:
-      "choose a directory with enough space where only root can write (pentad config backup " +
-      "FILE), and copy the backup from there",
+      "choose a directory that has enough space and is writable only by root (pentad config " +
+      "backup FILE), and copy the backup from there",
     status: 500,
     exit: EXIT.failed,
   },

@@ -1,5 +1,6 @@
 /**
- * Errors of HA rules, fence devices and simulations. `problem.ts` combines the whole registry.
+ * Errors related to HA rules, fence devices and simulations. `problem.ts` merges them into the
+ * error registry.
  *
  * @module
  */
@@ -31,7 +32,7 @@ export const RULE_PROBLEMS = {
     exit: EXIT.unsafe,
   },
   "ha.bad-group": {
-    title: "Cannot accept that group of resources",
+    title: "Cannot accept that resource group",
     remedy: "correct its members: pentad ha list shows the resources and groups that exist",
     status: 400,
     exit: EXIT.usage,
@@ -83,8 +84,7 @@ export const RULE_PROBLEMS = {
   "ha.not-dead": {
     title: "Cannot treat that node as dead",
     remedy: "make sure that the node is off, then run pentad node confirm-dead NODE --yes; for a " +
-      "removed " +
-      "node whose name has been reused, specify its number (see pentad status)",
+      "removed node whose name has been reused, specify its number (see pentad status)",
     status: 409,
     exit: EXIT.unsafe,
   },
@@ -123,8 +123,7 @@ export const RULE_PROBLEMS = {
     title: "Cannot stop that node safely",
     remedy:
       "bring missing nodes back, or make room for its resources on other nodes (pentad node " +
-      "list, " +
-      "pentad ha list)",
+      "list, pentad ha list)",
     status: 409,
     exit: EXIT.unsafe,
   },

@@ -1,10 +1,15 @@
-/** Errors of `pentad shadow`. `problem.ts` combines the whole registry. @module */
+/**
+ * Errors related to `pentad shadow`, which observes another cluster manager. `problem.ts` merges
+ * them into the error registry.
+ *
+ * @module
+ */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
 export const SHADOW_PROBLEMS = {
   "shadow.journal": {
     title: "Cannot use the journal of the other cluster manager's activity",
-    remedy: "specify a separate file for each host, or copy the journal again",
+    remedy: "specify a separate journal file for each host, or copy the journal again",
     status: 400,
     exit: EXIT.usage,
   },

@@ -1,7 +1,10 @@
-/** Errors of witnesses on other hosts. `problem.ts` combines the whole registry. @module */
+/**
+ * Errors related to witnesses on other hosts. `problem.ts` merges them into the error registry.
+ *
+ * @module
+ */
 import { EXIT, type ProblemKind } from "./exit.ts";
 
-/** The entries for these errors, by their codes. Each has a remedy that always applies. */
 export const WITNESS_PROBLEMS = {
   "witness.bad-ticket": {
     title: "Cannot read the witness ticket",
@@ -23,7 +26,7 @@ export const WITNESS_PROBLEMS = {
     exit: EXIT.failed,
   },
   "witness.on-member": {
-    title: "Cannot be a witness: this host is a member of a cluster",
+    title: "Cannot act as a witness: this host is a member of a cluster",
     remedy: "run the witness on a host that does not belong to a cluster",
     status: 409,
     exit: EXIT.unsafe,

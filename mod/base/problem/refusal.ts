@@ -1,23 +1,29 @@
 /**
- * The reason recorded with a transaction in which the manager refuses commands, so that the refusal
- * appears in the history.
+ * When the manager refuses a user's command, it records why in the transaction's `reason` field, so
+ * that the refusal appears in the configuration history.
  *
  * @module
  */
 import type { ResourceId } from "../id.ts";
 
-/** Prefix of the reason of a transaction that refuses commands; the explanations follow it. */
+/**
+ * Prefix that marks a transaction's `reason` as the manager's refusal of one or more commands. The
+ * explanations follow it.
+ */
 const REFUSED = "refused: ";
 /** Maximum length of the reason in characters; a transaction has room for 300. */
 const LENGTH_MAX = 280;
 
-/** Builds the reason of a transaction that refuses commands. */
+/** Builds the `reason` text for a transaction in which the manager refuses commands. */
 export function refusalOf(why: readonly string[]): string {
   const text = REFUSED + why.join("; ");
   return text.length > LENGTH_MAX ? `${text.slice(0, LENGTH_MAX)}…` : text;
 }
 
-/** True if a transaction with this reason refuses to move the resource (to `node`, if given). */
+/**
+ * True if this `reason` text from a transaction says that the manager refused to move the resource
+ * (to `node`, if given).
+ */
 export function refuses(text: string, id: ResourceId, node?: string): boolean {
   if (!text.startsWith(REFUSED)) return false;
   // Match the whole phrase: the explanations may name other resources, and "a1" is a prefix of

@@ -1,6 +1,7 @@
 /**
- * What a node reports about a running resource whose definition has an error that does not stop it.
- * `status` warns of the error; otherwise it would go unnoticed until the resource has to restart.
+ * Messages about resources that keep running despite a problem with their definition. `pentad
+ * status` warns about the problem, which would otherwise go unnoticed until the resource has to
+ * restart.
  *
  * @module
  */

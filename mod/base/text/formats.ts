@@ -9,17 +9,17 @@
 
 /** The version of each format. */
 export interface Formats {
-  /** Heartbeats of the heartbeat core. */
+  /** Format version of heartbeat packets. */
   readonly beat: number;
-  /** Peer sessions of the config core. */
+  /** Format version of the config core's connections between nodes. */
   readonly peer: number;
-  /** Messages of a join. */
+  /** Format version of the messages exchanged when a node joins. */
   readonly join: number;
-  /** Blocks on a shared disk. */
+  /** Format version of the blocks on a shared disk. */
   readonly disk: number;
-  /** The config database of a node. */
+  /** Format version of a node's config database. */
   readonly database: number;
-  /** The identity of a node. */
+  /** Format version of a node's stored identity. */
   readonly identity: number;
 }
 
@@ -34,12 +34,12 @@ export const FORMATS: Formats = {
 
 /** Formats that nodes exchange or share. */
 const SHARED: readonly (keyof Formats)[] = ["beat", "peer", "join", "disk"];
-/** Formats that only one node reads. */
+/** Formats of files that are local to a node. */
 const OWN: readonly (keyof Formats)[] = ["database", "identity"];
 
 /**
- * Explains why a node that uses the formats `now` cannot switch to a program with the formats
- * `next` within its cluster; null if it can.
+ * Explains why a cluster member that uses the formats `now` cannot switch to a pentad version that
+ * uses the formats `next`; null if it can.
  */
 export function upgradeFault(now: Formats, next: Formats): string | null {
   for (const name of SHARED) {
@@ -58,7 +58,8 @@ export function upgradeFault(now: Formats, next: Formats): string | null {
 }
 
 /**
- * Reads the table of format versions that another program has printed; null if it is incomplete.
+ * Reads the table of format versions that another pentad executable has printed; null if it is
+ * incomplete.
  */
 export function readFormats(value: unknown): Formats | null {
   const fields = (typeof value === "object" && value !== null ? value : {}) as Record<

@@ -4,8 +4,8 @@
 const UNKNOWN_DIGEST = `sha256:${"0".repeat(64)}`;
 
 /**
- * Adds a digest to the name of an image that has none, so that a definition that uses it can be
- * parsed, though not started.
+ * Adds a placeholder digest to an image name that has none. A container definition with this name
+ * can be parsed, but the container cannot be started.
  */
 export function provisionalImage(image: string): string {
   return image.includes("@") ? image : `${image}@${UNKNOWN_DIGEST}`;

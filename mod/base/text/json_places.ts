@@ -182,7 +182,7 @@ class Scanner {
     const line = this.#line;
     if (this.#closes(bracket)) return true;
     if (this.#text[this.#at] !== ",") {
-      // Report the line where the comma belongs, not that of the next token.
+      // Report the line where the comma belongs, not the line of the next token.
       throw new Fault(
         line,
         this.#comment() ?? `"," or "${bracket}" is missing at the end of the line`,

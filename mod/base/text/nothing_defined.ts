@@ -1,6 +1,7 @@
 /**
- * The text that is written into a definition file when nothing is defined any more. An empty file
- * would look like a failed save, so the last definitions would stay in force.
+ * The text that is written to a configuration file when its last definition is removed. pentad
+ * treats an empty file as the result of a failed save, and would keep the previous definitions in
+ * force.
  *
  * @module
  */

@@ -5,7 +5,7 @@
  * @module
  */
 
-/** Typographic marks at the beginning of a word, and the character that was typed. */
+/** Maps typographic marks that may begin a word to the characters that were originally typed. */
 const MARKS: ReadonlyMap<string, string> = new Map([
   ...[..."“”„‟«»"].map((mark) => [mark, '"'] as const),
   ...[..."‘’‚‛"].map((mark) => [mark, "'"] as const),

@@ -42,7 +42,7 @@ export function splitWords(line: string, escaped = ESCAPED): readonly string[] |
 }
 
 /**
- * Returns `line`, a list of NAME=VALUE words, after the changes in `changes`: `NAME=` removes a
+ * Applies `changes` to `line`, a list of NAME=VALUE words: `NAME=` removes a
  * word, and words that are not mentioned are kept.
  */
 export function withChangedWords(line: string, changes: readonly string[]): string {

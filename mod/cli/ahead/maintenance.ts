@@ -31,11 +31,13 @@ export async function tellEmptied(cli: Cli, node: string): Promise<void> {
  * take a while.
  */
 export async function tellLeaving(cli: Cli, node: string): Promise<void> {
-  // Ignore an error: a node that cannot answer may still leave.
+  // Ignore errors: a node must be able to leave even if its daemon cannot list the resources.
   const all = await resourcesOf(cli).catch(() => []);
   const here = all.filter((each) => each.node === node && !isIdle(each));
   if (here.length === 0) return;
-  cli.print.note(`moving to other nodes first: ${firstOf(here.map(({ id }) => id), NAMED_MAX)}`);
+  cli.print.note(
+    `first moving these resources to other nodes: ${firstOf(here.map(({ id }) => id), NAMED_MAX)}`,
+  );
 }
 
 function isIdle({ state }: Resource): boolean {

@@ -12,7 +12,10 @@ import { listOf, type RuleAnswer } from "../commands/ha/rule_wait.ts";
 /** Maximum number of resources that a message names; further ones are only counted. */
 const NAMED_MAX = 8;
 
-/** What a command does to resources; `moves` stops them, and starts them again on another node. */
+/**
+ * What happens to a resource as a result of a command; `moves` means that it is stopped and then
+ * started on another node.
+ */
 export type Ending = "stops" | "moves" | "is removed";
 
 /** A resource that is affected when another one stops. */
@@ -86,12 +89,13 @@ function sentences(all: readonly Dependent[], ending: Ending): string[] {
     .map(({ id, on, rule }) =>
       `${id} keeps running without ${on}, because rule "${rule}" is not strict`
     );
-  return [...shortened(needs, how), ...shortened(others, "keep running")];
+  const plural = ending === "moves" ? "restart too" : "stop first";
+  return [...shortened(needs, plural), ...shortened(others, "keep running")];
 }
 
 function shortened(lines: readonly string[], what: string): readonly string[] {
   const more = lines.length - NAMED_MAX;
-  return more <= 0 ? lines : [...lines.slice(0, NAMED_MAX), `${more} more: ${what}`];
+  return more <= 1 ? lines : [...lines.slice(0, NAMED_MAX), `${more} more resources ${what}`];
 }
 
 /**

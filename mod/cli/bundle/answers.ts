@@ -1,8 +1,8 @@
 /** The daemon responses that are included in a support bundle. @module */
 
 /**
- * Maximum number of transactions that a bundle includes. Author, time, reason and paths are
- * included, but never the content of files.
+ * Maximum number of transactions that a bundle includes. Their authors, times, reasons and paths
+ * are included, but never file contents.
  */
 const HISTORY_MAX = 1000;
 

@@ -23,7 +23,7 @@ export function isPacked(path: string): boolean {
     file.readSync(head);
     return head.every((byte, at) => byte === GZIP[at]);
   } catch {
-    // For a directory, or a file that cannot be read, the next open() reports the error.
+    // The path is a directory or cannot be read. Any error is reported later, when it is opened.
     return false;
   }
 }
@@ -46,7 +46,7 @@ export function openBundle(path: string) {
       return Promise.resolve(new Response(new Uint8Array(data), { headers }));
     },
     close() {
-      // The whole bundle is in memory.
+      // There is nothing to close, because the whole bundle is in memory.
     },
   };
 }

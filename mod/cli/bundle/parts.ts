@@ -23,7 +23,7 @@ export interface Part {
   make(): Promise<string>;
 }
 
-/** The version of this program, and the path of the settings file. */
+/** The inputs for a bundle: this program's version and the path of the settings file. */
 export interface PartsOptions {
   readonly version: string;
   readonly settings: string;
@@ -93,7 +93,10 @@ export async function secretsHere(cli: Cli, ask: PartsOptions): Promise<readonly
   ];
 }
 
-/** The cluster keys in the node's identity; there are two while the key is being renewed. */
+/**
+ * Returns the cluster keys from the node's identity file; there are two while the key is being
+ * renewed.
+ */
 function keysIn(path: string): readonly string[] {
   try {
     const { key, other } = JSON.parse(Deno.readTextFileSync(path)) as Record<string, unknown>;

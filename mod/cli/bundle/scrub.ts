@@ -8,7 +8,7 @@
 
 /** The text that replaces a removed secret. */
 export const REMOVED = "(removed)";
-/** Minimum length of a secret to remove; a shorter one would match in any text. */
+/** Minimum length of a secret to remove; a shorter one would also match too much ordinary text. */
 const SECRET_CHARACTERS_MIN = 8;
 
 /** Patterns of text that is secret in any context. */

@@ -10,8 +10,8 @@ import { concat, decodeText, encodeText } from "../../base/codec/bytes.ts";
 /** A file in the archive, or a directory if its path ends with a slash. */
 export interface TarFile {
   /**
-   * A relative path of at most 100 bytes. It can have up to 255 bytes if one of its slashes divides
-   * it into at most 155 and 100 bytes.
+   * A relative path of at most 100 bytes. It may be up to 255 bytes long if it can be split at a
+   * slash into a prefix of at most 155 bytes and a name of at most 100 bytes.
    */
   readonly path: string;
   readonly data: Uint8Array;

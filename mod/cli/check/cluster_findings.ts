@@ -6,7 +6,7 @@ import { type Finding, ill, well } from "./finding.ts";
 /** What the daemon has reported. */
 export interface ClusterFacts {
   readonly status: StatusDocument;
-  /** The version of the program that the daemon runs. */
+  /** The pentad version that the daemon is running. */
   readonly version: string;
   /** Heartbeats that could not be decrypted with the cluster key since the daemon started. */
   readonly unsealed: number;
@@ -17,19 +17,19 @@ export interface ClusterFacts {
 }
 
 /**
- * Maximum round-trip time without a warning. A longer one takes up a good part of the heartbeat
- * interval, so any further delay loses a heartbeat.
+ * Maximum round-trip time without a warning. A longer round trip takes up much of the heartbeat
+ * interval, so any further delay causes a missed heartbeat.
  */
 const RTT_WARN_MS = 50;
 
-/** All findings about a daemon that answers; `own` is the version of this program. */
+/** Returns all findings about a daemon that is responding; `own` is the version of this program. */
 export function clusterFindings(facts: ClusterFacts, own: string): Finding[] {
   const { status, version, unsealed, aloof } = facts;
   const found = [
-    version === own ? well("version", `the daemon runs version ${version}`) : ill(
+    version === own ? well("version", `the daemon is running version ${version}`) : ill(
       "warn",
       "version",
-      `the daemon runs version ${version}, but this program is version ${own}`,
+      `the daemon is running version ${version}, but this program is version ${own}`,
       "run systemctl restart pentad; resources keep running",
     ),
   ];

@@ -24,8 +24,8 @@ export function ill(level: "warn" | "fail", check: string, what: string, fix: st
 }
 
 /**
- * The exit code: failed if anything keeps a node from working safely, degraded if anything else is
- * wrong.
+ * Returns the exit code: `failed` if anything prevents the node from working safely, or `degraded`
+ * if there are only warnings.
  */
 export function exitOfFindings(findings: readonly Finding[]): number {
   if (findings.some(({ level }) => level === "fail")) return EXIT.failed;

@@ -1,4 +1,4 @@
-/** Turns the facts about a host into findings for a node that runs on it. Pure. @module */
+/** Evaluates the facts about a host to find out whether it is fit to run a node. Pure. @module */
 import type { HostFacts, ModeFacts, WatchdogHost } from "../../host/linux/system/checkup.ts";
 import { isSoftdog } from "../../host/linux/watchdog/softdog.ts";
 import { WATCHDOG_HOLDERS } from "../../host/linux/watchdog/watchdog_claims.ts";
@@ -14,28 +14,28 @@ export interface HostMeans {
   /** True if pentad may load the kernel's software watchdog. */
   readonly softdog: boolean;
   /**
-   * True if a pentad daemon is running on this host. Then it is the daemon, and not another
-   * program, that uses the watchdog and the mount point.
+   * True if a pentad daemon is running on this host. In that case, a watchdog or mount point that
+   * is in use is assumed to belong to the daemon, not to another program.
    */
   readonly daemon: boolean;
 }
 
 const GIB = 1024 ** 3;
 /**
- * Warning threshold for free space: a database of the maximum size, with history and
- * backups, would not fit.
+ * Warning threshold for free space: with less than this, a database of the maximum size would not
+ * fit together with its history and backups.
  */
 const FREE_WARN_BYTES = 2 * GIB;
 /** Free space below which the check fails: the next snapshot may not fit. */
 const FREE_FAIL_BYTES = GIB / 4;
 /**
- * Warning threshold for the duration of a disk sync: every commit waits for a sync on each
- * of two nodes.
+ * Warning threshold for the duration of a disk sync: slow syncs delay every commit, which has to
+ * wait for a sync on two nodes.
  */
 const SYNC_WARN_MS = 50;
 /**
- * Failure threshold for the duration of a disk sync: in the fast profile, five heartbeats are
- * due in that time.
+ * Failure threshold for the duration of a disk sync: this is as long as five heartbeat intervals in
+ * the fast profile.
  */
 const SYNC_FAIL_MS = 1000;
 /**
@@ -54,8 +54,8 @@ const SOFTWARE = "softdog, a software watchdog, which may fail when the kernel h
 
 const FORBIDDEN = 'the settings contain "softdog": false';
 /**
- * The driver of a hardware watchdog must be loaded at boot, before softdog: later it would find
- * /dev/watchdog taken, and the IPMI driver would then fail to load.
+ * The driver of a hardware watchdog must be loaded at boot, before softdog: otherwise /dev/watchdog
+ * is already taken, in which case the IPMI driver fails to load.
  */
 const HARDWARE = "a hardware watchdog is more reliable: list its driver, or ipmi_watchdog, in " +
   "/etc/modules-load.d, and reboot";
@@ -98,13 +98,13 @@ function ofKernel({ fuse, unifiedGroups, pressure }: HostFacts, { mount }: HostM
     unifiedGroups ? well("cgroup", "control groups v2 are in use") : ill(
       "warn",
       "cgroup",
-      "no control groups v2: pentad cannot track a resource's processes as reliably",
+      "control groups v2 are not in use: pentad cannot track a resource's processes as reliably",
       "boot with systemd.unified_cgroup_hierarchy=1",
     ),
     pressure ? well("pressure", "the kernel measures I/O pressure") : ill(
       "warn",
       "pressure",
-      "no /proc/pressure: pentad estimates the I/O load of this node from iowait",
+      "/proc/pressure is missing: pentad estimates the I/O load of this node from iowait",
       "boot with psi=1",
     ),
   );
@@ -112,8 +112,8 @@ function ofKernel({ fuse, unifiedGroups, pressure }: HostFacts, { mount }: HostM
 }
 
 /**
- * Finds out what resets this host if it hangs, and whether the other nodes can ever prove the
- * host's death by waiting.
+ * Checks which watchdog would reset this host if it hung. Without one, the other nodes cannot
+ * conclude from a timeout that the host is dead.
  */
 export function watchdogFinding(
   facts: WatchdogHost,
@@ -153,7 +153,9 @@ export function watchdogFinding(
   }
   const identity = first.identity ?? first.name;
   if (first.idle !== null) {
-    const instead = softdog && facts.softdogRefusal === null ? `; pentad loads ${SOFTWARE}` : "";
+    const instead = softdog && facts.softdogRefusal === null
+      ? `; pentad will load ${SOFTWARE}`
+      : "";
     const what = `${first.name} is "${identity}": ${first.idle}${instead}`;
     const fix = identity === "IPMI"
       ? "add options ipmi_watchdog action=reset to a file in /etc/modprobe.d, and reload the module"
@@ -171,12 +173,17 @@ export function watchdogFinding(
 }
 
 /**
- * `manager`: another cluster manager running on this host; pentad does not load a watchdog while it
- * runs.
+ * Returns the finding for a host without a watchdog. `manager` names any other cluster manager that
+ * is running on the host; pentad does not load a watchdog driver until that manager has stopped.
  */
 function noWatchdog(refusal: string | null, manager: string | null): Finding {
   if (refusal === null) {
-    return ill("warn", "watchdog", `there is no watchdog yet; pentad loads ${SOFTWARE}`, HARDWARE);
+    return ill(
+      "warn",
+      "watchdog",
+      `there is no watchdog yet; pentad will load ${SOFTWARE}`,
+      HARDWARE,
+    );
   }
   const what =
     `there is no watchdog (${refusal}): if this node dies, its resources stay down until an ` +
@@ -237,7 +244,7 @@ function ofStore({ store, freeBytes, syncMs }: HostFacts, { state }: HostMeans):
     );
   } else found.push(well("file-system", `"${state}" is on ${type}`));
   if (freeBytes !== null) {
-    const what = `${(freeBytes / GIB).toFixed(1)} GiB are free for "${state}"`;
+    const what = `${(freeBytes / GIB).toFixed(1)} GiB of free space for "${state}"`;
     const level = freeBytes < FREE_FAIL_BYTES
       ? "fail"
       : freeBytes < FREE_WARN_BYTES
@@ -250,7 +257,7 @@ function ofStore({ store, freeBytes, syncMs }: HostFacts, { state }: HostMeans):
     const what = `the slowest durable write took ${syncMs.toFixed(1)} ms`;
     const level = syncMs > SYNC_FAIL_MS ? "fail" : syncMs > SYNC_WARN_MS ? "warn" : "ok";
     const fix =
-      "check what else writes to that disk (iostat -x 1), or move the state directory to " +
+      "check what else is writing to that disk (iostat -x 1), or move the state directory to " +
       "another disk";
     found.push(level === "ok" ? well("latency", what) : ill(level, "latency", what, fix));
   }

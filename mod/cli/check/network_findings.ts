@@ -13,7 +13,7 @@ export interface InterfaceAddress {
   readonly address: string;
 }
 
-/** The test results of one path to another node. */
+/** The test results for one network path to another node. */
 export interface WayFacts {
   /** The path as text, such as `nodeB over 192.0.2.2`. */
   readonly way: string;
@@ -22,15 +22,15 @@ export interface WayFacts {
   /** True if an unfragmented packet of the size of the largest heartbeat was answered. */
   readonly wide: boolean;
   /**
-   * The longest packet that this host sends on the path, and the longest that arrives, in bytes;
-   * null if they were not measured.
+   * The size in bytes of the largest packet that this host sends on the path, and of the largest
+   * that gets through; null if they were not measured.
    */
   readonly size?: { readonly sends: number; readonly takes: number } | null;
 }
 
 /**
  * The smallest MTU that heartbeats need: a heartbeat is a datagram of at most 1452 bytes, plus 48
- * bytes for the headers of IPv6 and UDP.
+ * bytes for the IPv6 and UDP headers.
  */
 const MTU_MIN = 1500;
 
@@ -123,19 +123,19 @@ export function knownFindings(
     : [well("known", "the name and addresses in the settings match those in the cluster")];
 }
 
-/** Reports the test results of the network paths to the other members. */
+/** Reports the test results for the network paths to the other members. */
 export function wayFindings(ways: readonly WayFacts[]): Finding[] {
   return ways.map(({ way, answers, wide, size = null }) => {
     if (wide && size !== null && size.takes < size.sends) {
       const { sends, takes } = size;
       const what =
         `${way} carries packets of up to ${takes} bytes, but this host sends up to ${sends}: ` +
-        "SSH, migrations and storage hang on this path (pentad itself sends smaller ones)";
+        "SSH, migrations and storage hang on this path (pentad itself sends smaller packets)";
       const fix =
         `set the same MTU on both hosts and on every switch between them: ${sends}, or ${takes}`;
       return ill("warn", "mtu", what, fix);
     }
-    if (wide) return well("way", `${way} answers packets up to the size of the largest heartbeat`);
+    if (wide) return well("way", `${way} responds to pings as large as the largest heartbeat`);
     if (!answers) {
       const fix = "the host is off, or a firewall drops ping: see its links in pentad status";
       return ill("warn", "way", `${way} does not answer ping`, fix);

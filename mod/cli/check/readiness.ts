@@ -1,7 +1,7 @@
 /**
- * Decides whether this node can be rebooted or upgraded now, from what would happen to votes and
- * resources. Pure. A finding of level `fail` means that the reboot or upgrade would do harm; one of
- * level `warn` is something that an administrator should know beforehand.
+ * Decides whether this node can be rebooted or upgraded now, based on what would happen to votes
+ * and resources. Pure. A finding of level `fail` means that the reboot or upgrade would do harm;
+ * one of level `warn` is something that an administrator should know beforehand.
  *
  * @module
  */
@@ -31,7 +31,10 @@ export interface Installed {
   readonly formats: Formats;
   /** True if `/usr/local/bin/pentad` points to an installed version, and systemd starts it. */
   readonly managed: boolean;
-  /** Free space in bytes where the new file is stored and unpacked; null if unknown. */
+  /**
+   * Free space in bytes in the locations where the new executable would be stored and unpacked;
+   * null if unknown.
+   */
   readonly freeBytes: number | null;
 }
 
@@ -43,8 +46,8 @@ const ROOM = 4;
 
 /**
  * The votes that remain without the node `name`, and how many are needed. If the remaining nodes
- * are not all in contact with each other, the result is that of the node with the fewest votes
- * left.
+ * are not all in contact with each other, the result applies to the node that can reach the fewest
+ * votes.
  */
 export function votesWithout(
   status: StatusDocument,
@@ -148,7 +151,7 @@ function ofOthers({ nodes }: StatusDocument): Finding[] {
       "warn",
       "others",
       `${name} is ${state}`,
-      "one node at a time: wait until it is online again",
+      "wait until it is online again: take down only one node at a time",
     )
   );
 }
@@ -156,7 +159,8 @@ function ofOthers({ nodes }: StatusDocument): Finding[] {
 function ofVotes(status: StatusDocument, name: string): Finding {
   const { left, needed, witness } = votesWithout(status, name);
   const with_ = witness > 0 ? `, including ${witness} from the witness` : "";
-  const what = `without this node, ${left} votes remain${with_}, and ${needed} are needed`;
+  const what =
+    `without this node, the number of votes drops to ${left}${with_}, and ${needed} are needed`;
   if (left >= needed) return well("votes", what);
   const fix =
     "without a quorum, the other nodes can neither change anything nor take over resources: " +
@@ -181,7 +185,7 @@ function ofResources(
     const after = outlook.resources.find((each) => each.id === id);
     // Mention resources on other nodes only if they would also be lost.
     if (after?.runs === true && node !== name) return [];
-    if (after?.runs === true) return [well("resources", `${id} moves to ${after.node}`)];
+    if (after?.runs === true) return [well("resources", `${id} would move to ${after.node}`)];
     const why = after === undefined || after.why === "" ? "" : `: ${after.why}`;
     const fix = "make room for it, change the rule that keeps it here, or stop it first";
     return [ill("fail", "resources", `${id} would not run anywhere${why}`, fix)];
@@ -206,7 +210,8 @@ function ofBoot(enabled: boolean | null): Finding[] {
  */
 function ofRestart(status: StatusDocument, name: string): Finding {
   const { left, needed } = votesWithout(status, name);
-  const what = `while the daemon restarts, ${left} votes remain, and ${needed} are needed`;
+  const what =
+    `while the daemon restarts, the number of votes drops to ${left}, and ${needed} are needed`;
   const { leaseMs, watchdogMs } = timingOf(profileOf(status));
   const isBusy = status.resources.some(({ node, state }) => node === name && state === "started");
   // The new daemon takes over the running resources; until then, the watchdog keeps counting down.
@@ -256,12 +261,12 @@ function ofFile(here: Installed, next: NextProgram): Finding[] {
       "warn",
       "formats",
       what,
-      "no rollback is possible afterwards: run pentad config backup first",
+      "you will not be able to roll back: run pentad config backup first",
     ));
   }
   if (here.freeBytes !== null && here.freeBytes < ROOM * next.bytes) {
     const [free, needed] = [here.freeBytes, ROOM * next.bytes].map(mebibytes);
-    const what = `${free} MiB are free, but the upgrade needs ${needed} MiB`;
+    const what = `only ${free} MiB is free, but the upgrade needs ${needed} MiB`;
     found.push(ill("fail", "space", what, "free some space in /opt and /var"));
   }
   return found;

@@ -1,6 +1,5 @@
 /**
- * Runs the same checks on another host over SSH, and compares that host's clock with the clock of
- * this host.
+ * Runs the same checks on another host over SSH, and compares that host's clock with this host's.
  *
  * @module
  */
@@ -50,14 +49,14 @@ export async function checkFar(cli: Cli, order: JoinOrder): Promise<FarCheck> {
 
 /**
  * Compares the clocks of the two hosts. The other host read its clock at some moment between
- * `before`, when this host sent the request, and `after`, when the answer had arrived.
+ * `before`, when this host sent the request, and `after`, when the answer arrived.
  */
 function ofClock(there: number, before: number, after: number): Finding {
   const off = there < before ? before - there : Math.max(0, there - after);
   const what = `its clock is at least ${off} ms ${
     there < before ? "behind" : "ahead of"
   } this host's clock`;
-  if (off <= CLOCK_MS_MAX) return well("clocks", "its clock and the clock of this host agree");
+  if (off <= CLOCK_MS_MAX) return well("clocks", "its clock agrees with this host's");
   return ill(
     off > CLOCK_DIFFERENCE_MS_MAX ? "fail" : "warn",
     "clocks",

@@ -28,21 +28,21 @@ interface Answers {
 /** The default paths of a node, for a host whose settings cannot be read. */
 const UNTOLD = { state: "/var/lib/pentad", mount: "/etc/pve" };
 /**
- * Payload in bytes of a ping that is as long as the largest heartbeat: the headers of ICMP and UDP
- * have the same length.
+ * Ping payload size in bytes. It equals the payload of the largest heartbeat; because ICMP and UDP
+ * headers have the same length, the two packets are equally large.
  */
 const PING_BYTES = 1452;
 /**
- * States of a member whose heartbeats do not arrive over the network; they may arrive over a shared
- * disk.
+ * States of a member whose heartbeats do not arrive over the network; it may still show signs of
+ * life on a shared disk.
  */
 const SILENT = ["down", "isolated", "unheard"];
-/** A host that accepts no connection within this time counts as absent. */
+/** A host that does not accept a connection within this time is considered unreachable. */
 const CONNECT_MS = 1000;
 /** Maximum number of network paths that are tested at the same time. */
 const WAYS_AT_ONCE = 16;
 const SMALL_PING_BYTES = 56;
-/** Size of the largest heartbeat in bytes, with the headers of IPv6 and UDP. */
+/** Size of the largest heartbeat in bytes, including the IPv6 and UDP headers. */
 const BEAT_PACKET_BYTES = 1500;
 /** The default names of keys created by ssh-keygen(1). */
 const SSH_KEYS = ["id_ed25519", "id_ecdsa", "id_rsa"];
@@ -67,8 +67,8 @@ export async function checkHost(cli: Cli, path: string, version: string): Promis
     ? []
     : addressFindings(settings, Deno.networkInterfaces(), facts.mtus);
   const known = answers === null ? [] : ofKnown(answers, settings);
-  // If the members use other addresses for this node, that alone explains why none of their
-  // heartbeats arrive.
+  // If the other members have the wrong addresses for this node, that explains why none of their
+  // heartbeats arrive, so do not report the missing heartbeats separately.
   const isLost = known.some(({ check }) => check === "known-address");
   const aloof = isLost ? [] : answers?.aloof ?? [];
   return [

@@ -12,7 +12,10 @@ export const SOCKET_PATH = "/run/pentad/api.sock";
 /** The socket for users with read-only access: `readers` in the settings. */
 const READERS_PATH = "/run/pentad-readers/api.sock";
 
-/** The daemon's socket, or the one for readers if this user can reach no other. */
+/**
+ * Returns the path of the daemon's main socket, or of its read-only socket if that is the only one
+ * that this user can access.
+ */
 export function usualSocket(): string {
   return !canReach(SOCKET_PATH) && canReach(READERS_PATH) ? READERS_PATH : SOCKET_PATH;
 }
@@ -22,7 +25,8 @@ function canReach(path: string): boolean {
     Deno.statSync(path);
     return true;
   } catch {
-    // The socket is missing, or this user may not enter its directory; the request will show which.
+    // The socket is missing, or this user may not enter its directory; the error from a later
+    // request will show which is the case.
     return false;
   }
 }
@@ -32,8 +36,8 @@ function canReach(path: string): boolean {
  */
 const SOCKET_ORIGIN = "http://127.0.0.1";
 /**
- * Time limit of a read request. It involves only one node, so a longer wait means that the node is
- * hung.
+ * Time limit for a read request. A read does not wait for other nodes, so a longer delay means that
+ * the daemon is hung.
  */
 const READ_LIMIT_MS = 10_000;
 
@@ -64,7 +68,7 @@ export interface RequestOptions {
   readonly json?: unknown;
   readonly body?: Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Time limit of the request in milliseconds; by default, that of a read request. */
+  /** Time limit for the request in milliseconds; defaults to the limit for read requests. */
   readonly limitMs?: number;
 }
 
@@ -89,7 +93,7 @@ export class Client {
 
   async close(): Promise<void> {
     this.#http?.close();
-    // Ignore an error: if the files cannot be opened, the request has already reported that.
+    // Ignore errors: if the files cannot be opened, the request has already reported that.
     (await this.#files?.catch(() => null))?.close();
   }
 
@@ -127,7 +131,7 @@ export class Client {
     const onInterrupt = () => {
       this.#warn("interrupted: the daemon has received the request, which may still take effect");
       Deno.removeSignalListener("SIGINT", onInterrupt);
-      // Terminate with the same signal, so that the shell can see that it was interrupted.
+      // Re-raise SIGINT, so that the shell can see that this command was interrupted.
       Deno.kill(Deno.pid, "SIGINT");
     };
     Deno.addSignalListener("SIGINT", onInterrupt);

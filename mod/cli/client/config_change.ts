@@ -40,8 +40,8 @@ export async function existingVersion(
     const { headers } = await cli.client.send("HEAD", `${configAddress(path)}?read=${read}`);
     return Number(headers.get("ETag")?.replaceAll('"', "") ?? 0);
   } catch (error) {
-    // If the path is invalid, the change itself will report that. The answer to HEAD has no body
-    // that could explain it.
+    // Treat an invalid path as missing: the response to this HEAD request has no body that explains
+    // the error, so let the write request that follows report it.
     if (isProblem(error, "config.not-found") || isProblem(error, "config.bad-path")) return 0;
     throw error;
   }
@@ -95,8 +95,9 @@ async function attempt(
 
 function conditionFor(method: "PUT" | "DELETE", expect: number): Record<string, string> {
   if (expect > 0) return { "If-Match": `"${expect}"` };
-  // Do not require a specific version for a removal. If this is a retry, the file is already gone,
-  // but the log knows the result of the first attempt.
+  // Do not require a specific version for a removal. If this is a retry, the file may already be
+  // gone; the request must still be sent, so that the cluster can return the recorded result of the
+  // first attempt.
   return method === "DELETE" ? { "If-Match": "*" } : { "If-None-Match": "*" };
 }
 

@@ -45,7 +45,10 @@ export async function untilDone(
   }
 }
 
-/** The current state and, if it names a silent node, whether waiting for that node helps. */
+/**
+ * Returns the state description `now`. If it mentions a silent node, appends when that node's
+ * resources can be taken over.
+ */
 async function withOutlook(cli: Cli, now: string): Promise<string> {
   const words = now.split(/[^A-Za-z0-9-]+/);
   const status = await cli.client.get<StatusDocument>("/v1/status").catch(() => null);
@@ -54,8 +57,8 @@ async function withOutlook(cli: Cli, now: string): Promise<string> {
 }
 
 /**
- * Waits until a resource is running (`runs` is true) or stopped (false). Without `runs`, its
- * definition in the file decides which of the two.
+ * Waits until a resource is running (`runs` is true) or stopped (false). Without `runs`, waits for
+ * the resource's wanted state.
  */
 export async function untilSettled(
   cli: Cli,
@@ -95,8 +98,8 @@ export function disarmed(now: string): string {
 }
 
 /**
- * How long a resource must have run before it counts as started: a program that fails immediately
- * has exited by then.
+ * How long a resource must have run before it counts as started: long enough to notice a program
+ * that exits right after starting.
  */
 const RUNNING_S = 3;
 

@@ -4,8 +4,8 @@ import type { Cli } from "../cli.ts";
 
 /**
  * Immediately retries all resources that have failed on every node, as the manager does every few
- * minutes. All are retried because only their nodes know which were waiting for a current copy of
- * their data.
+ * minutes. The caller has just made a copy of some data usable; this command cannot tell which
+ * resources failed for lack of that data, so it retries them all.
  */
 export async function retryFailed(cli: Cli): Promise<void> {
   const { resources } = await cli.client.get<StatusDocument>("/v1/status");

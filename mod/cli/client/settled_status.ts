@@ -1,4 +1,4 @@
-/** Waits for a status that is not about to change. @module */
+/** Waits until the status shows reliably which nodes are alive. @module */
 import { timingOf } from "../../base/timing.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import { profileOf } from "../../explain/mod.ts";

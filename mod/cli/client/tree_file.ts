@@ -69,7 +69,7 @@ export async function readRecords<T>(
   cli: Cli,
   folder: string,
   { nameAt, parse }: {
-    /** Returns the name of the record in a file; null for other files. */
+    /** Derives a record's name from its file path; returns null if the file is not a record. */
     readonly nameAt: (path: string) => string | null;
     readonly parse: (bytes: Uint8Array) => T | null;
   },

@@ -1,17 +1,20 @@
 /**
- * All commands, in the order in which the help lists them. A run loads only those that its command
- * line names, because loading all of them takes longer than most commands do.
+ * All commands, in the order in which the help lists them. Only the command named on the command
+ * line is loaded, because loading all of them takes longer than running most commands.
  *
  * @module
  */
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { Cli } from "../cli.ts";
 
-/** Returns the whole command tree, for the commands that describe it. */
+/**
+ * Returns the whole command tree, from which help, manual pages and shell completions are
+ * generated.
+ */
 type WholeProgram = () => Promise<CommandUnknownOpts>;
 
 interface Part {
-  /** The names and aliases of the commands in this part. */
+  /** The names and aliases of the commands that `load` returns. */
   readonly names: readonly string[];
   load(cli: Cli, whole: WholeProgram): Promise<readonly CommandUnknownOpts[]>;
 }
@@ -72,7 +75,7 @@ function part(
   return { names: [name], load: async (cli, whole) => [await load(cli, whole)] };
 }
 
-/** Loads the command with this name, or all commands if there is none. */
+/** Loads the command with this name, or all commands if the name is missing or unknown. */
 export async function loadCommands(
   cli: Cli,
   whole: WholeProgram,

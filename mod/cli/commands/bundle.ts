@@ -10,7 +10,7 @@ import { tar, type TarFile } from "../bundle/tar.ts";
 import type { Cli } from "../cli.ts";
 import { settingsOption } from "../settings_file.ts";
 
-/** A part of the archive with its size, or the reason why it is missing. */
+/** An item in the archive, with its size or the reason why it is missing. */
 interface Collected {
   readonly name: string;
   readonly bytes: number | null;

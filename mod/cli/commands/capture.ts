@@ -8,8 +8,8 @@ import { readLines } from "../client/lines.ts";
 import { safeText } from "../output/print.ts";
 
 /**
- * A rare kind of message may not occur for days, so this is the longest delay that a timer
- * supports.
+ * Idle timeout for a capture. Rare messages may not occur for days, so it is set to the longest
+ * delay that a timer supports.
  */
 const SILENCE_MAX_MS = 2 ** 31 - 1;
 const LINE_MAX = 10_000;
@@ -21,7 +21,8 @@ export function captureCommand(cli: Cli): CommandUnknownOpts {
         "~/.local/lib/wireshark/plugins/pentad.lua",
     )
     .action(async () => {
-      // Only this command needs the layouts of all messages; a daemon would keep them in memory.
+      // Load this module on demand: only this command needs the descriptions of all message
+      // formats, and a static import would keep them in the daemon's memory.
       const { dissector } = await import("../../capture/dissector.ts");
       cli.print.line(dissector(manifest.version).trimEnd());
     });
@@ -30,8 +31,10 @@ export function captureCommand(cli: Cli): CommandUnknownOpts {
       "show what this node exchanges with other nodes and with disks, until Ctrl-C: as lines on a " +
         "terminal, otherwise as a pcapng file, as in pentad capture > FILE",
     )
-    .addOption(new Option("--stream <name>", "only the messages of this stream").choices(STREAMS))
-    .option("--lines", "write lines, even if the output is not a terminal")
+    .addOption(
+      new Option("--stream <name>", "show only messages from this stream").choices(STREAMS),
+    )
+    .option("--lines", "print lines of text, even if the output is not a terminal")
     .action(async ({ stream, lines = cli.io.terminal }) => {
       const query = new URLSearchParams({ format: lines ? "lines" : "pcapng" });
       if (stream !== undefined) query.set("stream", stream);

@@ -28,7 +28,7 @@ import { versionOf } from "../install/program_file.ts";
 import { settledStatus } from "../client/settled_status.ts";
 import { foresee } from "./simulate.ts";
 
-/** How many seconds an orderly stop of a node takes in the simulation. */
+/** How many seconds a clean shutdown of a node takes in the simulation. */
 const GONE_SECONDS = 30;
 const CODES = "exit code 0: yes, 3: with warnings, 7: no";
 
@@ -47,7 +47,7 @@ export function rebootCommand(cli: Cli): CommandUnknownOpts {
 export function upgradeCommand(cli: Cli): CommandUnknownOpts {
   return new Command("upgrade")
     .description(`check whether this node can be upgraded now; ${CODES}`)
-    .argument("[file]", "the new program, as for pentad upgrade")
+    .argument("[file]", "the new pentad executable, as for pentad upgrade")
     .action(async (file) => {
       const status = await settledStatus(cli);
       const next = file === undefined ? null : await programIn(file);

@@ -20,9 +20,10 @@ export function deployCommand(cli: Cli): CommandUnknownOpts {
     .option("--name <name>", "name of the new node; default: its host name")
     .option(
       "--address <ip>",
-      "address where the other nodes reach it; default: the address of its default route",
+      "address at which the other nodes can reach it; default: the source address of its " +
+        "default route",
     )
-    .option("--disk <path>", "shared disk of the cluster, by its path on HOST")
+    .option("--disk <path>", "path of the cluster's shared disk on HOST")
     .option(
       "--replace",
       "replace the dead member of the same name, which must stay off permanently",

@@ -8,7 +8,7 @@ import type { DiskRequest } from "../disk/add.ts";
 import type { ScheduledRequest } from "../disk/scheduled_add.ts";
 import { duration } from "../options.ts";
 
-const NO_RESOURCE = "create no resource; a virtual machine's disk does not need one";
+const NO_RESOURCE = "do not create a resource; a virtual machine's disk does not need one";
 
 export function diskCommand(cli: Cli): CommandUnknownOpts {
   const add = new Command("add")
@@ -18,14 +18,15 @@ export function diskCommand(cli: Cli): CommandUnknownOpts {
     .option("--on <nodes>", "the two nodes: NODE,NODE (needed if there are more than two)")
     .option(
       "--from <place...>",
-      "empty block device for the copy (/dev/…); with --size also a volume group or a directory; " +
-        "or NODE=PLACE, once for each node (default: a volume group with enough space, " +
+      "where to store the copy: an empty block device (/dev/…) or, with --size, a volume " +
+        "group or a directory; use NODE=PLACE to choose separately for each node (default: a " +
+        "volume group with enough space, " +
         "otherwise a file)",
     )
     .option(
       "--network <cidr>",
       "replicate over this network, such as 10.1.0.0/24 (default: the migration network in " +
-        "datacenter.cfg, else the heartbeat network)",
+        "datacenter.cfg, otherwise the heartbeat network)",
     )
     .option("--no-resource", NO_RESOURCE)
     .option(
@@ -37,7 +38,8 @@ export function diskCommand(cli: Cli): CommandUnknownOpts {
     )
     .option(
       "--max-loss <time>",
-      "with --every: how old a snapshot may be for a takeover (default: twice the interval)",
+      "with --every: maximum age of a snapshot that may be used in a takeover (default: " +
+        "twice the interval)",
       duration(1, LOSS_MS_MAX),
     )
     .option("--dry-run", "only show what will happen")
@@ -86,7 +88,10 @@ function changes(cli: Cli): readonly CommandUnknownOpts[] {
     .description("move one of the two copies to another node")
     .argument("<name>")
     .requiredOption("--from <node>", "the node that has the copy now")
-    .requiredOption("--to <node>", "the node that gets it, or NODE=PLACE (see: pentad disk add)")
+    .requiredOption(
+      "--to <node>",
+      "the node to move the copy to, or NODE=PLACE (see pentad disk add)",
+    )
     .action(async (name, where) => {
       await (await import("../disk/replace.ts")).moveCopy(cli, name, where);
     });
@@ -104,7 +109,7 @@ function repairs(cli: Cli): readonly CommandUnknownOpts[] {
   const replace = new Command("replace")
     .description("create a new copy on one node, on its old device or on another one")
     .argument("<name>")
-    .requiredOption("--on <node>", "NODE, or NODE=PLACE (see: pentad disk add)")
+    .requiredOption("--on <node>", "NODE, or NODE=PLACE (see pentad disk add)")
     .action(async (name, { on }) => {
       const [from = on] = on.split("=");
       await (await import("../disk/replace.ts")).moveCopy(cli, name, { from, to: on });
@@ -131,7 +136,10 @@ function repairs(cli: Cli): readonly CommandUnknownOpts[] {
   return [replace, verify, use];
 }
 
-/** Reads the options of `disk add --every`: the first node of `--on` has the data. */
+/**
+ * Parses the options of `disk add --every`. The first node listed in `--on` is the one that has the
+ * data.
+ */
 function scheduledRequest(
   everyMs: Millis,
   { from = [], on, size, maxLoss }: DiskRequest & { readonly maxLoss?: Millis | undefined },

@@ -12,10 +12,10 @@ import { localTime } from "../output/status.ts";
 export function eventsCommand(cli: Cli): CommandUnknownOpts {
   return new Command("events")
     .description("print the events of this node")
-    .option("-f, --follow", "continue with new events as they happen, until Ctrl-C")
+    .option("-f, --follow", "keep printing new events as they happen, until Ctrl-C")
     .option("--routine", "include routine events, such as those logged for every heartbeat")
     .addOption(
-      new Option("--stream <name>", "only events of this part of pentad").choices([
+      new Option("--stream <name>", "show only events from this stream").choices([
         ...STREAMS,
         "node",
       ]),

@@ -29,7 +29,10 @@ import { localDate } from "../output/status.ts";
 const EVENTS_MAX = 5000;
 /** How many recent events are printed when a code is explained. */
 const CODE_EVENTS_MAX = 3;
-/** Reads the events before the last start of this node, not those after it. */
+/**
+ * The subject in `pentad explain reboot`, which examines the events before this node's last start
+ * to explain why it went down.
+ */
 const REBOOT = "reboot";
 
 interface PastAnswer {
@@ -45,7 +48,7 @@ export function explainCommand(cli: Cli): CommandUnknownOpts {
         "why this node went down",
     )
     .option("--list", "list all incidents that this node has on record")
-    .option("--not-on <node>", "with a resource: explain why it does not run on this node")
+    .option("--not-on <node>", "with a resource: explain why it is not running on the given node")
     .action(async (subject, { list = false, notOn }) => {
       if (notOn !== undefined) return await explainPlace(cli, subject ?? "", notOn);
       if (subject !== undefined && await explainCode(cli, subject)) return;
@@ -77,8 +80,8 @@ export function explainCommand(cli: Cli): CommandUnknownOpts {
 }
 
 /**
- * Explains why a resource does not run on a node: either it is not allowed to, or another node is a
- * better fit.
+ * Explains why a resource is not running on a node: either it is not allowed to, or another node is
+ * a better fit.
  */
 async function explainPlace(cli: Cli, id: string, node: string): Promise<void> {
   const path = addressOf(id);
@@ -140,7 +143,8 @@ function mustBeKnown(subject: string | undefined, status: StatusDocument | null)
 function untilStart(events: readonly PastEvent[]): readonly PastEvent[] {
   const start = events.findLastIndex(({ text }) => / is running, boot=/.test(text));
   if (start < 0) return events;
-  // The hardware's report on the cause arrives a few seconds later.
+  // Also include the hardware's report on why the host went down, which is logged a few seconds
+  // after the start.
   const late = events.slice(start + 1).filter((event) => {
     return event.code === "node.power" && event.node === null;
   });
@@ -148,8 +152,8 @@ function untilStart(events: readonly PastEvent[]): readonly PastEvent[] {
 }
 
 /**
- * Prints what a code means, its newest events, and the warnings that have it now; returns false if
- * there is no such code.
+ * Prints what a code means, and the latest events and current warnings with that code; returns
+ * false if there is no such code.
  */
 async function explainCode(cli: Cli, code: string): Promise<boolean> {
   const found = meaningOf(code);

@@ -18,7 +18,9 @@ const RISK = "not-ok-to-stop";
  * 300 s each, plus a margin.
  */
 const CYCLE_MS = 930_000;
-/** Time limit for the node to return, which includes the firmware start of a large server. */
+/**
+ * Time limit for the node to return, which allows for the slow firmware startup of a large server.
+ */
 const BACK_MS = 1_800_000;
 
 /**
@@ -37,13 +39,16 @@ interface Tried {
 export function fenceTestCommand(cli: Cli): CommandUnknownOpts {
   return new Command("test")
     .description(
-      "test the fence devices of a node: move its resources away, and switch it off and on " +
-        "with the devices of each level",
+      "test a node's fence devices: move its resources away, then power-cycle it once for " +
+        "each level of devices",
     )
     .argument("<node>")
     .option("--yes", "confirm that the node may be switched off")
     .addOption(
-      new Option("--accept-risk <risk>", "test even if resources stop and cannot run elsewhere")
+      new Option(
+        "--accept-risk <risk>",
+        "test even if resources would stop because they cannot run elsewhere",
+      )
         .choices([RISK]),
     )
     .action(async (node, { yes, acceptRisk }) => {

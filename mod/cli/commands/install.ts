@@ -1,4 +1,8 @@
-/** `pentad install`, `upgrade`, `rollback`, `uninstall`: manage the program on its host. @module */
+/**
+ * `pentad install`, `upgrade`, `rollback`, `uninstall`: manage pentad's installation on this host.
+ *
+ * @module
+ */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
@@ -26,10 +30,11 @@ export function installCommands(
       .option("--name <name>", "name of this node; default: the host name")
       .option(
         "--address <ip>",
-        "address where the other nodes reach this one; default: the address of the default route",
+        "address at which the other nodes can reach this one; default: the source address of " +
+          "the default route",
       )
       .option("--dry-run", "list what would be written")
-      .option("--no-start", "leave the service as it is")
+      .option("--no-start", "do not start or restart the service")
       .action(async ({ root, name, address, start, dryRun = false }) => {
         const asked = { name: name ?? null, address: address ?? null, dryRun, start };
         if (root === "" && packageKind(cli) !== null) return await installPackaged(cli, asked);
@@ -39,7 +44,7 @@ export function installCommands(
       }),
     withRoot(new Command("upgrade").description("upgrade pentad to the version in a file"))
       .argument("<file>")
-      .option("--all", "upgrade all nodes, one after the other, over SSH; this node comes last")
+      .option("--all", "upgrade all nodes over SSH, one at a time, ending with this one")
       .option("--remote-pentad <command>", "command that runs pentad on the other nodes", REMOTE)
       .action(async (file, { root, all = false, remotePentad }) => {
         refusePackaged(cli);
@@ -54,7 +59,7 @@ export function installCommands(
         refusePackaged(cli);
         await rollback(cli, placesBelow(root));
       }),
-    withRoot(new Command("uninstall").description("remove everything that install has created"))
+    withRoot(new Command("uninstall").description("remove everything that pentad install created"))
       .option("--purge", "also remove the node's settings and data")
       .option("--dry-run", "list what would be removed")
       .option("--keep-files", "leave all files to the package manager, and release the mount point")

@@ -1,4 +1,8 @@
-/** `pentad metrics`: shows the metrics, and prints what Prometheus and Grafana need. @module */
+/**
+ * `pentad metrics`: shows the metrics, and prints Prometheus alert rules and a Grafana dashboard.
+ *
+ * @module
+ */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { decodeText } from "../../base/codec/bytes.ts";
 import type { Cli } from "../cli.ts";
@@ -17,7 +21,7 @@ export function metricsCommand(cli: Cli): CommandUnknownOpts {
       cli.print.line(JSON.stringify(dashboard(), null, 2));
     });
   return new Command("metrics")
-    .description("print the metrics of this node in the text format of Prometheus")
+    .description("print this node's metrics in the Prometheus text format")
     .action(async () => {
       const { bytes } = await cli.client.send("GET", "/metrics");
       cli.print.line((decodeText(bytes) ?? "").trimEnd());

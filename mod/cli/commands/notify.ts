@@ -10,7 +10,7 @@ import { parametersIn, secretsOf } from "../named_values.ts";
 import { safeText } from "../output/print.ts";
 
 const TARGETS = "/v1/notifications";
-/** Sending a message may take as long as the other side needs to answer. */
+/** Time limit for sending a test message, which includes waiting for the target to respond. */
 const TEST_MS = 60_000;
 
 interface Target {
@@ -57,7 +57,7 @@ function setCommand(cli: Cli): CommandUnknownOpts {
     .addArgument(new Argument("<kind>").choices(["mail", "webhook", "script"] as const))
     .argument(
       "[properties...]",
-      "NAME=VALUE; NAME= removes one. daily=08:00 also sends a daily sign of life, only=bad " +
+      "NAME=VALUE; NAME= removes one. daily=08:00 also sends a daily status message; only=bad " +
         "omits warnings",
     )
     .option("--secrets", "read more NAME=VALUE lines from stdin, which hides them from other users")

@@ -13,9 +13,9 @@ export function pageCommand(cli: Cli): CommandUnknownOpts {
     .option("--listen <address>", "address to serve the page on", "127.0.0.1:8844")
     .option(
       "--certificate <file>",
-      "certificate in PEM format, to listen on other addresses of this host",
+      "TLS certificate in PEM format; required to listen on a non-loopback address",
     )
-    .option("--key <file>", "private key of the certificate")
+    .option("--key <file>", "private key for the certificate")
     .option("--changes", "let the page start, stop and move resources, and drain nodes")
     .action(async ({ listen, certificate, key, changes = false }) => {
       const place = parseAddress(listen, true);

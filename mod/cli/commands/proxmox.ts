@@ -1,6 +1,6 @@
 /**
  * `ha-manager` and `pvecm`: the reporting commands of these Proxmox VE tools. All their other
- * commands are translated beforehand: see `../proxmox/translate.ts`.
+ * commands are translated into pentad commands before parsing: see `../proxmox/translate.ts`.
  *
  * @module
  */
@@ -19,7 +19,7 @@ export function haManagerCommand(cli: Cli): CommandUnknownOpts {
   const resources = async () =>
     (await cli.client.get<{ readonly resources: readonly Defined[] }>("/v1/ha/resources"))
       .resources;
-  const status = new Command("status").description("print the state of HA as ha-manager does")
+  const status = new Command("status").description("print the HA status as ha-manager does")
     .action(async () => {
       const document = await cli.client.get<StatusDocument>("/v1/status");
       print(haStatus(document, await resources()));

@@ -9,13 +9,14 @@ import type { Cli } from "../cli.ts";
 import { readLines } from "../client/lines.ts";
 import { safeText } from "../output/print.ts";
 
-/** A line can hold the whole state of a node at its start. */
+/** Maximum length of a line in a recording. One line can hold the node's entire initial state. */
 const LINE_MAX = 512 * 1024 * 1024;
 
 export function replayCommand(cli: Cli): CommandUnknownOpts {
   return new Command("replay")
     .description(
-      "replay a recording of pentad daemon --record, and check that the node makes the same " +
+      "replay a recording made with pentad daemon --record, and check that the node makes " +
+        "the same " +
         "decisions",
     )
     .argument("<file>")

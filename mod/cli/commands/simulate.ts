@@ -25,8 +25,8 @@ export function simulateCommand(cli: Cli): CommandUnknownOpts {
     )
     .argument("[file]", 'a cluster and its events as JSON; "-" reads standard input')
     .option("--power-off <node>", "simulate a power failure on this node in the current cluster")
-    .option("--schema", "print the JSON Schema of the file")
-    .option("--show-input", "print the current cluster in the format of such a file, for editing")
+    .option("--schema", "print the JSON Schema for input files")
+    .option("--show-input", "print the current cluster as an input file that you can edit")
     .action(async (file, { powerOff, schema, showInput }) => {
       const form = await import("../simulate/file.ts");
       if (schema === true) {
@@ -95,7 +95,8 @@ export async function rehearseLive(
 /**
  * Simulates what a command would do (`--dry-run`). The exit code is 10 if a resource would change
  * location, 3 if a resource that should run would no longer run, and 0 if nothing would change.
- * `dying` is a silent node that the events concern; its death is simulated as if it happened now.
+ * `dying` names a node that is already silent; the simulation starts with that node alive, so that
+ * `events` can make it fail.
  */
 export async function dryRun(
   cli: Cli,
@@ -117,7 +118,8 @@ export async function dryRun(
   const { resources } = await rehearse(cli, await withEvents(live, events), failed);
   const moves = resources.some(({ id, node, runs }) => {
     const old = before.get(id) ?? { node: null, runs: false };
-    // The definition of a virtual machine moves even if the virtual machine is not running.
+    // A virtual machine or Proxmox VE container is assigned to a node even while it is stopped, so
+    // it can move without running.
     const hasPlace = runs || (old.node !== null && /^(vm|ct):/.test(id));
     return runs !== old.runs || (hasPlace && node !== old.node);
   });

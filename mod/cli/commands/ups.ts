@@ -1,6 +1,6 @@
 /**
- * `pentad ups`: NUT calls it when an uninterruptible power supply changes its state (upsmon.conf(5),
- * NOTIFYCMD and SHUTDOWNCMD).
+ * `pentad ups`: Network UPS Tools (NUT) calls this command when an uninterruptible power supply
+ * changes its state (upsmon.conf(5), NOTIFYCMD and SHUTDOWNCMD).
  *
  * @module
  */
@@ -10,7 +10,7 @@ import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 import { untilEmpty } from "./node/drain.ts";
 
-/** What NUT's events say about the power of this host. */
+/** Maps events from Network UPS Tools (NUT) to this host's power state. */
 const STATES: Readonly<Record<string, "mains" | "battery" | "low">> = {
   ONLINE: "mains",
   ONBATT: "battery",
@@ -64,5 +64,7 @@ async function untilStopped(cli: Cli, self: string): Promise<void> {
     name !== self && state === "online" && battery === undefined
   );
   if (other === undefined) return await untilEmpty(cli, self, ", and can be switched off");
-  cli.print.note(`"${other.name}" has mains power, so resources move when this host stops`);
+  cli.print.note(
+    `"${other.name}" has mains power, so resources will move when this host shuts down`,
+  );
 }

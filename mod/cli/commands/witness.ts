@@ -5,8 +5,9 @@ import { rootFolder } from "./install.ts";
 import { withMinutes } from "./join/ticket.ts";
 
 const SETTINGS = "/etc/pentad/witness.json";
-const STATE_HELP = `directory that holds the volumes; default: "state" in ${SETTINGS}`;
-const LISTEN_HELP = `PORT or HOST:PORT; default: "listen" in ${SETTINGS}, else 5407`;
+const STATE_HELP =
+  `directory for the witness volumes, one per cluster; default: "state" in ${SETTINGS}`;
+const LISTEN_HELP = `PORT or HOST:PORT; default: "listen" in ${SETTINGS}, otherwise 5407`;
 
 export function witnessServerCommand(cli: Cli): CommandUnknownOpts {
   const serve = new Command("serve").description("run the witness server in the foreground")
@@ -18,20 +19,27 @@ export function witnessServerCommand(cli: Cli): CommandUnknownOpts {
     });
   const ticket = withMinutes(new Command("ticket"))
     .description("create a one-time ticket that lets one cluster use this witness")
-    .option("--address <host...>", "address where the nodes reach this host: HOST or HOST:PORT")
+    .option(
+      "--address <host...>",
+      "address at which the nodes can reach this host: HOST or HOST:PORT",
+    )
     .option("--state <directory>", STATE_HELP)
     .action(async ({ address, minutes, state }) => {
       const { newTicket } = await import("../witness/volumes.ts");
       newTicket(cli, { given: address, minutes, state });
     });
-  const list = new Command("list").description("list the volumes, and the clusters that use them")
+  const list = new Command("list").description(
+    "list the witness volumes, and the clusters that use them",
+  )
     .option("--state <directory>", STATE_HELP)
     .action(async ({ state }) => {
       const { listVolumes } = await import("../witness/volumes.ts");
       listVolumes(cli, state);
     });
-  const remove = new Command("remove").description("delete a volume; its cluster loses this vote")
-    .argument("<id>", "id of the volume, as shown by list: at least 8 hex digits")
+  const remove = new Command("remove").description(
+    "delete a witness volume; the cluster that uses it loses its third vote",
+  )
+    .argument("<id>", "volume ID, as shown by list (at least 8 hex digits)")
     .option("--state <directory>", STATE_HELP)
     .action(async (id, { state }) => {
       const { removeVolume } = await import("../witness/volumes.ts");

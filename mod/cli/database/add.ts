@@ -1,6 +1,6 @@
 /**
- * `pentad database add`: each node checks its instance, and the database starts once all have
- * passed.
+ * `pentad database add`: each node checks its local database instance, and the database starts once
+ * all checks have passed.
  *
  * @module
  */

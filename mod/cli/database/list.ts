@@ -24,7 +24,7 @@ export async function listDatabases(cli: Cli): Promise<void> {
 function rowOf({ writer, current, at, checks, rejected }: ReplicatedDatabase): readonly string[] {
   const others = Object.entries(checks).filter(([node, why]) => !(node in current) || why)
     .map(([node, why]) => {
-      const how = rejected.includes(node) ? "kept apart" : why || "behind";
+      const how = rejected.includes(node) ? "quarantined" : why || "behind";
       return `${node}: ${how}`;
     });
   const names = Object.keys(current).toSorted().join(", ");

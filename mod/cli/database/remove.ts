@@ -6,8 +6,8 @@ import { idsOf, removeAll } from "./resources.ts";
 import { storedDatabase } from "./stored.ts";
 
 /**
- * Removes a database. Its resources must be stopped first, because the writer can hand over its
- * role only while the database's record exists.
+ * Removes a database. Its resources must be stopped first, because the instance that accepts writes
+ * can be demoted only while the file that describes the database still exists.
  */
 export async function removeDatabase(cli: Cli, name: string): Promise<void> {
   const { database } = await storedDatabase(cli, name);

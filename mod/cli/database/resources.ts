@@ -1,5 +1,6 @@
 /**
- * The resources of a database, the rules that keep them where its instances are, and its record.
+ * Creates and removes a replicated database's HA resources and the rules that keep them on the
+ * nodes with an instance. Also removes the file that describes the database.
  *
  * @module
  */

@@ -1,4 +1,4 @@
-/** Reads and changes the records of replicated databases. @module */
+/** Reads and changes the files that describe replicated databases. @module */
 import {
   databaseAt,
   databasePath,
@@ -12,13 +12,13 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
 import { readRecords, readTreeFile, untilUndisturbed, writeTreeFile } from "../client/tree_file.ts";
 
-/** A database, and the version of its record. */
+/** The description of a database, and the version of the file that stores it. */
 export interface StoredDatabase {
   readonly database: ReplicatedDatabase;
   readonly version: number;
 }
 
-/** All databases by name; null if a record cannot be read. */
+/** Returns all databases by name; the value is null if a database's description cannot be read. */
 export async function allDatabases(
   cli: Cli,
 ): Promise<ReadonlyMap<string, ReplicatedDatabase | null>> {
@@ -26,8 +26,8 @@ export async function allDatabases(
 }
 
 /**
- * Reads a database's record as confirmed by a majority. Throws if there is none, or if its record
- * is damaged.
+ * Reads a database's description with a quorum read. Throws if the database does not exist or its
+ * description is damaged.
  */
 export async function storedDatabase(cli: Cli, name: string): Promise<StoredDatabase> {
   const { text, version } = await readTreeFile(cli, databasePath(name));

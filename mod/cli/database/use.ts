@@ -1,7 +1,7 @@
 /**
  * `pentad database use`: lets an administrator promote an old instance when the newer one will not
- * come back. The newer instance is then kept apart until `pentad database overwrite` discards its
- * data.
+ * come back. The newer instance is then left untouched and unused until `pentad database overwrite`
+ * discards its data.
  *
  * @module
  */
@@ -26,10 +26,11 @@ export async function useInstance(
   const now = Date.now();
   const change = (before: ReplicatedDatabase) => withLoss(before, { node: on, now });
   await changeDatabase(cli, name, change, `using ${on}, data loss accepted`);
-  cli.print.note(`${on} may write from now on: ${lost}`);
+  cli.print.note(`${on} may now accept writes: ${lost}`);
   if (newer !== "") {
     cli.print.note(
-      `${newer} is kept apart until you run pentad database overwrite ${name} --on NODE`,
+      `the data on ${newer} stays untouched and unused until you run pentad database overwrite ` +
+        `${name} --on NODE`,
     );
   }
   await retryFailed(cli);
@@ -40,7 +41,9 @@ export async function overwriteInstance(cli: Cli, name: string, on: string): Pro
     mustHave(database, on);
     return { ...database, rejected: database.rejected.filter((node) => node !== on) };
   }, `overwriting the instance on ${on}`);
-  cli.print.note(`${on} follows the writer again; pentad database list shows when it is current`);
+  cli.print.note(
+    `${on} will follow the writer again; pentad database list shows when it is current`,
+  );
 }
 
 function mustHave({ checks }: ReplicatedDatabase, node: string): void {

@@ -34,7 +34,7 @@ export interface DiskRequest {
   readonly on?: string | undefined;
   /** A device, volume group or directory for both nodes, or NODE=PLACE for each. */
   readonly from?: readonly string[] | undefined;
-  /** The network over which the disk is copied, such as `10.1.0.0/24`. */
+  /** The network used for replication, such as `10.1.0.0/24`. */
   readonly network?: string | undefined;
 }
 
@@ -57,7 +57,7 @@ export async function addDisk(
   const disk = { ...planned, addresses: await addressesOf(cli, planned, request.network) };
   const [first = "", second = ""] = disk.nodes;
   for (const node of disk.nodes) {
-    cli.print.note(`${node} will keep a copy ${placeText(disk, node)}`);
+    cli.print.note(`${node} will store a copy ${placeText(disk, node)}`);
   }
   if (dryRun) return;
   await makeFoldersAbove(cli, `${DISKS_FOLDER}/${name}`);
@@ -96,7 +96,7 @@ async function addressesOf(
   const without = found.filter(({ host }) => host === null).map(({ name }) => name);
   if (without.length > 0 && given !== null) {
     throw usage(
-      `${without.join(" and ")} has no link in ${asked}; add one with pentad node readdress`,
+      `there is no link in ${asked} on ${without.join(" or ")}; add one with pentad node readdress`,
     );
   }
   return without.length > 0
@@ -108,11 +108,13 @@ function placeText({ devices, size }: ReplicatedDisk, node: string): string {
   const place = devices[node] ?? "";
   if (!isToBeMade(place)) return `on ${place}`;
   const bytes = formatBytes(size ?? 0);
-  if (place === ANYWHERE) return `of ${bytes} in a volume group, or in a file if it has none`;
+  if (place === ANYWHERE) {
+    return `of ${bytes} in a volume group, or in a file if the node has no volume group`;
+  }
   return `of ${bytes} in ${place.startsWith("/") ? `a file in ${place}` : `volume group ${place}`}`;
 }
 
-/** Describes a disk that does not exist yet. Throws if the places or nodes are wrong. Pure. */
+/** Describes a disk that does not exist yet. Throws if the locations or nodes are invalid. Pure. */
 export function newDisk(
   { nodes, request, disks }: {
     readonly nodes: readonly string[];
@@ -161,7 +163,7 @@ function placesOf(
   if (stranger !== undefined) {
     throw usage(`there is no node "${stranger}"; the nodes are: ${nodes.join(", ")}`);
   }
-  if (found.length !== 2) throw usage("a disk needs a location on each of two different nodes");
+  if (found.length !== 2) throw usage("a disk needs storage locations on two different nodes");
   return Object.fromEntries(found.map((node) => [node, placeOf(places[node] ?? "", hasSize)]));
 }
 
@@ -206,7 +208,7 @@ async function untilCopied(cli: Cli, name: string): Promise<void> {
   }
 }
 
-/** Returns why a new disk cannot stay as it is; null if nothing is wrong so far. Pure. */
+/** Returns why setting up a new disk has failed; null if nothing has gone wrong so far. Pure. */
 export function whyNoCopy(disk: ReplicatedDisk): string | null {
   const [fault] = Object.entries(disk.faults);
   if (fault !== undefined) return `${fault[0]}: ${fault[1]}`;

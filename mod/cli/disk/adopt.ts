@@ -41,7 +41,7 @@ export async function adoptDisk(
   const found = parseResource(name, xml);
   if (typeof found === "string") throw refuse(found);
   const status = await runBounded(["drbdsetup", "status", name], LIMITS);
-  // Only if both copies are UpToDate is it certain that each has all the data.
+  // Both copies must be UpToDate; otherwise one of them may be missing data.
   const isWhole = / disk:UpToDate/.test(status) && / peer-disk:UpToDate/.test(status);
   if (!isWhole) {
     throw refuse("both copies must be connected and UpToDate; check with drbdadm status");
@@ -57,12 +57,14 @@ export async function adoptDisk(
   });
   await untilDisk(cli, name, (_, seen) => seen !== undefined);
   cli.print.note(
-    `pentad now decides which copy is used; the previous file is kept as ${name}.res.before-pentad`,
+    `pentad now decides which copy is used; the old DRBD configuration is saved as ` +
+      `${name}.res.before-pentad`,
   );
   if (!resource) return;
   await adoptResource(cli, name, disk.nodes);
   cli.print.note(
-    "next, add the resources that use the disk, such as its file system, after it in a group",
+    "next, create a group with the disk first, followed by the resources that use it, such " +
+      "as its file system",
   );
 }
 

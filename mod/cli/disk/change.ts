@@ -1,5 +1,6 @@
 /**
- * Changes the file of a replicated disk, and waits until the nodes have applied the change.
+ * Changes the file that describes a replicated disk, and waits until the nodes have applied the
+ * change.
  *
  * @module
  */
@@ -17,15 +18,15 @@ import { readTreeFile, untilUndisturbed, writeTreeFile } from "../client/tree_fi
 
 const LOOK_MS = 500;
 
-/** A disk, and the version of its file. */
+/** The description of a disk, and the version of the file that stores it. */
 export interface StoredDisk {
   readonly disk: ReplicatedDisk;
   readonly version: number;
 }
 
 /**
- * Reads a disk's file as confirmed by a majority. Throws if there is none, or if its file is
- * damaged.
+ * Reads a disk's description with a quorum read. Throws if the disk does not exist or its
+ * description is damaged.
  */
 export async function storedDisk(cli: Cli, name: string): Promise<StoredDisk> {
   const { text, version } = await readTreeFile(cli, diskPath(name));
@@ -52,8 +53,8 @@ export async function changeDisk(
 }
 
 /**
- * Waits until a disk reaches a given state, and reports the progress of copying. Throws a problem
- * if a node reports that it cannot do its part, and `node.timeout` if the wait times out.
+ * Waits until a disk reaches a given state, and reports the progress of copying. Throws a
+ * ProblemError if a node reports a failure, and `node.timeout` if the wait times out.
  */
 export async function untilDisk(
   cli: Cli,
@@ -70,7 +71,7 @@ export async function untilDisk(
       throw new ProblemError("storage.copy-unready", `${fault[0]}: ${fault[1]}`);
     }
     if (performance.now() >= end || cli.io.signal.aborted) {
-      const why = `the nodes continue in the background; see pentad disk show ${name}`;
+      const why = `the operation is continuing in the background; see pentad disk show ${name}`;
       throw new ProblemError("node.timeout", why);
     }
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));

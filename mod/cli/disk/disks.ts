@@ -1,4 +1,4 @@
-/** Reads the files of the replicated disks. @module */
+/** Reads the files that describe the replicated disks. @module */
 import {
   diskAt,
   DISKS_FOLDER,

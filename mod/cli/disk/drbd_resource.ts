@@ -1,6 +1,6 @@
 /**
- * Parses an existing DRBD resource from the output of `drbdadm dump-xml` (drbdadm(8)). The program
- * writes each element on a line of its own. Pure.
+ * Parses an existing DRBD resource from the output of `drbdadm dump-xml` (drbdadm(8)). That command
+ * prints each XML element on a line of its own. Pure.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import { isDevicePath } from "../../base/cluster/disk_place.ts";
 
 /** One of the two hosts of a resource. */
 export interface ResourceHost {
-  /** The name of the host; empty if the file names only its address. */
+  /** The host name; empty if the DRBD configuration specifies only the host's address. */
   readonly name: string;
   readonly address: string;
   readonly device: string;

@@ -23,7 +23,7 @@ export async function growDisk(cli: Cli, name: string, text: string): Promise<vo
     const why = `the disk is ${formatBytes(known)} and cannot be shrunk`;
     throw new ProblemError("cli.usage", why);
   }
-  await changeDisk(cli, name, (before) => ({ ...before, size }), `grows to ${formatBytes(size)}`);
+  await changeDisk(cli, name, (before) => ({ ...before, size }), `growing to ${formatBytes(size)}`);
   await untilDisk(
     cli,
     name,

@@ -20,7 +20,7 @@ export async function listDisks(cli: Cli): Promise<void> {
     ["DISK", "DEVICE", "COPIES", "CURRENT", "SINCE", "NOW"],
     [
       ...disks.map(([name, disk]) =>
-        disk === null ? [name, "–", "–", "the file of this disk cannot be read", "–", "–"] : [
+        disk === null ? [name, "–", "–", "this disk's definition cannot be read", "–", "–"] : [
           name,
           `/dev/drbd${disk.minor}`,
           disk.nodes.map((node) => `${node}:${disk.devices[node]}`).join(" "),

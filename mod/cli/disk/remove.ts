@@ -14,6 +14,6 @@ export async function removeDisk(cli: Cli, name: string): Promise<void> {
   await removeRule(cli, name);
   const disk = parseDisk(encodeText(text));
   for (const node of disk?.nodes ?? []) {
-    cli.print.note(`${node} keeps the data on ${disk?.devices[node]}, until you delete it there`);
+    cli.print.note(`the data remains in ${disk?.devices[node]} on ${node} until you delete it`);
   }
 }

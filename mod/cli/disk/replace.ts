@@ -9,7 +9,7 @@ import { placeOf } from "./add.ts";
 import { changeDisk, untilDisk } from "./change.ts";
 import { changeRule } from "./resource.ts";
 
-/** Where a copy goes: from one node to another, or to another device of the same node. */
+/** Where a copy goes: from one node to another, or to another device on the same node. */
 export interface CopyMove {
   readonly from: string;
   /** NODE, or NODE=PLACE. */
@@ -74,7 +74,8 @@ export function withCopyAt(
   const known = disk.size ?? size;
   const wanted = place ??
     (from === node ? old : isFilePath(old) || known !== null ? ANYWHERE : old);
-  // A user-supplied path outside /dev is a directory, but the old location may be a file.
+  // Reuse the old location without parsing it: it may be a file, but `placeOf` would treat any path
+  // outside /dev as a directory.
   const to = from === node && wanted === old ? old : placeOf(wanted, known !== null);
   return {
     ...disk,
@@ -83,7 +84,7 @@ export function withCopyAt(
     addresses: from === node ? disk.addresses : addresses,
     size: isToBeMade(to) ? known : disk.size,
     rejected: disk.rejected.filter((each) => each !== from),
-    // On the same device, the old copy is in the way.
+    // If the new copy goes on the same device, the node must be allowed to overwrite the old copy.
     overwritten: from === node && to === old ? [node] : [],
     faults: Object.fromEntries(Object.entries(disk.faults).filter(([each]) => each !== from)),
   };

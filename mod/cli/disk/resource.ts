@@ -1,4 +1,9 @@
-/** The resource of a disk, the rule that keeps it on the nodes with a copy, and its record. @module */
+/**
+ * Manages a disk's HA resource and the rule that keeps it on the nodes with a copy. Also removes
+ * the file that describes the disk.
+ *
+ * @module
+ */
 import { withAdoption } from "../../api/imported_sections.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { RESOURCES_FILE } from "../../base/tree_paths.ts";
@@ -53,7 +58,10 @@ async function addStopped(cli: Cli, name: string, nodes: readonly string[]): Pro
   return `/v1/ha/resources/${encodeURIComponent(id)}`;
 }
 
-/** Throws if a disk is still a resource, whose data would be lost with it. */
+/**
+ * Throws if the disk still has an HA resource, because removing the disk would leave that resource
+ * without its data.
+ */
 export async function refuseResource(cli: Cli, name: string): Promise<void> {
   const { resources } = await cli.client.get<StatusDocument>("/v1/status");
   const id = `disk:${name}`;
@@ -64,14 +72,14 @@ export async function refuseResource(cli: Cli, name: string): Promise<void> {
   );
 }
 
-/** Removes the rule of a disk, unless it has already been removed. */
+/** Removes a disk's node-affinity rule, unless it has already been removed. */
 export async function removeRule(cli: Cli, name: string): Promise<void> {
   await cli.client.change("DELETE", `/v1/ha/rules/${ruleOf(name)}`, {}).catch((error) => {
     if (!isProblem(error, "ha.no-such-rule")) throw error;
   });
 }
 
-/** Lets the resource run on other nodes, after a copy has moved. */
+/** Updates the nodes on which the disk's resource may run, after a copy has moved. */
 export async function changeRule(cli: Cli, name: string, nodes: readonly string[]): Promise<void> {
   await cli.client.change("PATCH", `/v1/ha/rules/${ruleOf(name)}`, { json: { nodes } }).catch(
     (error) => {
@@ -84,7 +92,7 @@ function ruleOf(name: string): string {
   return `disk-${name}`;
 }
 
-/** Removes the disk's record at the given path, if it still has the given version. */
+/** Removes the file at `path` that describes the disk, if it still has the given version. */
 export async function removeRecord(
   cli: Cli,
   name: string,

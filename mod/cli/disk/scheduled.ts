@@ -1,4 +1,9 @@
-/** Reads the records of scheduled copies, and shows them. @module */
+/**
+ * Reads and displays the files that describe scheduled copies (disks that are replicated by
+ * periodic snapshots).
+ *
+ * @module
+ */
 import { isDiskName } from "../../base/cluster/replicated_disk.ts";
 import {
   parseScheduled,
@@ -12,14 +17,17 @@ import type { Cli } from "../cli.ts";
 import { readRecords, readTreeFile } from "../client/tree_file.ts";
 import { localDate } from "../output/status.ts";
 
-/** Copies by name; null if a copy's record cannot be read. */
+/** Scheduled copies by name; the value is null if a copy's description cannot be read. */
 export type ScheduledCopies = ReadonlyMap<string, ScheduledCopy | null>;
 
 export async function allScheduled(cli: Cli): Promise<ScheduledCopies> {
   return await readRecords(cli, SCHEDULED_FOLDER, { nameAt: scheduledAt, parse: parseScheduled });
 }
 
-/** Returns a record and its version; 0 if there is none. */
+/**
+ * Returns the description of a scheduled copy and the version of its file, which is 0 if the file
+ * does not exist.
+ */
 export async function readCopy(
   cli: Cli,
   name: string,
@@ -35,7 +43,7 @@ export async function isScheduled(cli: Cli, name: string): Promise<boolean> {
 
 /** The columns of `pentad disk list`: name, path, nodes, which data is current, and since when. */
 export function scheduledRow(name: string, copy: ScheduledCopy | null): readonly string[] {
-  if (copy === null) return [name, "–", "–", "the record of this disk cannot be read", "–"];
+  if (copy === null) return [name, "–", "–", "this disk's definition cannot be read", "–"];
   const { source, snapshots, faults } = copy;
   const others = Object.entries(snapshots).filter(([node]) => node !== source);
   const oldest = others.map(([, held]) => held?.at ?? 0).toSorted((a, b) => a - b)[0] ?? 0;

@@ -28,7 +28,7 @@ export interface ScheduledRequest {
   readonly maxLossMs: Millis | null;
   /** The node that has the data; null for the responding node. */
   readonly on: string | null;
-  /** The nodes that receive it; null for all others. */
+  /** The nodes that receive the snapshots; null means all other nodes. */
   readonly to: readonly string[] | null;
   readonly dryRun: boolean;
 }
@@ -58,7 +58,7 @@ export async function addScheduled(
   await addResource(cli, name, Object.keys(copy.snapshots));
 }
 
-/** Describes a copy that does not exist yet. Throws if the request is wrong. Pure. */
+/** Describes a copy that does not exist yet. Throws if the request is invalid. Pure. */
 export function newCopy(
   nodes: readonly { readonly name: string; readonly self: boolean }[],
   { from, everyMs, maxLossMs, on, to }: ScheduledRequest,

@@ -44,6 +44,7 @@ export async function useScheduled(
   });
   await retryFailed(cli);
   cli.print.note(
-    `${node} may continue without ${loss}; if ${copy.source} comes back, that data is kept there`,
+    `${node} may now take over without ${loss}; if ${copy.source} comes back, it will keep ` +
+      `that data`,
   );
 }

@@ -25,7 +25,7 @@ export async function showDisk(cli: Cli, name: string): Promise<void> {
   for (const node of nodes) {
     const state = faults[node] ??
       (rejected.includes(node)
-        ? "kept apart: its newer writes were abandoned"
+        ? "quarantined: its newer writes were abandoned"
         : current.includes(node)
         ? "current"
         : `old, as of ${localDate(at)}`);

@@ -33,9 +33,10 @@ export async function useCopy(
     `using ${on}, data loss accepted`,
   );
   await retryFailed(cli);
-  cli.print.note(`the copy on ${on} is used from now on: ${lost}`);
+  cli.print.note(`the copy on ${on} will be used from now on: ${lost}`);
   cli.print.note(
-    `the copy on ${newer} is kept apart until you run pentad disk replace ${name} --on ${newer}`,
+    `the copy on ${newer} stays untouched and unused until you run pentad disk replace ` +
+      `${name} --on ${newer}`,
   );
 }
 

@@ -1,4 +1,8 @@
-/** `pentad drill boot`: whether virtual machines would start from their copies on other nodes. @module */
+/**
+ * `pentad drill boot`: tests whether virtual machines would start from their copies on other nodes.
+ *
+ * @module
+ */
 import { minuteOf, timeText } from "../../api/drill_schedule.ts";
 import {
   BOOT_TESTS_FILE,
@@ -15,7 +19,10 @@ import { untilDone } from "../client/outcome.ts";
 import { editTreeFile, makeFoldersAbove, readTreeFile } from "../client/tree_file.ts";
 import { localDate } from "../output/status.ts";
 
-/** Longer than a single test takes, because another virtual machine may be tested first. */
+/**
+ * Time limit for a boot test. It is longer than a single test takes, because another virtual
+ * machine may be tested first.
+ */
 const LIMIT_MS = 30 * 60_000;
 
 /** The options given by the user; with none, the latest results are shown. */

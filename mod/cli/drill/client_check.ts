@@ -7,13 +7,16 @@
 import type { Millis } from "../../base/time.ts";
 
 const AGAIN_MS = 500;
-/** A check that takes longer has failed: a client would not wait either. */
+/**
+ * Time limit for one check; a slower check counts as failed, because a real client would also have
+ * given up.
+ */
 const LIMIT_MS = 5000;
 
 /** The period in which a service did not respond, relative to the start of the drill. */
 export interface Outage {
   readonly fromMs: Millis;
-  /** Null if it still does not answer. */
+  /** When the outage ended; null if the service is still not responding. */
   readonly toMs: Millis | null;
 }
 
@@ -32,7 +35,7 @@ export class LongestOutage {
     }
   }
 
-  /** Null if the service always answered. */
+  /** The longest outage; null if every check succeeded. */
   get result(): Outage | null {
     return this.#current ?? this.#longest;
   }
@@ -67,7 +70,7 @@ export async function succeeds(command: string): Promise<boolean> {
     }).output();
     return success;
   } catch {
-    // There is no shell.
+    // The shell could not be started.
     return false;
   }
 }

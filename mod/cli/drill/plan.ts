@@ -6,7 +6,10 @@ import { isThere, profileOf, type Warning, warningsOf } from "../../explain/mod.
 import type { StatusDocument } from "../../node/view.ts";
 import type { Simulation } from "../../sim/mod.ts";
 
-/** When each step of a takeover is complete, counted from the node failure. */
+/**
+ * The expected takeover of one resource, with the time from the node failure to the end of each
+ * step.
+ */
 export interface Move {
   readonly id: string;
   readonly to: string;
@@ -22,11 +25,11 @@ export interface DrillPlan {
   /** The resources that run on the node. */
   readonly resources: readonly string[];
   readonly moves: readonly Move[];
-  /** Why nothing moves although resources run on the node; null if they do move. */
+  /** Why the node's resources will not move during the drill; null if they will. */
   readonly stays: string | null;
 }
 
-/** Matches the phases that the manager logs with a takeover. */
+/** Matches the phase durations that the manager logs for a takeover. */
 const PHASES = /\bdetect=([\d.]+)s fence=([\d.]+)s claim=([\d.]+)s start=([\d.]+)s/;
 
 /** Returns the takeovers in a simulation. */
@@ -42,7 +45,10 @@ export function movesIn({ lines }: Pick<Simulation, "lines">): readonly Move[] {
   });
 }
 
-/** Time for the resources to start before the node returns. */
+/**
+ * Extra time that a drill allows for the resources to start elsewhere before the failed node
+ * returns.
+ */
 const REST_SECONDS = 10;
 
 /** How long a drill lasts by default: until everything should run elsewhere, and a little longer. */
@@ -66,9 +72,11 @@ export function obstacleIn(
   if (!quorate || !config.writable) return "the cluster has no quorum";
   if (ha.mode !== "armed") return `HA is ${ha.mode}, so nothing would take over: run pentad ha arm`;
   const away = nodes.find(({ state }) => !isThere(state));
-  if (away !== undefined) return `${away.name} is ${away.state}: one node at a time`;
+  if (away !== undefined) {
+    return `${away.name} is ${away.state}: only one node may be down at a time`;
+  }
   if (nodes.find((each) => each.name === name)?.state === "maintenance") {
-    return `${name} is in maintenance: nothing runs there`;
+    return `${name} is in maintenance: nothing is running there`;
   }
   const moving = status.resources.find(({ wanted, state }) =>
     wanted === "started" && state !== "started" && !(accepted && state === "error")

@@ -15,8 +15,8 @@ const VM_PROGRAMS = [["qm"], ["qemu-system-x86_64"]];
 type Properties = Readonly<Record<string, string>>;
 
 /**
- * Returns why this host could not start a resource; null if nothing is missing, as far as can be
- * determined without starting it.
+ * Returns why this host could not start a resource; null if nothing appears to be missing. The
+ * resource is not actually started.
  */
 export async function missingHere(id: string, properties: Properties): Promise<string | null> {
   const [kind, name = ""] = id.split(/:(.*)/s);

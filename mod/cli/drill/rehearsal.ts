@@ -13,7 +13,7 @@ import { votesWithout } from "../check/readiness.ts";
 import { type Finding, ill, well } from "../check/finding.ts";
 import type { Move } from "./plan.ts";
 
-/** What a rehearsal knows of the cluster. */
+/** What a rehearsal knows about the cluster. */
 export interface Scene {
   readonly status: StatusDocument;
   readonly node: NodeStatus;
@@ -30,8 +30,8 @@ export interface Scene {
     readonly test: { readonly verdict: string } | null;
   }[];
   /**
-   * For each resource that would move to the responding host, what that host lacks to start it;
-   * null if nothing is missing. Other hosts cannot be checked from here.
+   * For each resource that would move to the responding host, what that host is missing in order to
+   * start it; null if nothing is missing. Other hosts cannot be checked from here.
    */
   readonly missing: ReadonlyMap<string, string | null>;
   /** How long resources took to start in earlier takeovers. */
@@ -53,7 +53,10 @@ export function findingsOf(scene: Scene): readonly Finding[] {
   const isProven = proofs.some(({ proof }) => proof !== "storage");
   return [
     left >= needed
-      ? well("quorum", `without ${node.name}, ${left} votes remain, and ${needed} are needed`)
+      ? well(
+        "quorum",
+        `without ${node.name}, the number of votes drops to ${left}, and ${needed} are needed`,
+      )
       : ill(
         ...[
           "fail",
@@ -111,7 +114,7 @@ function ofMove({ status, starts, missing }: Scene, { id, to }: Move): Finding {
   return well("resource", `${id} would start on ${to}${program}${took}`);
 }
 
-/** The result in one line, for the events. */
+/** Summarizes the result in one line, for the event log. */
 export function verdictOf(
   { node, moves, starts }: Pick<Scene, "node" | "moves" | "starts">,
   findings: readonly Finding[],
@@ -129,7 +132,7 @@ export function verdictOf(
   return { result: "worked", said: `would have worked, ${seconds} s` };
 }
 
-/** Finds in the events how long each resource took to start in its last takeover. */
+/** Determines from past events how long each resource took to start in its last takeover. */
 export function startsIn(events: readonly PastEvent[]): ReadonlyMap<string, Millis> {
   return new Map(events.flatMap(({ code, text, args }) => {
     const [, seconds] = /\bstart=([\d.]+)s/.exec(code === "ha.takeover" ? text : "") ?? [];

@@ -1,4 +1,8 @@
-/** `pentad drill rehearse`: whether a takeover would work, without causing a failure. @module */
+/**
+ * `pentad drill rehearse`: checks whether a takeover would work, without causing a failure.
+ *
+ * @module
+ */
 import {
   type DrillSchedule,
   nextInTurn,
@@ -76,7 +80,7 @@ async function judge(cli: Cli, status: StatusDocument, name: string): Promise<Ve
     );
   }
   try {
-    // Warnings do not matter, because nothing is going to fail.
+    // Accept any cluster warnings: unlike a real drill, a rehearsal does not take a node down.
     const { moves } = await planOf(cli, { status, kind: "kill", node }, true);
     const scene = { status, node, moves, ...await meansOf(cli, status, moves) };
     const findings = findingsOf(scene);
@@ -111,7 +115,10 @@ async function meansOf(
   return { devices, disks: view.disks ?? [], starts: startsIn(events), missing };
 }
 
-/** Stores the result, unless the schedule has been changed or another node was faster. */
+/**
+ * Stores the result, unless the schedule has been changed or another node has already stored its
+ * result.
+ */
 async function record(cli: Cli, schedule: DrillSchedule, version: number): Promise<void> {
   const what = { bytes: printSchedule(schedule), version, reason: "the scheduled rehearsal" };
   try {

@@ -59,7 +59,8 @@ export async function runDrill(
   const node = victimIn(status, name);
   const full = await planOf(cli, { status, kind, node }, options.acceptWarnings);
   const seconds = options.seconds ?? Math.min(DRILL_SECONDS.max, lengthOf(status, full.moves));
-  // The duration of a host reboot is unknown.
+  // If the host reboots, there is no telling when it will be back, so assume that all resources
+  // move. Otherwise, expect only the moves that happen before the drill ends.
   const plan = kind === "kill" && !options.keepHost ? full : within(full, 1000 * seconds);
   const what = drillText({ kind, node: name, seconds, host: !options.keepHost });
   tellPlan(cli, plan, { what, isReset: kind === "kill" && !options.keepHost });
@@ -117,7 +118,7 @@ export async function planOf(
     .map(({ id }) => id);
   const plan = { kind, node: name, resources };
   if (kind === "cut" && node.disk_pulse_s !== null && !await hasFarWitness(cli)) {
-    const stays = `${name} still shows on the shared disk that it is alive`;
+    const stays = `${name} still shows signs of life on the shared disk`;
     return { ...plan, moves: [], stays };
   }
   const result = await foresee(cli, [{ event: "power", node: name, to: "off" }]);
@@ -145,7 +146,7 @@ function tellPlan(
   cli.print.line(what);
   if (kind === "hang") {
     cli.print.line(
-      "if systemd or the watchdog brings it back earlier, its resources restart there",
+      "if systemd or the watchdog restarts the node sooner, its resources will restart on it",
     );
   }
   if (isReset) {
@@ -154,8 +155,8 @@ function tellPlan(
         "watchdog device, only pentad and its resources are killed",
     );
   }
-  if (stays !== null) cli.print.line(`nothing moves: ${stays}`);
-  else if (resources.length === 0) cli.print.line(`no resource runs on ${node}`);
+  if (stays !== null) cli.print.line(`nothing will move: ${stays}`);
+  else if (resources.length === 0) cli.print.line(`no resources are running on ${node}`);
   if (moves.length === 0) return;
   cli.print.table(
     ["RESOURCE", "NOW", "THEN", "DOWN FOR ABOUT"],
@@ -191,8 +192,8 @@ async function order(cli: Cli, drill: Drill): Promise<Drill> {
 }
 
 /**
- * Reads this node's local copy of the file: a two-node cluster may already have lost its quorum
- * because of the drill.
+ * Reads the drill's state file from this node's local copy of the tree, because a two-node cluster
+ * may already have lost its quorum because of the drill.
  */
 async function readHere(
   cli: Cli,
@@ -214,7 +215,10 @@ async function withdraw(cli: Cli, version: number): Promise<boolean> {
   }
 }
 
-/** How the node fails, and what must bring it back. */
+/**
+ * Describes how long the node is down in this drill, and whether its daemon restarts or its
+ * watchdog resets it.
+ */
 function awayIn(
   status: StatusDocument,
   { armed }: NodeStatus,
@@ -225,7 +229,9 @@ function awayIn(
   return { ms: 1000 * seconds, boot, restarts: kind === "kill", resetMs };
 }
 
-/** Follows the drill to its end; returns how long the service failed `check`. */
+/**
+ * Follows the drill to its end; returns the longest period during which the command `check` failed.
+ */
 async function follow(
   cli: Cli,
   { drill, timeline, check }: {
@@ -280,7 +286,7 @@ async function report(cli: Cli, course: Course): Promise<void> {
   const lessons = [
     ...timeline.lessons(),
     ...(outage?.toMs === null
-      ? [{ what: "the service still fails the check", fix: "pentad explain" }]
+      ? [{ what: "the service is still failing the check", fix: "pentad explain" }]
       : []),
   ];
   const result = resultOf(timeline, lessons);
@@ -318,7 +324,10 @@ function rowsOf({ plan, drill, timeline, outage }: Course): readonly (readonly s
   ];
 }
 
-/** Stores the result for the events of all nodes; the report does not depend on it. */
+/**
+ * Stores the drill's result so that every node logs it as an event. If that fails, the printed
+ * report is not affected.
+ */
 async function store(cli: Cli, drill: Drill): Promise<void> {
   try {
     const { text, version } = await readTreeFile(cli, DRILL_FILE);

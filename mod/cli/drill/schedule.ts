@@ -44,7 +44,7 @@ export async function scheduleDrills(cli: Cli, ask: ScheduleRequest): Promise<vo
   const next = scheduleFor(ask, now, Date.now());
   if (next !== now) {
     if (version === 0) await makeFoldersAbove(cli, SCHEDULE_FILE);
-    const what = { bytes: printSchedule(next), version, reason: "the schedule of rehearsals" };
+    const what = { bytes: printSchedule(next), version, reason: "the rehearsal schedule" };
     await writeTreeFile(cli, SCHEDULE_FILE, what);
   }
   show(cli, next);

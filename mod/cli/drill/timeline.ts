@@ -10,7 +10,7 @@ export interface Lesson {
   readonly fix: string;
 }
 
-/** A resource that ran on the drill's target node. */
+/** A resource that was running on the drill's target node. */
 export interface Service {
   readonly id: string;
   /** The node that took over, and when; null if none has. */
@@ -28,11 +28,14 @@ export interface Phases {
 /** How a node fails in a drill. */
 export interface Away {
   readonly ms: Millis;
-  /** Its incarnation before the drill. */
+  /** The node's incarnation before the drill. */
   readonly boot: string | null;
-  /** True if it returns as a new incarnation. */
+  /** True if the node returns as a new incarnation. */
   readonly restarts: boolean;
-  /** When its watchdog must have reset it, if it hangs for that long; null if it has none. */
+  /**
+   * How long the node can hang before its watchdog must have reset it; null if it has no watchdog
+   * or the drill is not a hang.
+   */
   readonly resetMs: Millis | null;
 }
 
@@ -74,7 +77,8 @@ export class Timeline {
     const isHere = isThere(node?.state ?? "");
     if (!isHere) this.#detectedMs ??= ms;
     if (status.ha.dead.includes(name)) this.#deadMs ??= ms;
-    // Two nodes lack a quorum until the witness has decided.
+    // In a two-node cluster, the survivor has no quorum until the tie-break is over, so a missing
+    // quorum counts only after the time at which the death should have been proven.
     const provenMs = this.#plan.moves[0]?.deadMs ?? Infinity;
     if (!status.quorate && ms > provenMs) this.#hadQuorum = false;
     for (const { id, state, node: to } of status.resources) {
@@ -83,7 +87,7 @@ export class Timeline {
         this.#services.set(id, { to, startedMs: ms });
       }
     }
-    // Its incarnation is unknown while no node hears from it.
+    // The target node's incarnation is unknown while no node hears from it.
     if ((node?.boot ?? this.#away.boot) !== this.#away.boot) this.#hasRestarted = true;
     const isReturned = this.#hasRestarted || (!this.#away.restarts && ms >= this.#away.ms);
     if (isHere && isReturned) this.#backMs ??= ms;
@@ -101,7 +105,7 @@ export class Timeline {
     );
   }
 
-  /** What went wrong; empty if everything went as the settings promise. */
+  /** What went wrong; empty if the drill went as expected. */
   lessons(): readonly Lesson[] {
     const { node, moves } = this.#plan;
     const found: Lesson[] = [];
@@ -129,7 +133,7 @@ export class Timeline {
     }
     const [first] = moves;
     if (first !== undefined && this.#deadMs !== null && isSlow(this.#deadMs, first.deadMs)) {
-      const what = `the proof that ${node} is dead took ${formatMillis(this.#deadMs)} instead of ` +
+      const what = `proving that ${node} is dead took ${formatMillis(this.#deadMs)} instead of ` +
         formatMillis(first.deadMs);
       add(what, `pentad explain ${node}`);
     }
@@ -141,7 +145,7 @@ export class Timeline {
       }];
     }
     if (resetMs !== null && ms > resetMs && this.#backMs !== null && !this.#hasRestarted) {
-      add(`the watchdog of ${node} did not reset it`, `run pentad check on ${node}`);
+      add(`${node} was not reset by its watchdog`, `run pentad check on ${node}`);
     }
     if (this.#backMs === null) {
       add(`${node} has not come back`, `check its console, and run journalctl -u pentad there`);
@@ -155,7 +159,7 @@ function isSlow(real: Millis, expected: Millis): boolean {
   return real > SLOW.factor * expected + SLOW.ms;
 }
 
-/** The result in a few words, for the events: `worked, 61 s`. */
+/** Summarizes the result for the event log, for example `worked, 61 s`. */
 export function resultOf(
   { services, phases }: Pick<Timeline, "services" | "phases">,
   lessons: readonly Lesson[],

@@ -17,7 +17,10 @@ import { askPacemaker, DISCONNECTED } from "../shadow/observe/programs.ts";
 import { applyImport, tryImport } from "./apply.ts";
 import type { Plan } from "./plan.ts";
 
-/** The program that must have exited on each node. */
+/**
+ * For each cluster manager, the process that must have exited on every node before pentad takes
+ * over.
+ */
 const PROGRAMS = { keepalived: "keepalived", Pacemaker: "pacemakerd" } as const;
 const GUEST = /^(vm|ct):/;
 /** Kinds of resources that can be taken over while they run. */
@@ -30,7 +33,7 @@ const MAINTENANCE = "crm_attribute --name maintenance-mode --update true";
 const STEPS: Readonly<Record<keyof typeof PROGRAMS, readonly string[]>> = {
   keepalived: [
     "on all hosts but the one that has the addresses: systemctl disable --now keepalived",
-    "then on that one, so that it keeps them: systemctl disable keepalived; " +
+    "then on that host, so that it keeps the addresses: systemctl disable keepalived; " +
     "systemctl kill --signal=STOP keepalived; systemctl kill --signal=KILL keepalived",
   ],
   Pacemaker: ["on all nodes: systemctl disable --now pacemaker corosync"],
@@ -133,8 +136,8 @@ async function adoptGuests(cli: Cli, plan: Plan, folder: string): Promise<readon
       `specify /etc/pve on a Proxmox VE node`;
     throw new ProblemError("import.no-adoption", why);
   }
-  // Only pentad's manager writes this field. The user must not be told to remove resources from
-  // pentad's own tree.
+  // Only pentad writes the field `form` to `ha/manager_status`, so its presence shows that the
+  // directory is pentad's own tree. The user must not be told to remove resources from that tree.
   const status = await Deno.readTextFile(`${folder}/ha/manager_status`).catch(() => "");
   if (/"form":/.test(status)) {
     const why = `"${folder}" is this cluster's own tree, not Proxmox VE's`;
@@ -146,7 +149,8 @@ async function adoptGuests(cli: Cli, plan: Plan, folder: string): Promise<readon
   const left = async () => {
     const text = await Deno.readTextFile(file).catch(async (error) => {
       if (!(error instanceof Deno.errors.NotFound)) throw error;
-      // Without this directory, /etc/pve is not mounted, so the missing file proves nothing.
+      // Throw if the `nodes` directory is missing too: /etc/pve is then not mounted, so the missing
+      // resource file does not mean that the guests have been removed from HA.
       await Deno.stat(`${folder}/nodes`);
       return "";
     });
@@ -182,8 +186,8 @@ async function arm(cli: Cli): Promise<void> {
 }
 
 /**
- * Resources that cannot be taken over, such as checks, start once everything else runs under
- * pentad.
+ * Marks all resources in the plan for adoption. Those that cannot be taken over while running, such
+ * as keepalived's checks, stay stopped until everything else is running under pentad.
  */
 function marked(plan: Plan, former: string): Plan {
   const resources = plan.resources.map((each) => {
@@ -210,8 +214,8 @@ async function lookAt(cli: Cli, ids: readonly string[]): Promise<Look> {
 }
 
 /**
- * In maintenance mode, Pacemaker leaves its resources running when it exits. It may already have
- * exited on this host.
+ * Checks that Pacemaker will leave its resources running when it exits, which it does only in
+ * maintenance mode. It may already have exited on this host.
  */
 async function endsInPeace(): Promise<boolean> {
   const { code, text } = await askPacemaker("maintenance");

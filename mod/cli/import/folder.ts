@@ -2,7 +2,7 @@
 import { ProblemError } from "../../base/problem/problem.ts";
 import { unreadable } from "../io.ts";
 
-/** Files by their paths below the directory. */
+/** File contents, keyed by path relative to the directory. */
 export type Folder = ReadonlyMap<string, Uint8Array>;
 
 const FILES_MAX = 50_000;

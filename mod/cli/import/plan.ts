@@ -1,6 +1,7 @@
 /**
- * What becomes of another cluster manager's configuration. Every part of the configuration gets a
- * line that says what it becomes, or why it has no counterpart, so nothing is dropped silently.
+ * The plan for importing another cluster manager's configuration. Every setting or section gets a
+ * line in the import report that says what it becomes, or why it has no counterpart, so nothing is
+ * dropped silently.
  *
  * @module
  */
@@ -14,8 +15,9 @@ import { oneLine } from "../../base/text/one_line.ts";
 import { splitWords } from "../../base/text/words.ts";
 
 /**
- * What becomes of a part. `written`: `--apply` writes it. `built in`: pentad does the same without a
- * setting. `by hand`: an administrator runs a command. `none`: there is no counterpart.
+ * What becomes of a setting or section in the imported configuration. `written`: `--apply` writes
+ * it. `built in`: pentad does the same without a setting. `by hand`: an administrator runs a
+ * command. `none`: there is no counterpart.
  */
 export type Outcome = "written" | "built in" | "by hand" | "none";
 
@@ -34,10 +36,10 @@ export interface Place {
 
 /** One part of a configuration, and what becomes of it. */
 export interface Part extends Place {
-  /** The part, quoted from the file or described in the usual terms. */
+  /** The setting or section, either quoted from the file or described in words. */
   readonly found: string;
   readonly outcome: Outcome;
-  /** What it becomes, or why it has no counterpart. */
+  /** What the setting or section becomes in pentad, or why it has no counterpart. */
   readonly here: string;
 }
 
@@ -47,7 +49,7 @@ export interface PlannedFile {
   readonly text: string;
 }
 
-/** A resource, and the node that has it now; null if the configuration does not say. */
+/** A resource, and the node that currently runs it; null if the configuration does not say. */
 export interface PlannedResource extends ImportedResource {
   readonly node: string | null;
 }
@@ -58,7 +60,7 @@ export interface Plan {
   /** The cluster's name; null if the configuration has none. */
   readonly cluster: string | null;
   readonly nodes: readonly string[];
-  /** True if something outside the nodes has a vote. */
+  /** True if the cluster has an external vote, such as a quorum device. */
   readonly witness: boolean;
   readonly parts: readonly Part[];
   readonly resources: readonly PlannedResource[];
@@ -75,7 +77,7 @@ const FOUND_MAX = 160;
 /** Names of settings whose values are secrets. */
 const SECRET = /pass|secret|token|(^|_)key$|credential/i;
 
-/** Formats a setting for display; a secret is replaced by dots. */
+/** Formats a setting for display; a secret is replaced with dots. */
 export function setting(name: string, value: string, separator = " "): string {
   const text = SECRET.test(name) && value !== "" ? "…" : value;
   return `${name}${text === "" ? "" : separator}${text}`;
@@ -119,7 +121,7 @@ export class PlanWriter {
   /** The names of all files, in the order in which they were read. */
   readonly #order: string[] = [];
 
-  /** Adds a line about a part that `--apply` does not write. */
+  /** Adds a line to the import report for a setting or section that `--apply` does not write. */
   tell(place: Place, found: string, outcome: Exclude<Outcome, "written">, here: string): void {
     this.#add(place, found, outcome, here);
   }
@@ -129,8 +131,8 @@ export class PlanWriter {
   }
 
   /**
-   * Adds a resource, and a line about it. Returns false if pentad could not run it; then the line
-   * says why.
+   * Adds a resource to the plan, and a line about it to the import report. Returns false if pentad
+   * would be unable to run it, in which case the line says why.
    */
   resource(place: Place, found: string, resource: PlannedResource, remark = ""): boolean {
     const { id } = resource;
@@ -144,8 +146,8 @@ export class PlanWriter {
   }
 
   /**
-   * Sets resource properties that are derived from other parts; does nothing if the resource does
-   * not exist.
+   * Sets resource properties that are derived from elsewhere in the configuration; does nothing if
+   * the resource does not exist.
    */
   set(id: string, more: Readonly<Record<string, string>>): void {
     const draft = this.#resources.get(id);
@@ -155,7 +157,10 @@ export class PlanWriter {
     this.#resources.set(id, { ...draft, resource: { ...resource, properties } });
   }
 
-  /** Adds a rule. Its line is generated once all resources are known; see {@link finish}. */
+  /**
+   * Adds a rule. Its line in the import report is generated once all resources are known; see
+   * {@link finish}.
+   */
   rule(place: Place, text: string, rule: ImportedRule, remark = ""): void {
     this.ruleOf([{ id: rule.id, place, text, remark }], rule);
   }
@@ -166,13 +171,16 @@ export class PlanWriter {
     this.#rules.push({ found, rule });
   }
 
-  /** Adds a file of the tree, and a line about it. */
+  /** Adds a file to be written to the replicated tree, and a line about it to the import report. */
   file(place: Place, found: string, file: PlannedFile, remark = ""): void {
     this.#files.push(file);
     this.#add(place, found, "written", remark === "" ? file.path : `${file.path}; ${remark}`);
   }
 
-  /** Adds a file that consists of lines of the configuration, and reports each of them. */
+  /**
+   * Adds a file made up of lines copied from the imported configuration, and lists each of those
+   * lines in the import report.
+   */
   settings(
     lines: readonly { readonly place: Place; readonly found: string }[],
     file: PlannedFile,
@@ -181,7 +189,9 @@ export class PlanWriter {
     for (const { place, found } of lines) this.#add(place, found, "written", file.path);
   }
 
-  /** Returns the whole plan, with the lines in the order of the files. */
+  /**
+   * Returns the complete plan, with the report lines in the same order as in the imported files.
+   */
   finish(about: Pick<Plan, "origin" | "cluster" | "nodes" | "witness">): Plan {
     const rules = this.#checkedRules(about.nodes);
     const drafts = [...this.#resources.values()];
@@ -204,8 +214,8 @@ export class PlanWriter {
   }
 
   /**
-   * Removes references to anything that is not imported from the rules, and drops rules that would
-   * not be in force.
+   * Returns the rules without their references to resources and nodes that are not imported. Rules
+   * that would have no effect are dropped.
    */
   #checkedRules(nodes: readonly string[]): readonly ImportedRule[] {
     const kept: { readonly found: readonly Found[]; readonly rule: ImportedRule; lost: string }[] =
@@ -254,7 +264,7 @@ export class PlanWriter {
     this.#note({ file });
     const part = { file, line, found: oneLine(found, FOUND_MAX), outcome, here };
     const key = JSON.stringify(part);
-    // A constraint on many resources would otherwise produce the same line for each of them.
+    // A constraint on many resources would otherwise produce the same report line for each of them.
     if (!this.#told.has(key)) this.#parts.push(part);
     this.#told.add(key);
   }
@@ -269,7 +279,7 @@ function after(remark: string): string {
   return remark === "" ? "" : `; ${remark}`;
 }
 
-/** The parameters of an agent, without the values of passwords. */
+/** Formats an agent's parameters, with passwords hidden. */
 function hiddenParams(text: string): string {
   const words = (splitWords(text) ?? []).map((word) => {
     const at = word.indexOf("=");

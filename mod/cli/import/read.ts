@@ -11,7 +11,7 @@ import { textOf } from "./text.ts";
 
 /** Maximum size of a single configuration file in bytes. */
 const FILE_BYTES_MAX = 64 * 1024 * 1024;
-/** The files by which a directory is recognized, if it is not `/etc/pve`. */
+/** The configuration files to look for in a directory that is not a copy of `/etc/pve`. */
 const KNOWN_FILES = ["config.db", "corosync.conf", "cib.xml", "keepalived.conf"] as const;
 
 /** How a configuration is imported. */
@@ -96,7 +96,7 @@ async function ofText(
   throw unknown(`${name} is not in a known format`);
 }
 
-/** Imports the files of several hosts, which only keepalived has. */
+/** Imports one configuration file per host. This applies only to keepalived. */
 async function ofHosts(io: Io, paths: readonly string[]): Promise<Plan> {
   const hosts = paths.map(async (given) => {
     const path = await isFolder(given) ? `${given}/keepalived.conf` : given;
@@ -109,7 +109,7 @@ async function ofHosts(io: Io, paths: readonly string[]): Promise<Plan> {
   return importKeepalived(await Promise.all(hosts));
 }
 
-/** Reads the configuration that keepalived has on this host, with what it includes. */
+/** Reads this host's keepalived configuration and the files that it includes. */
 export async function readKeepalived(io: Io, path: string): Promise<HostConfig> {
   return await hostOf({ path, name: path, text: textOf(path, await contentOf(io, path)) });
 }
@@ -126,7 +126,10 @@ function unknown(why: string): ProblemError {
   return new ProblemError("import.unknown-format", why);
 }
 
-/** A database that was copied without its log may be missing the latest changes. */
+/**
+ * Adds a warning if the database was copied without its write-ahead log, because it may then be
+ * missing the latest changes.
+ */
 function withAgeRemark(plan: Plan, file: string, mayBeOld: boolean): Plan {
   if (!mayBeOld) return plan;
   const here =

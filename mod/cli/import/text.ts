@@ -8,8 +8,8 @@ const ENCODINGS = [
   { mark: [0xfe, 0xff], name: "utf-16be" },
 ] as const;
 
-/** Matches a character that no configuration contains. */
-// deno-lint-ignore no-control-regex -- it looks for them
+/** Matches control characters that never occur in a configuration file. */
+// deno-lint-ignore no-control-regex -- the pattern matches control characters
 const ODD = /[\x00-\x08\x0e-\x1f\x7f]/;
 
 /** An error in a configuration that is imported, with its location. */

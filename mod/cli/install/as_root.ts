@@ -19,7 +19,10 @@ export function asRoot<T>(body: () => T): T {
   }
 }
 
-/** Returns what to report if the system refused to write something; null for any other error. */
+/**
+ * Returns the problem to report if a write failed for lack of permission, or because the disk is
+ * full or read-only; null for any other error.
+ */
 export function refusalOf(error: unknown): Problem | null {
   if (error instanceof ProblemError || !(error instanceof Error)) return null;
   const why = error.message;

@@ -101,8 +101,8 @@ export async function change(
     );
   }
   const back = before === target ? cut?.from ?? null : from;
-  // Ignore whether systemd reported an error, because it retries automatically; ask the daemon
-  // instead.
+  // Ignore a failed restart, because systemd retries automatically. Instead, ask the daemon whether
+  // the node is healthy.
   if (back === null || await isBack(cli, wasQuorate)) return clear(places);
   asRoot(() => moveBack(places, { target: back, previous }));
   await fitUnit(places, back);
@@ -147,8 +147,8 @@ export function renewUnit(places: Places, text: string | null): void {
 }
 
 /**
- * Installs the unit of a version that is in use again. A program that cannot be run reports no
- * unit.
+ * After switching back to a version, installs that version's systemd unit. If its executable cannot
+ * be run to obtain the unit, the existing unit is kept.
  */
 export async function fitUnit(places: Places, target: string): Promise<void> {
   const found = await versionOf(`${places.root}${target}`).catch(() => null);

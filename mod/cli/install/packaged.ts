@@ -1,7 +1,7 @@
 /**
  * `install` and `uninstall` on a host where a package has installed pentad. The package manager owns
- * the program, the units, completions and manual; these commands do the rest, whether run by the
- * package's scripts or by an administrator.
+ * the program, the units, completions and manual; these commands handle the settings and the
+ * service, whether run by the package's scripts or by an administrator.
  *
  * @module
  */
@@ -41,7 +41,10 @@ export function refusePackaged(cli: Parameters<typeof packageKind>[0], mark = PA
   );
 }
 
-/** Provides what a package cannot contain: settings with the name and address of this host. */
+/**
+ * Completes a package installation by creating the settings file, which a package cannot ship
+ * because it contains this host's name and address.
+ */
 export async function installPackaged(
   cli: Cli,
   { dryRun, start, ...named }: Named & { readonly dryRun: boolean; readonly start: boolean },

@@ -29,17 +29,17 @@ export interface Places {
   /** Where the single executable unpacks itself for the witness server. */
   readonly witnessCache: string;
   readonly completion: string;
-  /** The directory of the manual, with a subdirectory for each section. */
+  /** The man page directory, with a subdirectory for each section. */
   readonly man: string;
   readonly state: string;
   /**
-   * The directory for sockets, locks and the token of a node; systemd removes the directory when
+   * The directory for a node's sockets, locks and token; systemd removes the directory when
    * the daemon has stopped.
    */
   readonly run: string;
   /** Default mount point of the replicated tree. */
   readonly mount: string;
-  /** Where the single executable unpacks itself for root. */
+  /** Where the single executable unpacks itself when root runs it. */
   readonly cache: string;
 }
 
@@ -65,8 +65,8 @@ export function placesBelow(root: string): Places {
 }
 
 /**
- * Where a package puts the same files: the distribution's package manager owns them, and there is only
- * one version at a time.
+ * Returns the paths of pentad's files when it is installed from a package. The distribution's
+ * package manager owns these files, and only one version is installed at a time.
  */
 export function packagedPlaces(root: string): Places {
   const units = `${root}/usr/lib/systemd/system`;
@@ -116,7 +116,7 @@ Documentation=man:pentad(8)
 
 /** True if any version of this program wrote this unit, completion or manual page. */
 export function isOwnText(text: string): boolean {
-  // The head is enough, because the rest of a unit may be damaged.
+  // Check only the first lines of a unit, so that it is recognized even if the rest is damaged.
   return text.startsWith(UNIT_HEAD) || text.startsWith(WITNESS_UNIT_HEAD) ||
     text.includes("\nExecStart=/usr/local/bin/pentad daemon\n") ||
     text.startsWith("_pentad_words() {") || text.startsWith(MAN_MARK);
@@ -129,9 +129,9 @@ export function isOwnText(text: string): boolean {
  * Stopping the unit terminates only the daemon (KillMode): resources have control groups of their
  * own, and keep running, as does the keeper.
  *
- * At a shutdown, the units in `After` stop later than this one: iSCSI logs out before
- * remote-fs-pre.target, disks of virtual machines may be on remote mounts, and OCF agents add what
- * they need to resource-agents-deps.target.
+ * At shutdown, the units in `After` stop after this one, because resources may need them: iSCSI
+ * logs out before remote-fs-pre.target, disks of virtual machines may be on remote mounts, and OCF
+ * agents add what they need to resource-agents-deps.target.
  */
 export const UNIT =
   `${UNIT_HEAD}After=network-online.target local-fs.target remote-fs-pre.target remote-fs.target
@@ -163,8 +163,8 @@ WantedBy=multi-user.target
 `;
 
 /**
- * Returns the two paths of a directory of a unit with `DynamicUser=`: the visible one, and the one
- * where systemd really stores it (systemd.exec(5)).
+ * Returns both paths of a directory that belongs to a unit with `DynamicUser=`: the visible path,
+ * and the path where systemd actually stores it (systemd.exec(5)).
  */
 export function dynamicFolder(path: string): readonly string[] {
   return [path, path.replace(/\/([^/]+)$/, "/private/$1")];
@@ -218,12 +218,12 @@ WantedBy=multi-user.target
 `;
 
 /**
- * Port of the heartbeat in the settings of a new host. Corosync uses the same one, so a host that
+ * Default heartbeat port for a new host. Corosync uses the same one, so a host that
  * runs corosync gets a different port.
  */
 export const LINK_PORT = 5405;
 export const OTHER_LINK_PORT = 5415;
-/** Port of the peer connections in the settings of a new host. */
+/** Default port for peer connections on a new host. */
 const PEER_PORT = 5406;
 
 /**

@@ -25,7 +25,7 @@ export interface Item {
   isDone(): boolean;
   /** True if the path is taken by a file or link that does not belong to pentad. */
   isForeign(): boolean;
-  /** Creates the item completely or not at all. */
+  /** Creates the item atomically. */
   make(): void;
 }
 
@@ -144,8 +144,8 @@ export function remove(path: string): void {
 }
 
 /**
- * Returns the files and links that pentad has put into the directory of its versions; all other
- * files there do not belong to pentad.
+ * Returns the files and links that pentad has put into the directory that holds its installed
+ * versions; all other files there do not belong to pentad.
  */
 export function ownVersions(places: Places): readonly string[] {
   const { versions, previous } = places;
@@ -158,7 +158,7 @@ export function ownVersions(places: Places): readonly string[] {
   return [...own, ...files.sort()].filter((path) => linkAt(path) !== null);
 }
 
-/** Removes those of pentad's directories that are now empty. */
+/** Removes any of pentad's directories that are now empty. */
 export function removeEmpty({ root, versions, man }: Places): void {
   const below = infoAt(versions)?.isDirectory ? [...Deno.readDirSync(versions)] : [];
   const each = below.filter(({ isDirectory }) => isDirectory).map(({ name }) =>

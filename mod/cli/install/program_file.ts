@@ -1,6 +1,5 @@
 /**
- * The program's executable file: asks an executable for its version, and decides where it is
- * installed.
+ * Asks a pentad executable for its version, and decides where to install it.
  *
  * @module
  */
@@ -24,10 +23,15 @@ export interface ProgramVersion {
   readonly unit: string | null;
 }
 
-/** A version that can be the name of a directory, with the characters that semver.org allows. */
+/**
+ * Matches a version string that is safe as a directory name and uses only the characters that
+ * semver.org allows.
+ */
 const VERSION = /^[0-9A-Za-z][0-9A-Za-z.+-]{0,63}$/;
 
-/** Number of bytes at the beginning of an executable that contain its script. */
+/**
+ * Number of bytes at the beginning of an executable that contain the shell script that unpacks it.
+ */
 const SCRIPT_BYTES = 8192;
 
 /**
@@ -79,8 +83,9 @@ function isWhole(file: string): boolean {
 }
 
 /**
- * Returns where to install a program file, and the target for links to it. Two builds may have the
- * same version, so the current and the previous build are overwritten only if they no longer work.
+ * Returns where to install a program file, and the target for links to it. A different build with
+ * the same version number must not overwrite the current or the previous build, unless that build
+ * no longer works.
  */
 export async function placeOf(
   places: Places,

@@ -43,13 +43,13 @@ import { provideWatchdog } from "./watchdog.ts";
 const KEEPER_LIMIT_MS = 15_000;
 const LOOK_MS = 100;
 
-/** The input of an installation. */
+/** The options for an installation. */
 export interface InstallOptions extends Named {
   readonly places: Places;
   readonly completion: string;
   readonly manual: readonly ManPage[];
   readonly dryRun: boolean;
-  /** False leaves the service as it is. */
+  /** Whether to enable and start the systemd service; if false, the service is left as it is. */
   readonly start: boolean;
 }
 
@@ -127,7 +127,8 @@ async function mustFit(places: Places, target: string): Promise<void> {
   const installed = linkAt(places.program);
   const isMember = linkAt(identityOf(places.root) ?? `${places.state}/node.json`) !== null;
   if (installed === null || installed === target || !isMember) return;
-  // A program that does not run, or is not pentad, is being repaired.
+  // If the installed program does not run or is not pentad, this installation is a repair, so skip
+  // the format check.
   const found = await versionOf(`${places.root}${installed}`).catch(() => null);
   const fault = found === null ? null : upgradeFault(found.formats, FORMATS);
   if (fault !== null) throw new ProblemError("install.format", fault);
@@ -145,7 +146,7 @@ export async function upgrade(cli: Cli, places: Places, file: string): Promise<v
     await upgradeWitness(file, places.root);
     return cli.print.note(`pentad ${version} is in use for the witness`);
   }
-  // The new version is judged by the health of this host's node.
+  // The upgrade must check the health of the local node afterwards, so it needs the local daemon.
   if (places.root === "") cli.mustBeHere();
   const { item, target } = await placeOf(places, file, version);
   if (!item.isDone()) asRoot(() => item.make());
@@ -192,7 +193,7 @@ export async function uninstall(
   places: Places,
   how: { readonly purge: boolean; readonly dryRun: boolean; readonly acceptRisk: boolean },
 ): Promise<void> {
-  // Another node's daemon cannot say whether this host is a member.
+  // Require the local daemon: another node's daemon cannot tell whether this host is a member.
   if (places.root === "") cli.mustBeHere();
   const member = await memberOf(cli, places);
   if (member !== null && !how.acceptRisk) {
@@ -205,8 +206,8 @@ export async function uninstall(
     if (linkAt(places.witnessUnit) !== null && isOwnFile(places.witnessUnit)) {
       await stopWitness(places.root);
     }
-    // Do this only on the host itself: the mount point that is recorded in an image would mean a
-    // directory of this host.
+    // Do this only on the host itself: when uninstalling from a disk image, the mount point
+    // recorded in the image would wrongly be looked up on this host.
     if (places.root === "") {
       await freeMountPoint(places.state);
       // The state directory may have been removed, and with it the record of the mount point.
@@ -226,8 +227,8 @@ export async function uninstall(
 }
 
 /**
- * Releases what a stopped node leaves on its host, for a package manager that removes the program: the
- * protected mount point, and the unpacked program.
+ * Cleans up after a stopped node when a package manager removes pentad: lifts the protection from
+ * the mount point, and deletes the unpacked program.
  */
 export async function release(places: Places): Promise<void> {
   await freeMountPoint(places.state);
@@ -268,7 +269,7 @@ function brought(places: Places, purge: boolean): readonly string[] {
   ];
 }
 
-/** The manual pages that are named after pentad, of any version. */
+/** Returns the installed pentad manual pages, whichever version wrote them. */
 export function pagesAt({ man }: Places): readonly string[] {
   return ["man5", "man8"].map((section) => `${man}/${section}`)
     .filter((folder) => infoAt(folder)?.isDirectory)

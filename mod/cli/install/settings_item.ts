@@ -31,7 +31,10 @@ export interface SettingsPlan {
 const NOTHING: SettingsPlan = { items: [], notes: [] };
 const EDITED = "it has been edited";
 
-/** Plans the settings of a node. A member's name and addresses are changed by other commands. */
+/**
+ * Decides whether to write a node's settings file. The file of a cluster member is left alone,
+ * because its name and addresses must be changed with other commands.
+ */
 export function planSettings(places: Places, { name, address }: Named): SettingsPlan {
   const { settings: path } = places;
   const write = (host: Parameters<typeof settingsOf>[0]) =>
@@ -60,12 +63,13 @@ export function planSettings(places: Places, { name, address }: Named): Settings
 
 /** True if the usual port is taken on this host, and not by a pentad node. */
 function isBesideCorosync({ root, state }: Places, address: string | null): boolean {
-  // An image will be used on another host.
+  // When installing into a disk image, the ports in use here are irrelevant: the image will run on
+  // another host.
   if (root !== "" || address === null || isThere(`${state}/node.json`)) return false;
   return isTaken(formatAddress({ hostname: address, port: LINK_PORT }));
 }
 
-/** Plans the settings of a witness server. */
+/** Decides whether to write a witness server's settings file. */
 export function planWitnessSettings(path: string, listen: string): SettingsPlan {
   const print = (value: unknown) => `${JSON.stringify({ listen: value }, null, 2)}\n`;
   const text = textAt(path);
@@ -77,7 +81,8 @@ export function planWitnessSettings(path: string, listen: string): SettingsPlan 
 }
 
 function writing(item: Item): SettingsPlan {
-  // Settings have no mark that shows who wrote them, so their content was compared before.
+  // Skip the usual check for foreign files: a settings file has no marker to show that pentad wrote
+  // it, and the caller has already verified that any existing file is unedited.
   return { items: [{ ...item, isForeign: () => false }], notes: [] };
 }
 

@@ -16,8 +16,8 @@ import { readSettingsFile } from "../settings_file.ts";
  * daemon loads the software watchdog again.
  */
 export async function provideWatchdog(cli: Cli, path: string, dryRun: boolean): Promise<void> {
-  // Ignore an error: the daemon reports invalid settings, and before an installation there are
-  // none.
+  // Ignore errors: the settings file may not exist yet, and the daemon will report it if it is
+  // invalid.
   const settings = await readSettingsFile(cli.io, path).catch(() => null);
   if (settings === null && !dryRun) return;
   const { watchdog, softdog } = settings ?? { watchdog: "auto", softdog: true };

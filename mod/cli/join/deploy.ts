@@ -34,8 +34,8 @@ export interface DeployOrder extends JoinOrder {
 
 const LOOK_MS = 500;
 /**
- * Time limit for replacing a member: its death is accepted only once its lease has certainly
- * expired, and then its resources must first start on other nodes.
+ * Time limit for replacing a member: its death is accepted only once its lease is known to have
+ * expired, and its resources must then start on other nodes.
  */
 const REPLACE_MS = 120_000;
 /** Transient problems after which removing a member is retried. */
@@ -152,13 +152,13 @@ class FarHost {
     const { remotePentad } = this.#order;
     for (;;) {
       const { code } = await this.#work.ssh.run([...remotePentad, "--json", "status"]);
-      if (code !== EXIT.unreachable) return "its daemon answers";
+      if (code !== EXIT.unreachable) return "its daemon is responding";
       const { code: none } = await this.#work.ssh.run(["test", "-d", "/run/systemd/system"]);
       if (none !== 0) {
         throw deployFault("systemd is not running there: start pentad daemon yourself, then retry");
       }
       if (performance.now() > end) {
-        throw deployFault("its daemon does not answer: see journalctl -u pentad there");
+        throw deployFault("its daemon is not responding: see journalctl -u pentad there");
       }
       await pause();
     }
@@ -188,7 +188,8 @@ class FarHost {
       );
     }
     if ((await this.#namesake(there.node)) !== null) {
-      // The host has a name other than `--name` only if its edited settings were kept.
+      // If the host's name differs from `--name`, its settings were edited by hand and the option
+      // had no effect, so advise editing the settings instead.
       const { name } = this.#order;
       const rename = name === null || name === there.node
         ? "choose another name with --name"
@@ -256,7 +257,7 @@ class FarHost {
     const { client, waitMs } = this.#cli;
     for (const end = performance.now() + waitMs;; await pause()) {
       // Ask for the name each time: until the host has received the configuration, it reports its
-      // number instead.
+      // node ID instead.
       const { node } = await this.#describe();
       const { members } = await client.get<{ members: MemberRow[] }>("/v1/config-members");
       const row = members.find(({ name }) => name === node);
@@ -269,7 +270,9 @@ class FarHost {
 
   async #describe(): Promise<Description> {
     const there = readDescription(await this.#work.far(["join", "describe"]));
-    if (there === null) throw deployFault("the description of the host cannot be read");
+    if (there === null) {
+      throw deployFault("the other host's description of itself cannot be parsed");
+    }
     return there;
   }
 }

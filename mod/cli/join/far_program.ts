@@ -5,8 +5,8 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { type JoinWork, refusalIn } from "./work.ts";
 
 /**
- * Pattern for a temporary directory that only root can access. It is on disk, whereas /tmp may be
- * in memory.
+ * Pattern for a temporary directory that only root can access. It is under /var/tmp, which is on
+ * disk, whereas /tmp may be in memory.
  */
 const TEMPORARY = "/var/tmp/pentad-deploy.XXXXXXXX";
 

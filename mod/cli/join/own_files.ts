@@ -11,12 +11,15 @@ import { DECISIONS } from "../../config/state/protected_files.ts";
 import { firstOf } from "../../base/text/first_of.ts";
 import { bytesAt, folderOf, isThere } from "../../host/linux/fs/files.ts";
 
-/** Maximum number of files that a join copies; a host that was only tried out has fewer. */
+/**
+ * Maximum number of files that a join copies; this is plenty for a host that has only been used to
+ * try pentad out.
+ */
 const FILES_MAX = 2000;
 const FILE_BYTES_MAX = 1024 * 1024;
 const ALL_BYTES_MAX = 32 * 1024 * 1024;
 const DEPTH_MAX = 16;
-/** Suffix of the directory that keeps the former content of the mount point. */
+/** Suffix of the directory that holds the former contents of the mount point. */
 const KEPT = ".before-join";
 /** Maximum number of conflicting files that an error message names. */
 const NAMED_MAX = 10;
@@ -24,7 +27,7 @@ const NAMED_MAX = 10;
  * The links in a mounted tree that lead to the node's own directory (as in Proxmox VE's pmxcfs).
  */
 const OWN_FOLDERS = ["qemu-server", "lxc", "openvz", "local"];
-/** The HA manager's records of the last valid definitions. */
+/** Matches the files in which the HA manager saves the last valid HA configuration. */
 const RECORD = /^ha\/[^/]+\.good$/;
 
 /** A file that this host had before it joined, and its path in the tree. */
@@ -76,7 +79,7 @@ export function refuseConflicts(files: readonly OwnFile[], copy: string): void {
 }
 
 /**
- * Moves the content of the mount point aside, because the tree is mounted only on an empty
+ * Moves the contents of the mount point aside, because the tree is mounted only on an empty
  * directory. Does nothing if the directory is empty.
  */
 export function setAside(mount: string): void {
@@ -90,8 +93,7 @@ export function setAside(mount: string): void {
 }
 
 /**
- * Restores the content that {@link setAside} moved aside, unless the mount point has new
- * content.
+ * Restores the files that {@link setAside} moved aside, unless the mount point is no longer empty.
  */
 export function putBack(mount: string): void {
   if (!isThere(`${mount}${KEPT}`) || entriesOf(mount).length > 0) return;
@@ -100,8 +102,8 @@ export function putBack(mount: string): void {
 }
 
 /**
- * Returns the directory with the former content of the mount point, which exists until that content
- * is in the tree; otherwise null.
+ * Returns the directory with the former contents of the mount point; null if there is none. It
+ * exists until those files have been copied into the tree.
  */
 export function keptOf(mount: string | null): string | null {
   return mount !== null && isThere(`${mount}${KEPT}`) ? `${mount}${KEPT}` : null;
@@ -129,8 +131,8 @@ export function retiredOf(mount: string): string | null {
 
 /**
  * Returns the path that a file of this host gets in the tree; null for files that are not copied:
- * secrets, files that exist only in a mounted tree, and what another cluster's HA manager has
- * decided and recorded. Here, the same decisions would take effect for other nodes and resources.
+ * secrets, files that exist only in a mounted tree, and the state files of a previous cluster's HA
+ * manager, which would wrongly be applied to this cluster's nodes and resources.
  */
 function placeOf(inside: string, node: string): string | null {
   const [first = "", ...rest] = inside.split("/");

@@ -18,8 +18,9 @@ const OWN_KEYS = ["id_ed25519", "id_ecdsa", "id_rsa"];
 
 /**
  * Links in ~/.ssh, and the files of the tree to which they lead. By default, OpenSSH reads files
- * with these names in addition to authorized_keys and known_hosts. So the administrator's own
- * entries there are kept, and allow a login even if the tree is not mounted.
+ * with these names in addition to authorized_keys and known_hosts. Those two files are therefore
+ * left alone, and the administrator's own entries in them allow a login even if the tree is not
+ * mounted.
  */
 const LINKS: readonly (readonly [string, string])[] = [
   ["authorized_keys2", "priv/authorized_keys"],
@@ -72,7 +73,7 @@ export async function renewOwnKey(
   Deno.renameSync(`${fresh}.pub`, `${path}.pub`);
   syncDirectory(`${home}/.ssh`);
   if (isThere(kept)) return kept;
-  // The key in use had another name, so it stays in its place.
+  // The old key was not `id_ed25519`, so it was not moved; return its original path.
   const old = OWN_KEYS.slice(1).map((name) => `${home}/.ssh/${name}`).find(isThere);
   return old ?? kept;
 }

@@ -2,7 +2,7 @@
 import { type ProblemCode, ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
 
-/** Problems of a node that is starting, or whose votes are changing; they are transient. */
+/** Transient errors that occur while a node is starting or the set of voters is changing. */
 const PASSING: readonly ProblemCode[] = [
   "node.starting",
   "config.no-quorum",

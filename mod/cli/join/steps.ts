@@ -57,7 +57,7 @@ export const STEPS: readonly Step[] = [
   },
   {
     name: "host-key",
-    does: "verify the SSH key of the other host",
+    does: "verify the other host's SSH key",
     changes: false,
     run: pinHostKey,
   },
@@ -147,7 +147,7 @@ export const STEPS: readonly Step[] = [
   },
   {
     name: "files",
-    does: "copy the guests and files of this host into the tree",
+    does: "copy this host's guests and files into the tree",
     changes: true,
     run: mergeFiles,
   },
@@ -188,7 +188,7 @@ async function pinHostKey({ cli, order, pinned }: JoinWork): Promise<string> {
 
 /**
  * Returns the other host's key if it is already in the known_hosts file of this host's cluster,
- * which ssh(1) trusts, too.
+ * which ssh(1) also trusts.
  */
 async function knownKey(
   cli: JoinWork["cli"],
@@ -196,7 +196,7 @@ async function knownKey(
   keys: readonly PublicKey[],
 ): Promise<PublicKey | undefined> {
   if (port !== null) return undefined;
-  // Ignore an error: this host may not be in a cluster yet.
+  // Ignore errors: this host may not be in a cluster yet.
   const { text } = await readTreeFile(cli, KNOWN_HOSTS).catch(() => ({ text: "" }));
   return keys.find((key) => isKnownKey(text, host, key));
 }
@@ -204,7 +204,8 @@ async function knownKey(
 async function askForKey(cli: JoinWork["cli"], host: string, shown: string): Promise<void> {
   if (!cli.io.inputTerminal) {
     const why =
-      `"${host}" has ${shown}; without a terminal, confirm it with --fingerprint ${shown}`;
+      `the host key of "${host}" is ${shown}; there is no terminal to ask on, so confirm it ` +
+      `with --fingerprint ${shown}`;
     throw new ProblemError("join.host-key", why);
   }
   cli.io.err(`The key of "${host}" is ${shown}.\n`);
@@ -227,8 +228,8 @@ async function copyTree(work: JoinWork): Promise<string> {
   );
   refuseConflicts(files, work.copy);
   return files.length === 0
-    ? "no file of this host conflicts with the tree"
-    : `${files.length} files of this host will be added to the tree`;
+    ? "no file on this host conflicts with the tree"
+    : `${files.length} files from this host will be added to the tree`;
 }
 
 async function mergeFiles(work: JoinWork): Promise<string> {
@@ -240,11 +241,11 @@ async function mergeFiles(work: JoinWork): Promise<string> {
     // attempt has copied it.
     if (await existingVersion(cli, path, "quorum") > 0) continue;
     await makeFoldersAbove(cli, path);
-    const reason = `file of ${here.node} from before its join`;
+    const reason = `file that ${here.node} had before it joined`;
     await writeTreeFile(cli, path, { bytes: Deno.readFileSync(source), version: 0, reason });
   }
   const moved = here.mount === null ? null : retireKept(here.mount);
-  if (moved === null) return "there are none";
+  if (moved === null) return "there are no files to copy";
   return `${files.length} files are in the tree; the old directory is now "${moved}"`;
 }
 
@@ -276,8 +277,8 @@ async function heard(cli: JoinWork["cli"], self: string): Promise<StatusDocument
 }
 
 /**
- * True if this node is ready: its configuration is writable, which a change of the votes may
- * prevent for a moment, and mounting the tree has either succeeded or failed.
+ * True if this node is ready: its configuration is writable, which it may briefly not be while the
+ * set of voters changes, and mounting the tree has either succeeded or failed.
  */
 async function isSettled(cli: JoinWork["cli"]): Promise<boolean> {
   const { mount, config } = await cli.client.get<StatusDocument>("/v1/status");

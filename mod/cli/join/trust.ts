@@ -74,11 +74,11 @@ export async function untrusted(cli: Cli, nodes: readonly string[]): Promise<rea
 }
 
 /**
- * Replaces the SSH key pair of root on this host; the old key pair no longer allows any login.
+ * Replaces root's SSH key pair on this host; the old key pair no longer allows any login.
  * Returns the path where the old key pair is kept.
  */
 export async function renewTrust(cli: Cli, node: string): Promise<string> {
-  const why = `new SSH key of ${node}`;
+  const why = `new SSH key for ${node}`;
   const { text } = await readTreeFile(cli, AUTHORIZED_KEYS);
   if (!text.split("\n").some((line) => ownerOf(line) === node)) {
     const what =
@@ -123,7 +123,9 @@ export function readTrusted(value: unknown): Trusted {
   const sound = schema === "pentad.join-trust/1" && typeof node === "string" &&
     isNodeName(node) && called.length > 0 && own !== null && !keys.includes(null) &&
     called.every((name) => typeof name === "string" && /^[A-Za-z0-9.:_-]{1,255}$/.test(name));
-  if (!sound) throw new ProblemError("join.far-side", "the keys that it sent cannot be read");
+  if (!sound) {
+    throw new ProblemError("join.far-side", "the SSH keys that the other host sent cannot be read");
+  }
   return {
     schema: "pentad.join-trust/1",
     node: node as string,

@@ -35,7 +35,8 @@ export async function upgradeOthers(
     );
   }
   const others = nodes.filter(({ self }) => !self);
-  // On a terminal, the user can confirm a host's key and enter a password when its turn comes.
+  // Without a terminal, test the login up front on nodes whose SSH keys the cluster lacks. On a
+  // terminal, the user can confirm the host key and enter a password when each node's turn comes.
   const strangers = cli.io.inputTerminal ? [] : await untrusted(cli, nodes.map(({ name }) => name));
   const isStranger = nodes.some(({ name, self }) => self && strangers.includes(name));
   for (const { name } of others.filter((each) => isStranger || strangers.includes(each.name))) {
@@ -131,7 +132,7 @@ async function mustBeWhole(cli: Cli): Promise<StatusDocument> {
   return status;
 }
 
-/** What the cluster lacks, as a clause; null if it is complete. */
+/** Returns a clause that says why the cluster is not fully healthy; null if it is. */
 function missing({ nodes, quorate, config }: StatusDocument): string | null {
   const absent = nodes.find((node: NodeStatus) => !node.self && !isThere(node.state));
   if (absent !== undefined) return `${absent.name} is ${absent.state}`;

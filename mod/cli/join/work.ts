@@ -31,7 +31,7 @@ export class JoinWork {
   readonly cli: Cli;
   readonly order: JoinOrder;
   /**
-   * A private directory of this run, on a file system that is emptied at each boot. Other runs may
+   * A private directory for this run, on a file system that is emptied at each boot. Other runs may
    * work on other hosts at the same time.
    */
   readonly folder: string;
@@ -82,7 +82,7 @@ export class JoinWork {
     const started = performance.now();
     const there = readDescription(await this.far(["join", "describe"]));
     const took = performance.now() - started;
-    if (there === null) throw strange("the description that it sent cannot be read");
+    if (there === null) throw strange("the other host's description of itself cannot be parsed");
     this.#there = there;
     const ask = () => this.cli.client.get<Description>("/v1/join/describe");
     this.#here = await patiently(this.cli, ask);
@@ -119,8 +119,8 @@ export class JoinWork {
   }
 
   /**
-   * Cleans up, and then terminates this process with the same signal, so that its caller can see
-   * why.
+   * Cleans up, and then terminates this process with the same signal, so that the parent process
+   * can see which signal stopped it.
    */
   #endBy(signal: Deno.Signal): void {
     this.close();
@@ -145,12 +145,13 @@ function removeFolder(path: string): void {
   try {
     Deno.removeSync(path, { recursive: true });
   } catch {
-    // Another run is removing it, or a program still writes there: the next run removes the rest.
+    // Another run is removing this stale directory, or a program is still writing to it. The next
+    // run will remove whatever is left.
   }
 }
 
 function mustBe(description: Description | null): Description {
-  if (description === null) throw strange("it has not been queried yet");
+  if (description === null) throw strange("the other host has not been queried yet");
   return description;
 }
 
@@ -162,7 +163,7 @@ function parse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw strange("its answer is not JSON");
+    throw strange("the other host's answer is not JSON");
   }
 }
 

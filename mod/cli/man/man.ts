@@ -16,7 +16,7 @@ const FILES: readonly (readonly [string, string])[] = [
   ["/etc/pve", "the replicated configuration, mounted"],
   ["/var/lib/pentad", "the node's identity, keys and database; private"],
   ["/run/pentad/api.sock", "the daemon's API"],
-  ["/etc/pentad/witness.json", "the address and the state directory of a witness server"],
+  ["/etc/pentad/witness.json", "a witness server's address and state directory"],
   ["/var/lib/pentad-witness", "the volumes of a witness server; private"],
   ["/opt/pentad", "versions of the program; /usr/local/bin/pentad points to the one in use"],
 ];
@@ -70,8 +70,8 @@ export function manPages(
 }
 
 /**
- * Returns the text about all commands below `command`, at any depth; commands that only group
- * others are omitted.
+ * Returns the documentation for all commands below `command`, at any depth; commands that only
+ * group others are omitted.
  */
 function leavesOf(command: CommandUnknownOpts, chain: string): string {
   return command.commands.map((each) =>

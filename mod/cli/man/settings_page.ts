@@ -23,7 +23,7 @@ export interface SettingsSchema {
   readonly required?: readonly string[];
 }
 
-/** The minimal content of the file, with example addresses from RFC 5737. */
+/** A minimal settings file, with example addresses from RFC 5737. */
 export const SETTINGS_EXAMPLE = `{
   "name": "nodeA",
   "links": ["192.0.2.1:5405"],

@@ -57,8 +57,8 @@ export const ELLIPSIS = "...";
 
 /**
  * Escapes text so that troff interprets nothing in it as a request or an escape, and so that
- * hyphens can be copied. Characters outside ASCII are written as numbers, because not every reader
- * knows the encoding of the page.
+ * hyphens stay ASCII hyphens when copied. Non-ASCII characters are written as code points, because
+ * not every man page viewer detects the page's encoding.
  */
 export function escape(text: string): string {
   return text.replaceAll("…", ELLIPSIS).replaceAll("\\", "\\e").replaceAll("-", "\\-").replace(

@@ -9,7 +9,7 @@ import { LOW_SPACE_BYTES } from "../../base/cluster/vitals.ts";
 interface Rule {
   readonly name: string;
   readonly expression: string;
-  /** How long the expression must be true, in the notation of Prometheus. */
+  /** How long the expression must be true, as a Prometheus duration. */
   readonly lasts: string;
   readonly severity: "critical" | "warning";
   readonly summary: string;
@@ -42,7 +42,7 @@ const RULES: readonly Rule[] = [
     name: "PentadResourceFailed",
     expression: "pentad_ha_resource_failed == 1",
     ...{ lasts: "1m", severity: "critical" },
-    summary: "{{ $labels.resource }} is in error; pentad retries periodically",
+    summary: "{{ $labels.resource }} is in the error state; pentad retries periodically",
     next: "pentad ha show {{ $labels.resource }}",
   },
   {
@@ -108,14 +108,14 @@ const RULES: readonly Rule[] = [
     name: "PentadFilesFaulty",
     expression: "pentad_ha_file_faults > 0",
     ...{ lasts: "10m", severity: "warning" },
-    summary: "A line of the HA files cannot be read; the previous definition stays in force",
+    summary: "A line in the HA files cannot be read; the previous definition stays in force",
     next: "pentad ha list shows the line",
   },
   {
     name: "PentadDiskSpaceLow",
     expression: `pentad_config_free_bytes < ${LOW_SPACE_BYTES}`,
     ...{ lasts: "5m", severity: "warning" },
-    summary: "The disk with the state directory of {{ $labels.instance }} is nearly full",
+    summary: "The disk that holds the state directory on {{ $labels.instance }} is nearly full",
     next: "free some space: a node whose disk is full stops its resources",
   },
   {
@@ -127,7 +127,7 @@ const RULES: readonly Rule[] = [
   },
 ];
 
-/** The rules as a file for `rule_files` of Prometheus. */
+/** Returns the rules as a file for Prometheus's `rule_files` setting. */
 export function alertRules(): string {
   const rules = RULES.map(({ name, expression, lasts, severity, summary, next }) =>
     [

@@ -57,7 +57,7 @@ const PANELS: readonly Panel[] = [
     ...{ legend: "{{instance}}", unit: "s" },
   },
   {
-    ...{ title: "Round trip time of heartbeats", type: "timeseries", width: 12, height: 8 },
+    ...{ title: "Heartbeat round-trip time", type: "timeseries", width: 12, height: 8 },
     expression: "pentad_node_round_trip_seconds",
     ...{ legend: "{{instance}} to {{node}}", unit: "s" },
   },

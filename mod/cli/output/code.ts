@@ -1,4 +1,4 @@
-/** Prints what a code means. @module */
+/** Prints what an error, warning or event code means. @module */
 import { sentenceOf, type Warning } from "../../explain/mod.ts";
 import type { PastEvent } from "../../node/view.ts";
 import { type Printer, safeText } from "./print.ts";
@@ -7,14 +7,14 @@ import { localDate } from "./status.ts";
 /** What is known about a code. */
 interface CodeReport {
   readonly code: string;
-  /** The message that has this code, with names in place of its values. */
+  /** The message that has this code, with placeholders instead of values. */
   readonly meaning: string;
   readonly explanation:
     | { readonly means: string; readonly causes: string; readonly fix: string }
     | null;
-  /** Its newest events, each with the name of the node that recorded it. */
+  /** The newest events with this code, each with the name of the node that recorded it. */
   readonly events: readonly (PastEvent & { readonly node: string })[];
-  /** The warnings that have this code now. */
+  /** The current warnings with this code. */
   readonly now: readonly Warning[];
 }
 

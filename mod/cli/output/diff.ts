@@ -22,7 +22,8 @@ function size(content: Content): string {
 
 function printLines(print: Printer, diff: string): void {
   for (const text of diff.replace(/\n$/, "").split("\n")) {
-    // A program gets every byte unchanged; on a terminal, control characters must have no effect.
+    // The plain format is for programs, so it keeps every byte; other formats escape control
+    // characters to protect the terminal.
     if (print.format === "plain") {
       print.content(text);
       continue;

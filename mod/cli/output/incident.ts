@@ -14,7 +14,10 @@ import { localDate, localTime } from "./status.ts";
 const EVENTS_MAX = 20;
 const WARNINGS_MAX = 3;
 
-/** `status` is the current state; null if no daemon answers. */
+/**
+ * Prints an incident. `status` is the cluster's current status, or null if the daemon is not
+ * responding.
+ */
 export function printIncident(
   print: Printer,
   incident: Incident,

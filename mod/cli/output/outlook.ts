@@ -1,5 +1,6 @@
 /**
- * Reports whether it helps to wait for a silent node, in the same words for every command.
+ * Tells the user if and when a silent node's resources will be taken over, in the same words for
+ * every command.
  *
  * @module
  */
@@ -10,7 +11,7 @@ import type { StatusDocument } from "../../node/view.ts";
 import { outlookOf, profileOf, whenTaken } from "../../explain/mod.ts";
 import type { Cli } from "../cli.ts";
 
-/** States of a node whose resources other nodes take over. */
+/** Node states in which other nodes take over the node's resources. */
 const SILENT: readonly string[] = ["down", "unheard"];
 
 /** Returns one line for each silent node whose resources wait for proof of the node's death. */
@@ -36,7 +37,7 @@ export function silentLines(
 
 /**
  * Describes when an administrator's confirmation of a silent node's death takes effect: once the
- * node's lease has certainly expired.
+ * node's lease is known to have expired.
  */
 export function leaseText(status: StatusDocument, name: string): string {
   const { leaseMs, slackMs } = timingOf(profileOf(status));

@@ -28,7 +28,7 @@ const OWN_COLOURS = /(\x1b\[(?:3[123]|[02])m|\n|\t)/;
  */
 const STEERING = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
 
-/** The grades of all words that denote a state. */
+/** The grade (good, warning or bad) of each state name. */
 const GRADES: Readonly<Record<string, Grade>> = {
   online: "good",
   ok: "good",
@@ -85,7 +85,7 @@ export class Printer {
     if (this.format !== "json" && !this.#quiet) this.#io.err(`${this.#harmless(text)}\n`);
   }
 
-  /** Prints a line of a file's content for a program, with every byte unchanged. */
+  /** Prints a line from a file byte for byte, for output that another program will read. */
   content(text: string): void {
     this.#io.out(`${text}\n`);
   }
@@ -94,7 +94,7 @@ export class Printer {
     this.jsonText(JSON.stringify(value));
   }
 
-  /** Prints a value that is already JSON. Control characters are escaped the way JSON does. */
+  /** Prints a value that is already JSON. Control characters are written as JSON escapes. */
   jsonText(text: string): void {
     const safe = text.replace(
       STEERING,

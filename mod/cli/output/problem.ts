@@ -13,7 +13,7 @@ export function problemText({ code, why }: Problem, form: "text" | "json"): stri
   if (form === "json") {
     return JSON.stringify({ schema: "pentad.problem/1", code, title, why, remedy, exit }) + "\n";
   }
-  // Only the report of a bug has several lines, because it includes a stack trace.
+  // Only an internal error has a multi-line reason, because it includes a stack trace.
   const lines = why.split("\n").map(safeText).join("\n         ");
   return formatProblem({ code, why: lines }) + "\n";
 }

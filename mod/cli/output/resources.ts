@@ -47,7 +47,7 @@ export function resourceRows(
 ): string[][] {
   return withGroups(resources, groups).map(({ status, isMember }) => {
     const [id = "", ...cells] = resourceRow(print, status);
-    // Scripts need the plain ID.
+    // Indent group members only in tables, because scripts need the plain ID.
     return [isMember && print.format === "table" ? INDENT + id : id, ...cells];
   });
 }

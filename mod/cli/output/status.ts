@@ -66,7 +66,7 @@ export function printStatus(print: Printer, status: StatusDocument): void {
   if (last !== null) print.line(`\n${last}`);
 }
 
-/** The status omits older incidents. */
+/** Incidents older than this are not shown in the status. */
 const RECENT_MS = 7 * 86_400_000;
 
 /** Describes the latest incident, so that the user can see whether anything happened overnight. */
@@ -114,8 +114,8 @@ export function firstLine(print: Printer, status: StatusDocument): string {
 }
 
 /**
- * The table cells of one node. The disk pulse is shown by its age; a dash stands for an unknown
- * value.
+ * The table cells of one node. The disk pulse column shows the age of the last pulse; a dash stands
+ * for an unknown value.
  */
 export function nodeRow(print: Printer, node: NodeStatus): string[] {
   const armed = node.armed === null ? "–" : node.armed ? "armed" : print.state("disarmed");
@@ -179,7 +179,7 @@ export function databaseRow(
 
 /**
  * Local date and time, such as `2026-11-22 12:00:01`. The runtime's own function would load its
- * locale data, which takes half as long as the whole command.
+ * locale data, which takes half as long as the whole command does.
  */
 export function localDate(ms: number): string {
   const at = new Date(ms);

@@ -1,6 +1,6 @@
 /**
- * Summarizes the takeovers in a simulation: how long each took, and by which proof of the old
- * node's death. Pure.
+ * Summarizes the takeovers in a simulation: how long each took, and how the old node was proven
+ * dead. Pure.
  *
  * @module
  */

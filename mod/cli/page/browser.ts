@@ -3,18 +3,18 @@
  * other and the browser, and nothing else. So there is no second build, and the code is checked like
  * any other.
  *
- * User-supplied text reaches the page only through `textContent`, which interprets nothing.
+ * User-supplied text reaches the page only through `textContent`, which does not interpret markup.
  *
  * @module
  */
 import type { PageView } from "./view.ts";
 
-/** The parts of the browser's elements that the page uses. */
+/** The subset of the DOM element interface that the page uses. */
 interface Element {
   textContent: string | null;
   className: string;
   hidden: boolean;
-  /** The selected value of a list. */
+  /** The selected value of a drop-down list. */
   readonly value?: string;
   append(...children: (Element | string)[]): void;
   replaceChildren(...children: (Element | string)[]): void;
@@ -41,9 +41,12 @@ interface Browser {
 interface Memory {
   readonly browser: Browser;
   readonly token: string;
-  /** The newest values of each curve. */
+  /** The most recent values of each graph. */
   readonly curves: Record<string, number[]>;
-  /** The content of each part as it was last drawn, so that focus and selection survive. */
+  /**
+   * The content of each page section as it was last drawn. Unchanged sections are not redrawn, so
+   * that they keep their focus and selection.
+   */
   readonly drawn: Record<string, string>;
   seenAt: number;
   /** Why the last poll failed; empty if it did not. */
@@ -226,7 +229,10 @@ function render(memory: Memory, view: PageView): void {
   });
 }
 
-/** After three seconds without an answer, the page is grey and shows its age. */
+/**
+ * Greys out the page and shows how old its data is, once the server has not responded for three
+ * seconds.
+ */
 function showAge({ browser: { document }, seenAt, fault }: Memory): void {
   const seconds = Math.floor((Date.now() - seenAt) / 1000);
   const isStale = seconds >= 3;

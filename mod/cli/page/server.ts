@@ -30,10 +30,10 @@ const HEADERS = {
   "Cache-Control": "no-store",
 };
 
-/** A change that the page can ask for. */
+/** A change that the page can request. */
 interface Order {
   readonly order?: unknown;
-  /** The resource. */
+  /** The resource ID. */
   readonly id?: unknown;
   readonly node?: unknown;
 }
@@ -48,14 +48,17 @@ interface Asked {
 
 /** Answers the requests of the page. */
 export class PageServer {
-  /** Part of the link: without it, a request gets nothing about the cluster. */
+  /**
+   * The access token, which is part of the printed link. Requests without it get no information
+   * about the cluster.
+   */
   readonly token = toHex(crypto.getRandomValues(new Uint8Array(16)));
   readonly #client: Pick<Client, "get" | "change">;
   readonly #changes: boolean;
   #view: { readonly at: number; readonly text: Promise<string> } | null = null;
   #events: { readonly at: number; readonly all: readonly PastEvent[] } | null = null;
 
-  /** `changes`: the page may start, stop and move resources, and drain nodes. */
+  /** If `changes` is true, the page may start, stop and move resources, and drain nodes. */
   constructor(client: Pick<Client, "get" | "change">, changes: boolean) {
     this.#client = client;
     this.#changes = changes;
@@ -118,7 +121,7 @@ export class PageServer {
   }
 }
 
-/** Returns null for an order that the page never sends. */
+/** Translates a change requested by the page into an API request; returns null if it is invalid. */
 function askedBy({ order, id, node }: Order): Asked | null {
   const there = typeof node === "string" ? node : null;
   if (there !== null && (order === "drain" || order === "resume")) {

@@ -27,7 +27,7 @@ interface Advice {
   readonly fix: string;
 }
 
-/** The content of the page. All texts are plain: the page never interprets them. */
+/** The content of the page. All strings are plain text: the page never interprets them as HTML. */
 export interface PageView {
   readonly title: string;
   readonly headline: string;
@@ -37,14 +37,14 @@ export interface PageView {
   readonly nodes: readonly {
     readonly name: string;
     readonly state: string;
-    /** What the row shows besides the state: first the name. */
+    /** The row's cells other than the state, starting with the node's name. */
     readonly cells: readonly string[];
   }[];
   readonly streams: readonly {
     readonly name: string;
     readonly state: string;
     readonly now: string;
-    /** The number that the curve shows, and its unit. */
+    /** The value that the graph shows, and its unit. */
     readonly value: number | null;
     readonly unit: string;
   }[];
@@ -118,7 +118,7 @@ function rankOf({ state, wanted }: StatusDocument["resources"][number]): number 
   return state === "error" ? 0 : state !== "started" && wanted === "started" ? 1 : 2;
 }
 
-/** The most informative metric for each part of a node. */
+/** The most informative metric for each of a node's streams. */
 function measureOf(name: string, { nodes, config, guard }: StatusDocument) {
   const most = (values: readonly (number | null)[]) => {
     const known = values.filter((each) => each !== null);
@@ -134,7 +134,7 @@ function measureOf(name: string, { nodes, config, guard }: StatusDocument) {
     case "storage":
       return {
         value: most(nodes.map(({ disk_pulse_s }) => disk_pulse_s)),
-        unit: "s since a disk pulse",
+        unit: "s since the last disk pulse",
       };
     default:
       return { value: nodes.length, unit: "members" };

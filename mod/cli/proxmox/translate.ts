@@ -66,9 +66,9 @@ const RULE: Options = {
 };
 
 /**
- * Returns pentad's words for a command line of Proxmox VE. Commands that only report keep their name,
- * because pentad prints those reports in Proxmox VE's form. Throws `cli.no-counterpart` with
- * pentad's alternative if there is no such command.
+ * Translates a Proxmox VE command line into pentad arguments. Commands that only print a report
+ * keep their names, because pentad prints those reports in Proxmox VE's format. Throws
+ * `cli.no-counterpart` with pentad's alternative if there is no such command.
  */
 export function translated(program: ProxmoxProgram, words: readonly string[]): readonly string[] {
   const { own: [command = "help", ...rest], global } = separated(words);
@@ -269,5 +269,5 @@ function refuse(why: string): never {
 }
 
 function usage(form: string): never {
-  throw new ProblemError("cli.usage", `the command has the form: ${form}`);
+  throw new ProblemError("cli.usage", `expected this syntax: ${form}`);
 }

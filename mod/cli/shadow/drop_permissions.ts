@@ -6,8 +6,9 @@
  */
 
 /**
- * Without `ffi` pentad cannot make its own system calls, and so no watchdog, no reservation, no
- * address and no mount. Files that are already open can still be written.
+ * The permissions to revoke. Without `ffi`, pentad cannot make its own system calls, so it cannot
+ * use a watchdog, reserve a disk, add an address or mount anything. Files that are already open can
+ * still be written.
  */
 const POWERS = ["ffi", "net", "write"] as const;
 

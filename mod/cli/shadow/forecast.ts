@@ -15,23 +15,28 @@ import type { NodeState } from "./observe/observer.ts";
 /** How the cluster would be set up. */
 export interface Setup {
   readonly profile: "standard" | "fast";
-  /** True if a pair would have a third vote. */
+  /** True if a two-node cluster would have a third vote. */
   readonly witness: boolean;
 }
 
 /** What pentad would have done with a service. */
 export interface Forecast {
-  /** Where it would run in the end; null if nowhere. */
+  /** The node on which the service would end up; null if it would not run anywhere. */
   readonly node: string | null;
-  /** How long it would have been down; null if it would still be down. */
+  /** How long the service would have been down; null if it would still be down. */
   readonly downMs: Millis | null;
   /** The manager's reason for its last decision. */
   readonly why: string;
 }
 
-/** Maximum number of changes that are simulated; a node that flaps changes each second. */
+/**
+ * Maximum number of node state changes to simulate; a flapping node can change state every second.
+ */
 const CHANGES_MAX = 200;
-/** Long enough to prove the death of a node that was dead before the incident. */
+/**
+ * How long the simulation runs before the incident begins: long enough to prove the death of any
+ * node that was already down.
+ */
 const BEFORE_SECONDS = { standard: 120, fast: 20 } as const;
 const EVENTS: Readonly<Record<NodeState, (node: string, from: NodeState) => SimulatedEvent>> = {
   online: (node, from) =>
@@ -73,7 +78,10 @@ export function forecast(
   }]));
 }
 
-/** A node that comes back into standby was powered on, but must not run anything. */
+/**
+ * Converts a node's state change to simulated events. A node that comes back in standby needs two:
+ * one to power it on, and one to keep resources off it.
+ */
 function eventsOf({ node, from, to }: NodeChange): readonly SimulatedEvent[] {
   const isBack = to === "idle" && (from === "off" || from === "lost");
   return isBack ? [EVENTS.online(node, from), EVENTS.idle(node, from)] : [EVENTS[to](node, from)];

@@ -23,15 +23,15 @@ export interface NodeChange {
 export interface ServiceChange {
   readonly id: string;
   readonly from: readonly string[];
-  /** Where it runs after the last change of the incident. */
+  /** The nodes on which the service runs after the last change of the incident. */
   readonly to: readonly string[];
-  /** How long it was down until then. */
+  /** How long the service was down during the incident. */
   readonly downMs: Millis;
-  /** How long it ran on more than one node until then. */
+  /** How long the service ran on more than one node during the incident. */
   readonly twiceMs: Millis;
 }
 
-/** Changes that belong together. */
+/** A series of node and service changes that happened close together. */
 export interface Incident {
   readonly at: Millis;
   /** The state before the incident. */
@@ -75,9 +75,14 @@ function differs(before: Moment | undefined, now: Moment | undefined): boolean {
     [...before.services].some(([id, on]) => now.services.get(id)?.join() !== on.join());
 }
 
-/** Summarizes the moments of one incident, which follow the moment before it. */
+/**
+ * Summarizes one incident. The first element is the cluster state just before the incident; the
+ * others are the states during it.
+ */
 function incidentOf([before, ...rest]: readonly Moment[]): Incident {
-  if (before === undefined) throw new Error("An incident needs a moment before it");
+  if (before === undefined) {
+    throw new Error("An incident must be preceded by a known cluster state");
+  }
   const nodes: NodeChange[] = [];
   let last = before;
   for (const moment of rest) {

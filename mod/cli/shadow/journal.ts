@@ -1,7 +1,7 @@
 /**
- * The journal of a shadow: a line of JSON for each change. While nothing changes, the last line is
- * rewritten in place each second. So the journal stays short, and shows to the second when its host
- * died.
+ * The journal in which `pentad shadow` records what another cluster manager does: one line of JSON
+ * for each change. While nothing changes, the last line is rewritten in place every second. This
+ * way, the journal stays short, and shows to the second when its host died.
  *
  * @module
  */
@@ -13,11 +13,12 @@ import type { Plan } from "../import/plan.ts";
 import { type Io, unreadable } from "../io.ts";
 import type { Sight } from "./observe/observer.ts";
 
-/** The version of the format. */
+/** The version of the journal format. */
 const FORM = 1;
 
 /**
- * The configuration of the watched cluster manager. The report imports those of all hosts together.
+ * The configuration of the watched cluster manager. The report imports the configurations from all
+ * hosts together.
  */
 export type ShadowedConfig =
   | { readonly origin: "keepalived"; readonly lines: readonly ConfigLine[] }
@@ -27,12 +28,15 @@ export type ShadowedConfig =
 export interface Start {
   readonly form: typeof FORM;
   readonly node: string;
-  /** Changes at each boot of the host. */
+  /** The host's boot ID, which changes at each boot. */
   readonly boot: string;
   readonly config: ShadowedConfig;
 }
 
-/** One line. `alive`: nothing changed up to that time. `ended`: the user stopped the shadow. */
+/**
+ * One line of the journal. `alive` means that nothing changed up to the time `at`; `ended` means
+ * that the user stopped `pentad shadow`.
+ */
 export type Entry =
   & { readonly at: Millis }
   & ({ readonly start: Start } | { readonly sight: Sight } | { readonly alive: true } | {
@@ -42,7 +46,10 @@ export type Entry =
 /** Writes a journal, appending to it if it already exists. */
 export class JournalWriter {
   readonly #file: Deno.FsFile;
-  /** Where the line that is rewritten begins; null if the last line must stay. */
+  /**
+   * File offset of the trailing `alive` line, which is overwritten in place; null if the last line
+   * must be kept.
+   */
   #aliveAt: number | null = null;
   #end: number;
 
@@ -64,7 +71,7 @@ export class JournalWriter {
       throw new ProblemError("shadow.journal", `another pentad shadow is writing to "${path}"`);
     }
     const writer = new JournalWriter(file, (await file.stat()).size);
-    // A power cut may have left half a line.
+    // A power cut may have left an incomplete line, so start a new one.
     if (writer.#end > 0) await writer.#write("\n");
     await writer.add({ at, start });
     return writer;

@@ -27,7 +27,7 @@ export interface ShadowReport {
   readonly nodes: readonly string[];
   /** Nodes whose own journal is missing; Pacemaker and Proxmox VE still report their state. */
   readonly unwatched: readonly string[];
-  /** Nodes whose journal ends long before the others: their shadow was not restarted. */
+  /** Nodes whose journal ends long before the others: `pentad shadow` was not restarted there. */
   readonly ended: readonly { readonly node: string; readonly at: Millis }[];
   readonly from: Millis;
   readonly until: Millis;
@@ -38,7 +38,7 @@ export interface ShadowReport {
   }[];
 }
 
-/** Time differences up to this value are ignored. */
+/** Differences between actual and simulated downtime up to this value are ignored. */
 const ALIKE_MS: Millis = 5000;
 const LOOK_MS: Millis = 1000;
 
@@ -85,7 +85,10 @@ function planOf(starts: readonly Start[]): Omit<Plan, "parts"> {
   return config === undefined ? importKeepalived(hosts) : config.plan;
 }
 
-/** The resource that a service becomes; null if it has no counterpart. */
+/**
+ * Returns the pentad resource that corresponds to one of the other cluster manager's services; null
+ * if there is none.
+ */
 function resourceOf({ origin, resources }: Omit<Plan, "parts">, service: string): string | null {
   const found = resources.find(({ id, properties }) => {
     if (origin === "keepalived") return addressName(properties.address ?? "") === service;
@@ -125,7 +128,7 @@ function compare(change: ServiceChange, ours: Forecast | null, free: boolean): C
     const remark = !free || ours.node === null || to.length === 0
       ? ours.why
       : ours.node === from[0]
-      ? "no rule prefers another node, so pentad leaves it where it runs"
+      ? "no rule prefers another node, so pentad leaves it where it is"
       : "no rule prefers one of these nodes, so pentad picks the one with the lowest load";
     return { ...change, pentad: ours, verdict: "differs", remark };
   }
@@ -161,7 +164,10 @@ export function outcomeText(node: string | null, downMs: Millis | null): string 
   return `${node} after ${downMs < LOOK_MS ? "< 1 s" : durationText(downMs)}`;
 }
 
-/** Each host polls once a second, so fractions of a second would suggest false precision. */
+/**
+ * Formats a duration in whole seconds: each host polls only once a second, so fractions would
+ * suggest false precision.
+ */
 function durationText(ms: Millis): string {
   return ms < 60_500 ? `${Math.round(ms / 1000)} s` : formatMillis(ms);
 }

@@ -18,7 +18,7 @@ export interface Shadowing {
   readonly journal: string;
 }
 
-/** Watches until the user stops it. */
+/** Watches the other cluster manager until the user stops the command. */
 export async function shadow(
   cli: Cli,
   { node, config, observer, journal }: Shadowing,
@@ -34,7 +34,7 @@ export async function shadow(
   while (!ended.signal.aborted) {
     // deno-lint-ignore no-await-in-loop -- polls run sequentially
     const sight = await observer.look().catch((error) => {
-      if (!isSilent) cli.print.note(`${config.origin} does not answer: ${String(error)}`);
+      if (!isSilent) cli.print.note(`${config.origin} is not responding: ${String(error)}`);
       return null;
     });
     isSilent = sight === null;
@@ -69,7 +69,7 @@ function print(cli: Cli, { at, sight }: { readonly at: Millis; readonly sight: S
   cli.print.line(`${new Date(at).toISOString()} ${[...nodes, ...services].join(", ")}`);
 }
 
-/** Resolves after {@link LOOK_MS}, or immediately if the user stops the shadow. */
+/** Resolves after {@link LOOK_MS}, or immediately if the user stops the command. */
 function pause(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = () => {

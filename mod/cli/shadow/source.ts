@@ -22,7 +22,9 @@ const PLACES = {
   pacemaker: "/var/lib/pacemaker/cib/cib.xml",
   keepalived: "/etc/keepalived/keepalived.conf",
 } as const;
-/** Settings of keepalived whose values are passwords, or commands that may contain passwords. */
+/**
+ * Matches keepalived settings whose values are passwords, or commands that may contain passwords.
+ */
 const SECRET = /\b(auth_pass|password|script|notify\w*|misc_path)(\s+)("[^"]*"|'[^']*'|[^"'{}]+)/gi;
 
 type Source = Pick<Shadowing, "node" | "config" | "observer">;
@@ -65,7 +67,10 @@ async function placeHere(): Promise<string> {
   throw new ProblemError("shadow.no-manager", why);
 }
 
-/** `given`: the configuration, if the user specified a file; otherwise Pacemaker is queried. */
+/**
+ * Prepares to watch Pacemaker. `given` is the configuration from a file that the user specified; if
+ * it is null, Pacemaker is queried instead.
+ */
 async function pacemaker(node: string | undefined, given: Plan | null): Promise<Source> {
   const ask = async (what: "configuration" | "name") => {
     const { code, text } = await askPacemaker(what);
@@ -86,7 +91,7 @@ export function withoutValues({ place, text }: ConfigLine): ConfigLine {
 const PLACEMENT = /^\s*(ha|crs|max_workers)\s*:/i;
 
 /**
- * Leaves out what the simulator does not need: commands, parameters, the definitions of guests, and
+ * Leaves out what the simulator does not need: commands, parameters, guest definitions, and
  * most of `datacenter.cfg`. All of them may contain passwords.
  */
 export function withoutSecrets({ parts: _, ...plan }: Plan): ShadowedConfig {

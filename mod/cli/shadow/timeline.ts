@@ -8,12 +8,15 @@ import type { Millis } from "../../base/time.ts";
 import type { Entry } from "./journal.ts";
 import type { NodeState, Sight } from "./observe/observer.ts";
 
-/** The state of the cluster from one point in time until the next moment. */
+/** The state of the cluster from one point in time until the next change. */
 export interface Moment {
   readonly at: Millis;
-  /** A node is missing while no shadow is watching it. */
+  /**
+   * The state of each node. A node is omitted while `pentad shadow` is not observing it from any
+   * host.
+   */
   readonly nodes: ReadonlyMap<string, NodeState>;
-  /** The nodes that run each service. A service is missing while its location is unknown. */
+  /** The nodes that run each service. A service is omitted while its location is unknown. */
   readonly services: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -30,7 +33,10 @@ interface Step {
 }
 
 const GONE: readonly string[] = ["off", "lost"];
-/** A takeover more than this long after the end of a journal is considered unrelated to it. */
+/**
+ * If a host's journal ends and a takeover follows within this time, the host is assumed to have
+ * gone down when its journal ended.
+ */
 export const MISSED_MS: Millis = 180_000;
 /** Maximum time that a service is assumed to take to move between two hosts. */
 const MOVED_MS: Millis = 10_000;
@@ -113,12 +119,14 @@ function stepsOf(journal: NodeJournal, all: readonly NodeJournal[]): readonly St
       ? [{ at, shows: entry.sight }]
       : [];
     if (next !== undefined && !("start" in next)) return own;
-    // The run ends here: either the host went down, or only the shadow stopped.
+    // This is the last entry from one run of `pentad shadow`: either the host went down, or only
+    // the command stopped.
     const start = entries.slice(0, place + 1).findLast((each) => "start" in each)?.start;
     const isDown = next === undefined
       ? isMissed(journal, all)
       : "start" in next && next.start.boot !== start?.boot;
-    // A host that shuts down cleanly stops the shadow first.
+    // A clean shutdown stops `pentad shadow`, which writes an `ended` entry; without that entry,
+    // the host failed.
     const down = "ended" in entry ? "off" : "lost";
     const end: Step = { at: at + 1, shows: isDown ? down : null };
     const backAt = isDown ? returnOf(journal.node, { from: at, to: next?.at }, all) : null;
@@ -127,9 +135,9 @@ function stepsOf(journal: NodeJournal, all: readonly NodeJournal[]): readonly St
 }
 
 /**
- * Infers from the other journals when a host came back without restarting its shadow: either the
- * other hosts see it, or a host that had taken over a service loses it and no watched host gains
- * it. From then on, the host's own journal does not show what it runs.
+ * Infers from the other journals when a host came back without restarting `pentad shadow`: either
+ * the other hosts see it, or a host that had taken over a service loses it and no watched host
+ * gains it. From then on, the host's own journal does not show what it runs.
  */
 function returnOf(
   node: string,
@@ -167,8 +175,8 @@ function runsSoon({ node, entries }: NodeJournal, id: string, at: Millis): boole
 }
 
 /**
- * True if the others noticed soon after the end of this journal that its host was gone. Otherwise the
- * journal may just have been copied before theirs.
+ * True if the other hosts noticed soon after the end of this journal that its host was gone.
+ * Otherwise the journal may just have been copied before theirs.
  */
 function isMissed({ node, entries }: NodeJournal, all: readonly NodeJournal[]): boolean {
   const end = entries.at(-1)?.at ?? 0;

@@ -1,6 +1,6 @@
 /**
  * The input file of `pentad simulate` (a cluster and the events that happen to it), and how it
- * becomes a simulation. `--schema` prints the JSON Schema generated from this.
+ * becomes a simulation. `--schema` prints the JSON Schema generated from these definitions.
  *
  * @module
  */
@@ -116,7 +116,9 @@ const SIMULATION_FILE = z.strictObject({
     home: NODE_NAME.optional()
       .meta({ description: "The node that the resource was moved away from, and returns to" }),
     failed: z.string().optional()
-      .meta({ description: "The resource failed before, for this reason, and is not retried" }),
+      .meta({
+        description: "Why the resource has already failed; if this is set, it is not retried",
+      }),
     properties: PROPERTIES.default({}).meta({ description: "As in ha/resources.cfg" }),
   })).max(10_000).default([]),
   rules: z.string().default("").meta({ description: "The text of ha/rules.cfg" }),
@@ -194,7 +196,8 @@ export function simulationOf(file: SimulationFile): SimulationOptions {
       file.resources.flatMap(({ id, failed }) => failed === undefined ? [] : [[id, failed]]),
     ),
     ...{ rules: file.rules, datacenter: file.datacenter, events },
-    // The last event in the file need not be the latest one, so continue after the latest.
+    // The last event in the file need not be the one that happens last, so count the remaining time
+    // from the event that does.
     restMs: 1000 * Math.max(file.seconds ?? REST_SECONDS[file.profile], 1) +
       Math.max(0, ...events.map(({ at }) => at - last)),
   };
@@ -216,7 +219,7 @@ function timesOf(events: readonly Event[]): readonly number[] {
  */
 function endlessIn({ events }: SimulationFile): string | null {
   const place = timesOf(events).findIndex((at) => at > 1000 * SECONDS_MAX);
-  return place < 0 ? null : `events.${place}: its time is later than ${SECONDS_MAX} seconds`;
+  return place < 0 ? null : `events.${place}: it must occur in the first ${SECONDS_MAX} seconds`;
 }
 
 /**
@@ -226,8 +229,8 @@ function endlessIn({ events }: SimulationFile): string | null {
 function strangerIn({ nodes, resources, events, witness }: SimulationFile): string | null {
   const names = new Set(nodes.map(({ name }) => name));
   const ids = new Set(resources.map(({ id }) => id));
-  if (names.size < nodes.length) return "nodes: a name occurs twice";
-  if (ids.size < resources.length) return "resources: an id occurs twice";
+  if (names.size < nodes.length) return "nodes: a name appears twice";
+  if (ids.size < resources.length) return "resources: an id appears twice";
   if (witness !== false && nodes.length !== 2) return "witness: requires exactly two nodes";
   const at = (place: string, what: Partial<Pick<Extract<Event, { node: string }>, "node">>) =>
     what.node === undefined || names.has(what.node)

@@ -1,4 +1,4 @@
-/** Describes the current cluster as the start of a simulation. @module */
+/** Describes the current cluster as the starting point for a simulation. @module */
 import type { WitnessState } from "../../api/node/storage_node.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import { isResourceId } from "../../base/id.ts";
@@ -58,13 +58,14 @@ export async function liveCluster(
     })),
     resources: resources.flatMap(({ id, node, home, state, wanted, reason, properties }) => {
       if (wanted === "removed") return [];
-      // The definition of a stopped virtual machine is on the node where it last ran.
+      // A stopped guest also counts as placed on a node, because its definition stays on the node
+      // where it last ran.
       const hasPlace = THERE.includes(state) || (state === "fence" && node === dying) ||
         (state === "stopped" && /^(vm|ct):/.test(id));
       const at = node !== null && hasPlace ? { node } : {};
       const back = typeof home === "string" && nodes.has(home) ? { home } : {};
       const failed = state === "error" ? { failed: reason } : {};
-      // Omit the group: the rules in force already include the group's meaning.
+      // Omit the `group` property: the rules in force already express its effect.
       const { group: _, ...own } = properties;
       return isResourceId(id) ? [{ id, properties: own, ...at, ...back, ...failed }] : [];
     }),
@@ -81,7 +82,8 @@ function hasWatchdog(
   { name, armed, dead_in_ms }: NodeStatus,
   { ha }: StatusDocument,
 ): boolean {
-  // While HA is disarmed, all watchdogs are released, so assume that the node has one.
+  // While HA is disarmed, no node uses its watchdog, so there is no way to tell whether this node
+  // has one; assume that it does.
   if (ha.mode !== "armed") return true;
   return armed ?? (dead_in_ms !== null || ha.dead.includes(name));
 }

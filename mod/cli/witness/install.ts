@@ -19,7 +19,7 @@ import { listenAddressOf, witnessSettings } from "./settings.ts";
 /** How long the server may take to start; the executable may have to unpack itself first. */
 const SERVING_MS = 30_000;
 
-/** The input of an installation. */
+/** The options for installing a witness server. */
 export interface WitnessInstallOptions {
   readonly root: string;
   readonly listen: string | undefined;
@@ -73,7 +73,10 @@ export async function installWitness(cli: Cli, ask: WitnessInstallOptions): Prom
   cli.print.note("next: pentad witness ticket");
 }
 
-/** The program and its unit, which a package would contain. */
+/**
+ * Returns the items that install the executable and its systemd unit; a package provides these
+ * itself.
+ */
 async function programIn(places: Places, file: string): Promise<readonly Item[]> {
   const { item, target } = await placeOf(places, file, (await versionOf(file)).version);
   return [

@@ -1,7 +1,7 @@
 /**
- * `pentad witness serve` as a separate program. The single executable, once unpacked, starts here
- * for this command. The runtime loads every module that a program could import, which for the whole
- * command line would take twice the memory of the server.
+ * `pentad witness serve` as a separate program. The single executable, once unpacked, uses this
+ * entry point for that command. The runtime loads every module that a program could import, so
+ * going through the full CLI would take twice as much memory as the server needs.
  *
  * @module
  */

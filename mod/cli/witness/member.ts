@@ -18,7 +18,10 @@ const STATE = "/var/lib/pentad";
 export function refuseMember(root = ""): void {
   const identity = identityOf(root);
   if (identity !== null) {
-    throw new ProblemError("witness.on-member", `"${identity}" is the identity of a node`);
+    throw new ProblemError(
+      "witness.on-member",
+      `"${identity}" shows that this host is a cluster node`,
+    );
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Keeps the memory of a witness server small. Each request leaves a few kilobytes of garbage, and
+ * Keeps a witness server's memory usage low. Each request leaves a few kilobytes of garbage, and
  * the runtime collects it only after 30 MiB, which on a small host would be most of the server's
  * memory. So the garbage is collected as soon as it is worthwhile. This pauses the server for a few
  * milliseconds, which a witness can afford, but a daemon with a lease could not.
@@ -9,7 +9,10 @@
 import { giveBackMemory } from "../../host/linux/system/memory.ts";
 
 const LOOK_MS = 10_000;
-/** Memory use of the process below which collecting garbage would gain nothing. */
+/**
+ * Garbage is collected only once the process uses this much memory; below that, it would gain
+ * nothing.
+ */
 const ENOUGH_BYTES = 28 * 2 ** 20;
 
 /** Starts collecting garbage immediately; returns a function that stops the collection. */

@@ -97,8 +97,8 @@ export function listVolumes(cli: Cli, state: string | undefined): void {
 }
 
 /**
- * The state of a volume. `copy`: an older copy of the volume was restored, and the cluster has not
- * accepted it yet.
+ * The state of a volume. `copy` means that an older copy of the volume was restored, and the
+ * cluster has not accepted it yet.
  */
 function stateOf({ claim, until, lost }: VolumeRecord, now: string): string {
   if (claim === null) return until < now ? "expired" : "waiting";
@@ -108,7 +108,7 @@ function stateOf({ claim, until, lost }: VolumeRecord, now: string): string {
 /** Deletes the volume whose ID begins with `id`. */
 export function removeVolume(cli: Cli, state: string | undefined, id: string): void {
   if (!/^[0-9a-f]{8,32}$/.test(id)) {
-    throw new ProblemError("cli.usage", "the id of a volume must be 8 to 32 lower-case hex digits");
+    throw new ProblemError("cli.usage", "a volume id must be 8 to 32 lower-case hex digits");
   }
   const files = filesIn(state);
   const found = asRoot(() => files.ids().filter((each) => each.startsWith(id)));

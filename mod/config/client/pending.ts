@@ -1,8 +1,8 @@
 /**
  * Requests pending on this node: transactions, membership changes, leadership transfers and read
- * barriers. A follower forwards them to the leader. A transaction is sent again whenever that may
- * help, because its request id ensures that it is applied only once. Membership changes and
- * transfers have no such id and are sent once.
+ * barriers. A follower forwards them to the leader. A transaction can safely be resent, because its
+ * request id ensures that it is applied only once. Membership changes and transfers have no such id
+ * and are sent once.
  *
  * @module
  */
@@ -18,11 +18,12 @@ import { type Answer, type ForwardedRequest, WHY_BYTES_MAX } from "../wire/messa
 /** Maximum number of requests that may be pending on this node at the same time. */
 export const WAITING_MAX = 4096;
 
-/** A request of a client. */
+/** A client request. */
 export type ClientRequest =
   /**
-   * If there is a patch, the leader computes the operations of the transaction from it. The
-   * transaction contains the operations too, for a leader whose older version cannot read patches.
+   * If there is a patch, the leader derives the transaction's operations from it. The transaction
+   * still contains operations of its own, in case the leader runs an older version that cannot read
+   * patches.
    */
   | { readonly want: "propose"; readonly transaction: Transaction; readonly patch?: FilePatch }
   | { readonly want: "change"; readonly change: SpecChange }
@@ -41,8 +42,8 @@ export interface PendingRequest {
    */
   sent: number;
   /**
-   * The node to which the request was last sent (or this node, if it leads); null if it must be
-   * sent.
+   * The node to which the request was last sent (or this node, if it is the leader); null if it
+   * still has to be sent or resent.
    */
   to: NodeId | null;
   /** When the request was last forwarded to another node. */
@@ -68,16 +69,19 @@ export interface Given {
 /** The requests pending on this node. */
 export class PendingRequests {
   readonly #waiting = new Map<number, PendingRequest>();
-  /** The requests to check in each step; the others wait for an entry in this node's own log. */
+  /**
+   * The requests that must be checked whenever the core handles an event. All other pending
+   * requests are already in this node's own log, and are answered when their entry is applied.
+   */
   readonly #open = new Set<PendingRequest>();
   #next: number;
   /** No request expires before this time. */
   #due: Instant = NEVER;
 
   /**
-   * `first` is the number of the first request. It is drawn at random for each incarnation of a
+   * `first` is the number of the first request. It is chosen at random for each incarnation of a
    * node, so that an answer to a request of an earlier incarnation is not mistaken for the answer
-   * to another request.
+   * to a new request.
    */
   constructor(first: number) {
     this.#next = first;
@@ -128,8 +132,8 @@ export class PendingRequests {
   }
 
   /**
-   * Withdraws a request that has not been sent to any node, so it is definitely not in any log.
-   * Returns false if it was sent, or is not waiting.
+   * Withdraws a request that has not been sent to any node, and therefore cannot be in any log.
+   * Returns false if it has already been sent, or is not pending.
    */
   withdraw(tag: Tag): boolean {
     const waiting = this.all().find((each) => each.tag === tag);
@@ -143,7 +147,7 @@ export class PendingRequests {
     for (const { id, tag } of this.all()) if (tags.includes(tag)) this.remove(id);
   }
 
-  /** Sets whether a request must be checked in each step. */
+  /** Sets whether a request must be checked whenever the core handles an event. */
   setOpen(waiting: PendingRequest, open: boolean): void {
     if (open && this.#waiting.has(waiting.id)) this.#open.add(waiting);
     else this.#open.delete(waiting);
@@ -154,7 +158,7 @@ export class PendingRequests {
     return this.#waiting.size;
   }
 
-  /** True if there is a request that must be checked in each step. */
+  /** True if any request must be checked whenever the core handles an event. */
   get hasOpen(): boolean {
     return this.#open.size > 0;
   }
@@ -164,7 +168,7 @@ export class PendingRequests {
     return new Set(this.all().map(({ tag }) => tag));
   }
 
-  /** The requests to check in each step, oldest first. */
+  /** The requests to check whenever the core handles an event, oldest first. */
   open(): readonly PendingRequest[] {
     return [...this.#open];
   }
@@ -255,7 +259,10 @@ export function whyExpired(
     : why;
 }
 
-/** True for a request that may be sent twice: it is applied only once, or it changes nothing. */
+/**
+ * True for a request that is safe to resend, either because it is applied only once or because it
+ * changes nothing.
+ */
 export function isRepeatable({ want }: ClientRequest): boolean {
   return want === "propose" || want === "barrier";
 }

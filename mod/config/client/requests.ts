@@ -54,13 +54,13 @@ type ChangeWant = Extract<ClientRequest, { want: "change" }>;
 
 /**
  * How many request numbers are reserved for one incarnation of a node, so that the next incarnation
- * uses other numbers. The highest possible number is still a safe integer.
+ * uses different numbers. The highest possible number is still a safe integer.
  */
 const INCARNATION_REQUESTS = 2 ** 20;
 
 /**
- * The requester of an entry, and the entry's term, because another leader may put another entry at
- * the same index.
+ * The requester of a log entry. The entry's term is recorded too, because a later leader may put a
+ * different entry at the same index.
  */
 interface Asked {
   readonly requester: Requester;
@@ -74,9 +74,11 @@ export interface ClientParts {
   readonly applied: () => number;
   /** The tree at the last applied index. */
   readonly rows: () => RowsView;
-  /** The file locks of programs at the last applied index. */
+  /** The file locks held by programs, as of the last applied index. */
   readonly locks: () => LockTable;
-  /** Why nothing can be written through this node now, as a clause; null if it accepts writes. */
+  /**
+   * Why this node currently refuses writes, worded for use in a message; null if it accepts them.
+   */
   readonly frozen: () => string | null;
   /**
    * Delivers the outcome of a request to the mount. Returns false if another client made the
@@ -103,9 +105,9 @@ export class ClientRequests {
   readonly #underway = new Set<string>();
   readonly #backlog = new WriteQueue();
   readonly #forecast = new Forecast();
-  /** Tracks which newer message forms the leader can read, if another node leads. */
+  /** Tracks which newer message forms the leader can read, if another node is the leader. */
   readonly dialect: Dialect;
-  /** Membership changes that wait for this leader's first commit in its own term. */
+  /** Membership changes that are waiting for this leader's first commit in its own term. */
   #early: { readonly want: ChangeWant; readonly requester: Requester }[] = [];
 
   constructor(parts: ClientParts) {
@@ -114,7 +116,7 @@ export class ClientRequests {
     this.proposals = new PendingRequests(parts.raft.prng.u32() * INCARNATION_REQUESTS);
   }
 
-  /** When the next request expires, or a request must be sent to the leader again. */
+  /** The next time at which a request expires or must be resent to the leader. */
   deadline(): Instant {
     const { now, timing } = this.#parts.raft;
     const waits = this.proposals.hasOpen;
@@ -124,7 +126,7 @@ export class ClientRequests {
     );
   }
 
-  /** Called when this node no longer leads: the requests of its clients go to the next leader. */
+  /** Called when this node loses leadership: its clients' requests go to the next leader. */
   onLostLead(): void {
     this.#askers.clear();
     this.#underway.clear();
@@ -178,15 +180,16 @@ export class ClientRequests {
   }
 
   /**
-   * Advances the waiting requests: appends them to the log if this node leads, otherwise forwards
-   * them to the leader.
+   * Advances the waiting requests: appends them to the log if this node is the leader, otherwise
+   * forwards them to the leader.
    */
   advance(): void {
     const raft = this.#parts.raft;
     for (const { waiting, problem: why } of this.proposals.expired(raft.now)) {
       if (waiting.want.want === "barrier") this.#answerBarrier(waiting.tag, false, 0);
       else if (why !== null) this.#refuse(waiting.tag, whyExpired(waiting, why, raft.self));
-      // The write is committed, although this node has not been able to apply it.
+      // The leader has confirmed the commit, so report success even though this node did not apply
+      // the write before the deadline.
       else if (waiting.done !== null) this.#tell(waiting.tag, waiting.done);
     }
     for (const waiting of this.proposals.open()) {
@@ -204,8 +207,8 @@ export class ClientRequests {
     const { self } = this.#parts.raft;
     if (waiting.to === self) return;
     waiting.to = self;
-    // The answer now depends on the entry in this node's log, so later steps need not check
-    // the request.
+    // The request is now in this node's log and is answered when its entry is applied, so it no
+    // longer needs to be polled.
     this.proposals.setOpen(waiting, false);
     const { id, want } = waiting;
     if (want.want === "barrier") {
@@ -250,8 +253,8 @@ export class ClientRequests {
 
   /**
    * Accepts a request for the leader's log and returns null, or returns the reason to refuse it.
-   * All writes that are accepted in one step are appended together at the end of the step; those
-   * that do not fit in the log wait for their turn.
+   * All writes accepted while one event is being handled are appended together afterwards; those
+   * that do not fit in the log are queued.
    */
   accept(
     want: Extract<ClientRequest, { want: "propose" | "change" }>,
@@ -302,8 +305,8 @@ export class ClientRequests {
   }
 
   /**
-   * Appends an entry about another member's locks after that member's waiting writes. Returns false
-   * if the queue is full.
+   * Appends an entry with another member's lock commands, behind any writes from that member that
+   * are still queued. Returns false if the queue is full.
    */
   appendBehind(node: NodeId, entry: Entry): boolean {
     if (!this.#backlog.hasOf(node)) return this.append(entry), true;
@@ -347,8 +350,8 @@ export class ClientRequests {
     const next = raft.log.last + 1;
     const bodies = waiters.map((waiter, at) => this.#bodyOf(waiter, next + at));
     const added = raft.append(bodies.map((body) => ({ term: raft.term, body })));
-    // Start the write on the leader's own disk first, so that the disk works while the frames are
-    // built and sent. The frames do not wait for the disk.
+    // Start the write on the leader's own disk first, so that the disk write proceeds while the
+    // frames are built and sent. The frames do not wait for the disk.
     raft.persist({ entries: added });
     replicateAll(raft);
     waiters.forEach(({ requester, diff }, at) => {
@@ -372,9 +375,9 @@ export class ClientRequests {
       const place = this.#forecast.place(patch, this.#parts.rows());
       const laid = { ...transaction, ...planOf(patch, place) };
       const longer = encodeEntry({ kind: "transaction", writer, transaction: laid });
-      // If the file has a much longer path by now, the entry may be too long. Then the transaction
-      // stays as it was proposed: it expects the old path, so it is refused, and its author tries
-      // again.
+      // If the file has since been renamed to a much longer path, the rebuilt entry may exceed the
+      // size limit. In that case the original transaction is appended unchanged. It still names the
+      // old path, so it is refused, and the node that proposed it retries.
       if (longer.length <= ENTRY_BYTES_MAX) {
         this.#forecast.note(index, laid);
         this.#backlog.added(longer.length - body.length);
@@ -398,7 +401,8 @@ export class ClientRequests {
   /** Called when another node forwards a request of its client. */
   onForward(from: NodeId, { id, ask }: MessageOf<"forward">): void {
     const raft = this.#parts.raft;
-    // If this node does not lead, the sender finds that out on its own and asks the new leader.
+    // If this node is not the leader, ignore the request: the sender will discover the new leader
+    // and resend it there.
     if (raft.role !== "leader") return;
     const want = wantOf(ask);
     if (want.want === "barrier") {
@@ -445,8 +449,9 @@ export class ClientRequests {
   }
 
   /**
-   * Completes a request that was refused. The answer "busy" says nothing about earlier attempts,
-   * which may be in a log, so it is final only if no more than `tries` attempts were ever sent.
+   * Completes a request that was refused. A "busy" refusal does not rule out that an earlier
+   * attempt reached a log. So if the request was sent more than `tries` times, the client is told
+   * that the outcome is unknown instead.
    */
   #refuseWaiting(waiting: PendingRequest | undefined, refused: Problem, tries = 0): void {
     if (waiting === undefined) return;

@@ -1,6 +1,6 @@
 /**
  * Writes that a leader has accepted but not appended to its log yet, because the log already
- * contains too many uncommitted bytes or the leadership is being transferred. The queue is first
+ * contains too many uncommitted bytes or a leadership transfer is in progress. The queue is first
  * come, first served, and its size is limited.
  *
  * @module
@@ -38,8 +38,8 @@ export interface QueuedWrite {
   /** The write that the entry contains; absent if the entry is not a write. */
   readonly write?: Write;
   /**
-   * The member whose locks the entry is about. If that member is removed in the meantime, its locks
-   * are removed too, and the entry is void.
+   * The member whose lock commands the entry contains. If that member is removed in the meantime,
+   * its locks are removed too, and the entry is void.
    */
   readonly locksOf?: NodeId;
 }
@@ -101,15 +101,15 @@ export class WriteQueue {
   }
 
   /**
-   * Called when an entry has been committed or dropped: counts its bytes as committed. This
-   * includes entries of former leaders, whose bytes this leader never counted as uncommitted.
+   * Called when an entry has been committed or dropped: subtracts its size from the uncommitted
+   * bytes. It is also called for entries from former leaders, which this leader never counted.
    */
   committed(bytes: number): void {
     this.#uncommitted = Math.max(0, this.#uncommitted - bytes);
   }
 
   /**
-   * Called when this node no longer leads: empties the queue. The waiting requests go to the next
+   * Called when this node loses leadership: empties the queue. The waiting requests go to the next
    * leader.
    */
   clear(): void {

@@ -1,7 +1,7 @@
 /**
- * Decides which handle may commit a file next. If two handles of one node commit at the same time,
- * they conflict, and the second has to retry. A program that writes continuously could then win
- * every time, until the others give up.
+ * Decides which handle may commit a file next. If two handles on the same node commit a file at the
+ * same time, they conflict, and the second has to retry. A program that writes continuously could
+ * then win every time, until the others give up.
  *
  * @module
  */

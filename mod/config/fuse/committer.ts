@@ -5,8 +5,9 @@
  * If a file has several descriptors, the mount cannot tell whether a close is the last one. A shell
  * that redirects output opens the file, duplicates the descriptor and closes the first one before
  * anything is written. So FLUSH, which the kernel sends at each close(2), does not commit a file
- * that was only created or emptied. RELEASE, which it sends after the last close, does. Otherwise
- * all programs would see the empty file in the meantime.
+ * that was only created or emptied. If it did, all programs would see the empty file until the
+ * output is written. Such a file is committed by RELEASE, which the kernel sends after the last
+ * close.
  *
  * @module
  */
@@ -40,8 +41,8 @@ export interface CommitterParts {
 export class Committer {
   readonly #parts: CommitterParts;
   /**
-   * Callbacks that wait for commits to finish, each with the files whose commits are still in
-   * progress.
+   * Callbacks that are waiting for commits to finish, each with the files whose commits are still
+   * in progress.
    */
   readonly #idle = new Set<{ readonly open: Set<OpenFile>; readonly run: () => void }>();
 
@@ -51,8 +52,8 @@ export class Committer {
 
   /**
    * FLUSH: commits what was written through a handle, and reports the result to `waiter`. Returns a
-   * function that withdraws the request; that function returns true if the changes are certainly
-   * not in any log.
+   * function that withdraws the request; that function returns true if the changes are guaranteed
+   * not to be in any log.
    */
   flush(file: OpenFile, waiter: Waiter): () => boolean {
     const bare = !file.draft.written && file.commit === null && file.broken === null;
@@ -98,16 +99,16 @@ export class Committer {
   }
 
   /**
-   * Called before a write. If another handle has emptied the file with O_TRUNC, and that is not
-   * committed yet, the first write through this handle empties the file as well, because O_TRUNC
-   * came first.
+   * Called before a write. If another handle has emptied the file with O_TRUNC, and that has not
+   * been committed yet, the first write through this handle empties the file as well, because
+   * O_TRUNC came first.
    */
   begin(file: OpenFile): void {
     if (!file.draft.empty || file.commit !== null) return;
     if (this.emptied(file.node).length > 0) file.draft.clear();
   }
 
-  /** The handles of a file that have an uncommitted O_TRUNC. */
+  /** The handles that have truncated this file with O_TRUNC but have not committed that yet. */
   emptied(node: number): readonly OpenFile[] {
     return this.#same(node).filter(({ draft }) => draft.emptied);
   }
@@ -176,7 +177,8 @@ export class Committer {
       return flights.again(file.commit.flight);
     }
     const waiters = file.waiting.splice(0);
-    // If a write has failed, the rest of the written data is incomplete and is not committed.
+    // If a write has failed, the data written through this handle is incomplete, so none of it is
+    // committed.
     const { broken } = file;
     if (broken !== null || (file.draft.empty && !this.#isPending(file))) {
       for (const waiter of waiters) waiter(broken);
@@ -213,7 +215,8 @@ export class Committer {
     const pending = place.place === "pending";
     if (pending && parts.tree().find(path)?.kind === "directory") return { errno: "EISDIR" };
     const reason = "written through the mount";
-    // Each range names the file again, so with a long path many ranges would not fit into one entry.
+    // Each written range becomes an operation that repeats the file's path, so many ranges with a
+    // long path may not fit into one log entry. In that case the whole file is rewritten instead.
     const isLong = draft.ranges > EXTENTS_MAX ||
       draft.ranges * encodeText(path).length > EXTENT_PATHS_BYTES_MAX;
     const patch = isLong ? draft.whole(stat.content(place) ?? NOTHING) : draft.patch();
@@ -292,13 +295,14 @@ export class Committer {
   }
 
   /**
-   * Lets a process that reads the file through another handle see what it has committed through
-   * this one.
+   * Called after a commit through this handle. If the writing process is also reading the file
+   * through another handle, switches that handle to the new version, so that the process sees its
+   * own writes.
    */
   #unpin(file: OpenFile, draft: Draft): void {
     for (const each of this.#same(file.node)) {
-      // For O_TRUNC, Linux does not report the lock owner, so compare the processes that opened the
-      // file.
+      // For O_TRUNC, Linux does not report the lock owner, so identify the process by the PID that
+      // opened the handle.
       const isOwn = draft.emptied
         ? each.caller.pid === file.caller.pid
         : each.reader !== null && draft.isBy(each.reader);
@@ -306,7 +310,7 @@ export class Committer {
     }
   }
 
-  /** All handles of one file, under each of the node numbers that the kernel uses for it. */
+  /** All handles of one file, under each of the FUSE node IDs that the kernel uses for it. */
   #same(node: number): readonly OpenFile[] {
     const { nodes, handles } = this.#parts;
     return nodes.numbersOf(nodes.inoOf(node)).flatMap((each) => [...handles.on(each)]);
@@ -321,7 +325,7 @@ export class Committer {
   }
 
   /**
-   * Called when a request no longer waits for its commit. Returns true if the changes are not in
+   * Called when a request stops waiting for its commit. Returns true if the changes are not in
    * any log.
    */
   #withdraw(file: OpenFile, waiter: Waiter): boolean {
@@ -336,7 +340,8 @@ export class Committer {
     const at = commit?.waiters.indexOf(waiter) ?? -1;
     if (commit === null || at < 0) return true;
     commit.waiters.splice(at, 1);
-    // Do not withdraw the commit if other requests wait for it: they may release a lock after it.
+    // Do not withdraw the commit if other requests are waiting for it: they may need the data to be
+    // committed before they release a lock.
     const others = commit.waiters.length + file.waiting.length;
     const alone = others === 0 && commit.flight !== null;
     if (!alone || commit.flight === null || !this.#parts.flights.withdraw(commit.flight)) {
@@ -350,7 +355,7 @@ export class Committer {
   }
 
   #settled(file: OpenFile): void {
-    // Iterate over a copy, because a callback may start to wait for the next commit.
+    // Iterate over a copy, because a callback may start waiting for the next commit.
     for (const waiting of [...this.#idle]) {
       if (!waiting.open.delete(file) || waiting.open.size > 0) continue;
       this.#idle.delete(waiting);

@@ -29,7 +29,9 @@ export interface MountParts {
   readonly tree: () => Tree;
   /** Index of the last applied entry. */
   readonly applied: () => number;
-  /** Why this node cannot write now, as a clause; null if it accepts writes. */
+  /**
+   * Why this node currently refuses writes, worded for use in a message; null if it accepts them.
+   */
   readonly frozen: () => string | null;
   readonly cluster: () => ClusterState;
   /** Wall clock in whole seconds since 1970, for display and for mtime. */
@@ -40,7 +42,7 @@ export interface MountParts {
   readonly nextId: () => RequestId;
   /** Proposes a transaction; `onOutcome` reports the result later, with the same tag. */
   readonly propose: (proposal: PatchProposal) => void;
-  /** Withdraws a proposal. Returns true if it is certainly not in any log. */
+  /** Withdraws a proposal. Returns true if it is guaranteed not to be in any log. */
   readonly withdraw: (tag: Tag) => boolean;
   /**
    * Read barrier: calls back once everything that was committed anywhere before this call is
@@ -49,18 +51,19 @@ export interface MountParts {
   readonly barrier: (then: () => void) => void;
   /** The file locks of this node's programs. */
   readonly locks: LockCourier;
-  /** The cluster log, which is kept when the kernel connects again. */
+  /** The cluster log, which is preserved across remounts. */
   readonly log: ClusterLog;
   /** The newest load figures of each node, this one included. */
   readonly samples: () => readonly NodeSample[];
   /**
-   * Asks the leader to remove a lock directory (below `priv/lock`) that its holder does not renew.
+   * Asks the leader to remove a lock directory (below `priv/lock`) that its holder has stopped
+   * renewing.
    */
   readonly unlock: (path: string, version: number) => void;
   readonly say: (text: string, because: Reason | null) => void;
 }
 
-/** The time of the current step, shared by all parts of the mount. */
+/** The time of the event that is being handled, shared by all parts of the mount. */
 export interface StepClock {
   now: Instant;
 }

@@ -1,9 +1,9 @@
 /**
- * The uncommitted changes of an open file. They are kept as a difference, so that they can be
+ * The uncommitted changes of an open file. They are kept as a delta, so that they can be
  * applied to whatever the file contains when they are committed, even to another writer's newer
  * version.
  *
- * This difference is called a draft. It keeps the first `keep` bytes of the file and writes ranges
+ * This delta is called a draft. It keeps the first `keep` bytes of the file and writes ranges
  * over them. The new length is `size` or, if the file was never truncated, whatever results from
  * the writes. Appended data goes to the end of the file as of the commit.
  *
@@ -53,19 +53,19 @@ export class Draft {
     this.#writers.add(owner);
   }
 
-  /** True if this process certainly made some of the changes. */
+  /** True if this process is known to have made some of the changes. */
   isBy(owner: bigint): boolean {
     return this.#writers.has(owner);
   }
 
-  /** True if other processes certainly made all of the changes. */
+  /** True if all of the changes are known to have been made by other processes. */
   isOfOthers(owner: bigint): boolean {
     return this.#writers.size > 0 && !this.isBy(owner) && !this.#writers.has(null);
   }
 
   /**
-   * The modification time that a program has set, in seconds since 1970; null for the time of the
-   * transaction.
+   * The modification time that a program has set, in seconds since 1970; null if the time of the
+   * transaction is to be used.
    */
   get mtime(): number | null {
     return this.#mtime;
@@ -92,9 +92,9 @@ export class Draft {
   }
 
   /**
-   * Called when data has been committed through another handle since O_TRUNC emptied the file
-   * through this one, for example by a program that opened /dev/stdout. That data is kept, unless
-   * the program writes at an offset through this handle too.
+   * Called if this handle was opened with O_TRUNC and data has since been committed through another
+   * handle, for example by a program that opened /dev/stdout. The pending truncation no longer
+   * discards that data, unless the program also writes at an offset through this handle.
    */
   overtake(): void {
     if (!this.emptied) return;
@@ -186,7 +186,10 @@ export class Draft {
     return { keep: 0, size: data.length, writes, tail: NOTHING, mtime: this.#mtime };
   }
 
-  /** Gives appended bytes a fixed offset, because a change at a fixed offset follows them. */
+  /**
+   * Converts data appended with O_APPEND into an ordinary write at the current end of the file.
+   * This is needed before a later change at a fixed offset, which may overlap that data.
+   */
   #settleTail(base: number): void {
     if (this.#tail.count === 0) return;
     for (const { bytes } of this.#tail.all()) this.#extents.write(base, bytes);

@@ -83,7 +83,7 @@ export class Extents {
     this.#list.splice(from, touched.length, new Extent(start, whole));
   }
 
-  /** Drops all written bytes from the offset `end` on. */
+  /** Drops all written bytes at or after the offset `end`. */
   cut(end: number): void {
     for (const each of this.#list) each.cut(end);
     this.#list = this.#list.filter((each) => each.bytes.length > 0);

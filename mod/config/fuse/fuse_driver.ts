@@ -53,7 +53,9 @@ export class FuseDriver {
     });
   }
 
-  /** Sends a reply or a notice to the kernel; does nothing if nothing is mounted. */
+  /**
+   * Sends a reply or a cache invalidation notice to the kernel; does nothing if nothing is mounted.
+   */
   perform(effect: FuseEffect): void {
     if (effect.kind === "fuse-reply") this.#session?.reply(effect.bytes);
     else this.#session?.notify(effect.bytes);
@@ -73,7 +75,7 @@ export class FuseDriver {
     this.#state = "idle";
     this.#session = null;
     // The kernel sends no DESTROY if programs still have files open, although these files are
-    // unusable from now on. So an empty request takes the place of DESTROY.
+    // unusable from now on. So feed the core an empty request, which it treats as DESTROY.
     this.#parts.feed({ kind: "fuse", bytes: new Uint8Array(0) });
     if (this.#closing !== null) this.#closing();
     else this.#parts.onLost(why);

@@ -48,8 +48,8 @@ export interface OpenFile {
   /** True if a lock was taken through this handle. */
   locked: boolean;
   /**
-   * Owners of fcntl(2) locks that were taken through this handle. The FLUSH of a process releases
-   * the locks of that process. The locks left at RELEASE belong to the open file itself
+   * Owners of fcntl(2) locks that were taken through this handle. A FLUSH releases the locks of the
+   * process that is closing the file. The locks left at RELEASE belong to the open file itself
    * (F_OFD_SETLK), and the kernel does not report them in any other way.
    */
   readonly lockOwners: Set<bigint>;
@@ -58,7 +58,9 @@ export interface OpenFile {
    * never committed, not even by a commit in progress.
    */
   fenced: boolean;
-  /** Error of the last commit, which the program has received; null if there was no error. */
+  /**
+   * The error from the last commit, already reported to the program; null if there was no error.
+   */
   lost: Errno | null;
   /**
    * The version of the content that the program is reading. It is kept until the end of the file
@@ -79,7 +81,7 @@ export interface OpenFile {
   touchedAt: number;
 }
 
-/** One name of an open directory. */
+/** One entry in an open directory. */
 export interface Entry {
   readonly name: string;
   readonly node: number;
@@ -108,7 +110,7 @@ export class Handles {
   readonly #files = new Map<number, OpenFile>();
   readonly #byNode = new Map<number, Set<OpenFile>>();
   readonly #directories = new Map<number, OpenDirectory>();
-  /** Number of handles of each user other than root. */
+  /** Number of open handles for each non-root user. */
   readonly #byUser = new Map<number, number>();
   #others = 0;
   #names = 0;
@@ -150,7 +152,7 @@ export class Handles {
     return file;
   }
 
-  /** The open file with this handle, if it belongs to this node number; otherwise undefined. */
+  /** The open file with this handle, if it belongs to this FUSE node ID; otherwise undefined. */
   file(id: number, node: number): OpenFile | undefined {
     const file = this.#files.get(id);
     return file?.node === node && !file.closed ? file : undefined;
@@ -161,19 +163,22 @@ export class Handles {
     return this.#files.values();
   }
 
-  /** All open files of a node number, including closed ones that still wait for their commit. */
+  /**
+   * All open files with this FUSE node ID, including closed ones that are still waiting for their
+   * commit.
+   */
   on(node: number): Iterable<OpenFile> {
     return this.#byNode.get(node) ?? [];
   }
 
-  /** True if a file of this node number is open. */
+  /** True if a file with this FUSE node ID is open. */
   isOpen(node: number): boolean {
     return this.#byNode.has(node);
   }
 
   /**
-   * The most recently written open file of a node number that has uncommitted changes; undefined if
-   * there is none.
+   * The most recently written open file with this FUSE node ID that has uncommitted changes;
+   * undefined if there is none.
    */
   writer(node: number): OpenFile | undefined {
     let last: OpenFile | undefined;
@@ -245,7 +250,8 @@ export class Handles {
     if (open.read) {
       const entries = look();
       const names = this.#names + entries.length - open.entries.length;
-      // If there is no room for more names, the old entries stay.
+      // If the new listing would exceed the limit on names in open directories, keep the old
+      // listing.
       if (names <= namesMax(open.uid)) [this.#names, open.entries] = [names, entries];
     }
     open.read = true;
@@ -262,7 +268,10 @@ export class Handles {
   }
 }
 
-/** Maximum number of names in all open directories, including the one that this user opens now. */
+/**
+ * The limit that applies when this user opens a directory: the total number of names that all open
+ * directories may hold.
+ */
 function namesMax(uid: number): number {
   return uid === 0 ? SNAPSHOT_NAMES_MAX : OTHERS_NAMES_MAX;
 }

@@ -1,9 +1,10 @@
 /**
- * Node numbers: the numbers by which the kernel knows inodes, and what they stand for in the mount.
+ * Maps FUSE node IDs, by which the kernel identifies inodes, to the files and directories in the
+ * mount.
  *
- * An inode of the tree uses its own number as its node number; the root, virtual files and links
+ * An inode of the tree uses its own number as its FUSE node ID; the root, virtual files and links
  * have small numbers. A file that was created but not committed has no inode in the tree yet,
- * because inode numbers are derived from the log. It gets a number from {@link PENDING_FIRST} on,
+ * because inode numbers are derived from the log. It gets an ID at or above {@link PENDING_FIRST},
  * and keeps it after the commit for as long as the kernel knows it, so that programs see the same
  * file before and after.
  *
@@ -17,24 +18,24 @@ import { ORPHAN_BYTES_MAX } from "./limits.ts";
 import { join } from "./permissions.ts";
 import { type Special, specialNamed, specialOf } from "./virtual/names.ts";
 
-/** The root's node number in FUSE. */
+/** The FUSE node ID of the root directory. */
 export const ROOT_NODE = 1;
 /**
- * First node number of files that are not in the tree yet; inode numbers of the tree never get this
- * high.
+ * Lowest FUSE node ID for files that are not in the tree yet; inode numbers of the tree never get
+ * this high.
  */
 export const PENDING_FIRST = 2 ** 52;
 
-/** A file that is created but not committed, so that it exists on this node only. */
+/** A file that has been created but not yet committed, and so exists only on this node. */
 export interface PendingFile {
   readonly node: number;
-  /** Inode, in the tree, of the directory that contains the file. */
+  /** Inode number of the parent directory in the replicated tree. */
   readonly directory: number;
   readonly name: string;
   readonly mtime: number;
 }
 
-/** What a node number stands for. */
+/** What a FUSE node ID stands for. */
 export type Place =
   | { readonly place: "root" }
   | { readonly place: "special"; readonly special: Special }
@@ -49,8 +50,8 @@ export type Place =
     readonly data: Uint8Array | null;
     readonly mtime: number;
     /**
-     * True if another node removed or replaced the file, so that the programs that write to it here
-     * do not know that it is unlinked.
+     * True if another node removed or replaced the file, in which case the programs writing to it
+     * here are unaware that it is unlinked.
      */
     readonly foreign: boolean;
   };
@@ -58,20 +59,24 @@ export type Place =
 /** Everything that can be found by name, that is, everything except unlinked files. */
 export type Findable = Exclude<Place, { place: "orphan" }>;
 
-/** Maps the kernel's node numbers to inodes. */
+/** Maps FUSE node IDs to inodes. */
 export class Nodes {
   readonly #tree: () => Tree;
-  /** Number of LOOKUPs of each node number that the kernel has not forgotten yet. */
+  /** Number of LOOKUPs of each FUSE node ID that the kernel has not forgotten yet. */
   readonly #known = new Map<number, number>();
   readonly #pending = new Map<number, PendingFile>();
-  /** New files that are not committed yet, by the inode of their directory and then by name. */
+  /**
+   * New files that have not been committed yet, by the inode of their directory and then by name.
+   */
   readonly #names = new Map<number, Map<string, PendingFile>>();
   /**
-   * The inode of each file that got its node number before it was committed, by that node number.
+   * Maps the FUSE node ID that a new file was given before its first commit to the file's inode in
+   * the tree.
    */
   readonly #inos = new Map<number, number>();
   /**
-   * The reverse of `#inos`: the node numbers that a file got before it was committed, by its inode.
+   * The reverse of `#inos`: maps an inode to the FUSE node IDs that the file was given before its
+   * first commit.
    */
   readonly #aliases = new Map<number, number[]>();
   readonly #orphans = new Map<number, Extract<Place, { place: "orphan" }>>();
@@ -82,13 +87,13 @@ export class Nodes {
     this.#tree = tree;
   }
 
-  /** Number of new files that are not committed yet. */
+  /** Number of new files that have not been committed yet. */
   get pendingCount(): number {
     return this.#pending.size;
   }
 
   /**
-   * Returns the file, directory or link that a node number stands for; null if it stands for none.
+   * Returns the file, directory or link that a FUSE node ID stands for; null if it stands for none.
    */
   find(node: number): Place | null {
     if (node === ROOT_NODE) return { place: "root" };
@@ -102,7 +107,7 @@ export class Nodes {
   }
 
   /**
-   * The inode that a node number stands for, or stood for; the node number itself for a file that
+   * The inode that a FUSE node ID stands for, or stood for; the FUSE node ID itself for a file that
    * was never committed.
    */
   inoOf(node: number): number {
@@ -110,7 +115,7 @@ export class Nodes {
   }
 
   /**
-   * The inode of a directory in the tree; null if the node number does not stand for a directory.
+   * The inode of a directory in the tree; null if the FUSE node ID does not stand for a directory.
    */
   directory(node: number): number | null {
     if (node === ROOT_NODE) return ROOT_INO;
@@ -119,7 +124,7 @@ export class Nodes {
   }
 
   /**
-   * Returns the file, directory or link of this name in a directory; null if there is none.
+   * Returns the file, directory or link with this name in a directory; null if there is none.
    * `directory` is an inode of the tree.
    */
   lookup(directory: number, name: string): Findable | null {
@@ -131,7 +136,7 @@ export class Nodes {
     return pending === undefined ? null : { place: "pending", pending };
   }
 
-  /** The new, uncommitted file of this name in a directory; undefined if there is none. */
+  /** The new, uncommitted file with this name in a directory; undefined if there is none. */
   pendingNamed(directory: number, name: string): PendingFile | undefined {
     return this.#names.get(directory)?.get(name);
   }
@@ -141,17 +146,17 @@ export class Nodes {
     return this.#names.get(directory)?.values() ?? [];
   }
 
-  /** All new files that are not committed yet. */
+  /** All new files that have not been committed yet. */
   allPending(): readonly PendingFile[] {
     return [...this.#pending.values()];
   }
 
-  /** The node number of a directory, given its inode in the tree. */
+  /** The FUSE node ID of a directory, given its inode in the tree. */
   static nodeOfDirectory(ino: number): number {
     return ino === ROOT_INO ? ROOT_NODE : ino;
   }
 
-  /** The node number of a file, directory or link. */
+  /** The FUSE node ID of a file, directory or link. */
   nodeOf(place: Findable): number {
     switch (place.place) {
       case "root":
@@ -194,15 +199,16 @@ export class Nodes {
     return pending;
   }
 
-  /** Renames a file that is not committed yet. */
+  /** Renames a file that has not been committed yet. */
   move(pending: PendingFile, directory: number, name: string): void {
     this.#take(pending);
     this.#put({ ...pending, directory, name });
   }
 
   /**
-   * Called when a pending file has been committed, or when another node has committed a file with
-   * the same name: the node number of the pending file stands for that inode from now on.
+   * Called when a new file has been committed for the first time, or when another node has
+   * committed a file with the same name. From now on, the new file's FUSE node ID refers to the
+   * committed inode `ino`.
    */
   bind(pending: PendingFile, ino: number): void {
     this.#take(pending);
@@ -219,7 +225,7 @@ export class Nodes {
   }
 
   /**
-   * Called when a file is unlinked while it is still open under this node number: keeps its
+   * Called when a file is unlinked while it is still open under this FUSE node ID: keeps its
    * content.
    */
   orphan(
@@ -243,7 +249,7 @@ export class Nodes {
     return true;
   }
 
-  /** Called when no program has the file with this node number open any more. */
+  /** Called when no program has the file with this FUSE node ID open any more. */
   closed(node: number): void {
     const orphan = this.#orphans.get(node);
     this.#orphanBytes -= orphan?.data?.length ?? 0;
@@ -251,14 +257,14 @@ export class Nodes {
     if (!this.#known.has(node)) this.#forgetAlias(node);
   }
 
-  /** Counts another LOOKUP of a node number by the kernel. */
+  /** Increments the kernel's lookup count for a FUSE node ID. */
   count(node: number): void {
     this.#known.set(node, (this.#known.get(node) ?? 0) + 1);
   }
 
   /**
-   * Called when the kernel forgets this many LOOKUPs of a node number; `open` indicates whether the
-   * file is still open.
+   * Called when the kernel forgets this many LOOKUPs of a FUSE node ID; `open` indicates whether
+   * the file is still open.
    */
   forget(node: number, count: number, open: boolean): void {
     const left = (this.#known.get(node) ?? 0) - count;
@@ -270,22 +276,22 @@ export class Nodes {
     if (!open) this.#forgetAlias(node);
   }
 
-  /** True if the kernel knows this node number. */
+  /** True if the kernel knows this FUSE node ID. */
   knows(node: number): boolean {
     return node === ROOT_NODE || this.#known.has(node);
   }
 
-  /** All node numbers that the kernel knows. */
+  /** All FUSE node IDs that the kernel knows. */
   known(): IterableIterator<number> {
     return this.#known.keys();
   }
 
-  /** The node numbers by which the kernel currently knows an inode of the tree. */
+  /** The FUSE node IDs by which the kernel currently knows an inode of the tree. */
   knownAs(ino: number): number[] {
     return this.numbersOf(ino).filter((each) => this.knows(each));
   }
 
-  /** All node numbers under which an inode of the tree may be open. */
+  /** All FUSE node IDs under which an inode of the tree may be open. */
   numbersOf(ino: number): number[] {
     return [ino, ...this.#aliases.get(ino) ?? []];
   }

@@ -17,20 +17,25 @@ import { Nodes, ROOT_NODE } from "./inodes.ts";
 import type { FuseNotice } from "./protocol/requests.ts";
 import { SPECIALS } from "./virtual/names.ts";
 
-/** The facts about an inode change that determine which notices are needed. */
+/**
+ * The facts about an inode change that determine which cache invalidation notices the kernel needs.
+ */
 export interface EditNews {
-  /** True if the reply to the kernel's request reports the changed names. */
+  /**
+   * True if the kernel requested the change itself and learns of it from our reply, so that its
+   * cached names need no invalidation.
+   */
   readonly silent: boolean;
   /** True if another inode has taken the old name. */
   readonly replaced: boolean;
   /**
-   * Node number of the file whose written data was committed, which needs no notice; null if there
-   * is none.
+   * If the change commits data written on this node: the FUSE node ID of that file, whose cached
+   * attributes need no invalidation. Otherwise null.
    */
   readonly written: number | null;
 }
 
-/** Collects the notices for the kernel. */
+/** Collects the cache invalidation notices for the kernel. */
 export class Notices {
   readonly #nodes: Nodes;
   readonly #calls: Calls;
@@ -42,7 +47,10 @@ export class Notices {
     this.#calls = calls;
   }
 
-  /** True while more inodes remain to be invalidated. */
+  /**
+   * True while an invalidation of all cached inodes, which is done in batches, is still in
+   * progress.
+   */
   get sweeping(): boolean {
     return this.#sweep !== null;
   }
@@ -102,9 +110,9 @@ export class Notices {
   }
 
   /**
-   * Called when the permissions of all files have changed, because quorum was gained or lost. The
-   * links come first, because programs check the write permission of `local` to find out whether
-   * there is quorum.
+   * Called when the permissions of all files have changed, because quorum was gained or lost.
+   * Symbolic links are invalidated first, because programs check the write permission on the link
+   * `local` to find out whether there is quorum.
    */
   all(): void {
     for (const { node, kind } of SPECIALS) if (kind === "link") this.inode(node);
@@ -112,8 +120,9 @@ export class Notices {
   }
 
   /**
-   * Returns the notices that can be sent now. The others wait until a kernel request is
-   * answered, or for the next step.
+   * Returns the notices that can be sent now. A notice about a locked inode is held back until the
+   * kernel request that locks it has been answered, and an invalidation of all inodes is spread
+   * over several calls.
    */
   take(): MountOutput[] {
     for (let left = SWEEP_MAX; left > 0 && this.#sweep !== null; left--) {

@@ -16,11 +16,11 @@ export const CALLS_MAX = 1024;
 /** Maximum number of waiting requests for all non-root users combined. */
 export const OTHERS_CALLS_MAX = CALLS_MAX / 2;
 /**
- * After a signal, a request may still wait for this fraction of its time limit: one heartbeat
- * interval, which is far longer than a commit takes.
+ * Grace period for a request that is interrupted by a signal, as a fraction of its time limit. This
+ * comes to one heartbeat interval, which is far longer than a commit takes.
  */
 export const SIGNAL_RATIO = 1 / 5;
-/** Maximum number of programs that wait for a lock; further ones get ENOLCK. */
+/** Maximum number of programs waiting for a lock; further ones get ENOLCK. */
 export const LOCK_WAITERS_MAX = 512;
 /** Maximum number of programs waiting for a lock, for all non-root users combined. */
 export const OTHERS_LOCK_WAITERS_MAX = LOCK_WAITERS_MAX / 2;
@@ -61,21 +61,21 @@ export const RANGES_MAX = 16 * 1024;
  */
 export const EXTENTS_MAX = 256;
 /**
- * Maximum size in bytes of the paths in a transaction, which names the file once for each separate
- * range; beyond it, the whole content is written.
+ * Maximum total size of the paths in a transaction, in bytes. The file's path is repeated for each
+ * written range; if that exceeds this limit, the whole file is rewritten instead.
  */
 export const EXTENT_PATHS_BYTES_MAX = 64 * 1024;
-/** Maximum number of inodes whose attributes are invalidated in the kernel per step. */
+/** Maximum number of inodes whose attributes are invalidated in the kernel in one batch. */
 export const SWEEP_MAX = 256;
-/** Number of entries of the cluster log that are kept in memory. */
+/** Number of cluster log entries that are kept in memory. */
 export const LOG_KEPT_MAX = 200;
-/** Number of entries of the cluster log that `.clusterlog` shows. */
+/** Number of cluster log entries that `.clusterlog` shows. */
 export const LOG_SHOWN_MAX = 50;
 /** Maximum length of the text of one entry in the cluster log, in bytes. */
 export const LOG_TEXT_MAX = 4000;
 /**
- * How long the kernel may cache names and attributes, in milliseconds. Every change is announced by
- * a notice, so this only matters if a notice is lost.
+ * How long the kernel may cache names and attributes, in milliseconds. The kernel gets an
+ * invalidation notice for every change, so this only matters if a notice is lost.
  */
 export const VALID_MS = 60_000;
 /** A warning is logged when the tree reaches this fraction of a limit. */

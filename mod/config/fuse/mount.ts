@@ -242,8 +242,8 @@ export class Mount {
   }
 
   /**
-   * Called at each step: times out expired requests, and makes the kernel reread all permissions if
-   * quorum was gained or lost.
+   * Called after each event: times out expired requests, and makes the kernel reread all
+   * permissions if quorum was gained or lost.
    */
   tick(now: Instant): void {
     this.#shared.clock.now = now;
@@ -262,8 +262,8 @@ export class Mount {
   }
 
   /**
-   * Returns the output for the kernel, in order: replies first, because some notices must wait for
-   * them.
+   * Returns the output for the kernel, in order: replies first, because some invalidation notices
+   * must not be sent before them.
    */
   take(): MountOutput[] {
     const replies = this.#shared.calls.take();
@@ -303,16 +303,16 @@ export class Mount {
     const pending = after?.kind === "file" && placed
       ? nodes.pendingNamed(after.parent, after.name)
       : undefined;
-    // If a program of this node renames a file over one that is not committed yet, the latter is
-    // unlinked.
+    // If a program of this node renames a file over one that has not been committed yet, the latter
+    // is unlinked.
     const displaced = pending !== undefined && ours && before !== null;
     if (displaced) nodes.drop(pending, handles.isOpen(pending.node));
     if (pending === undefined || displaced || after === null) {
       return notices.edit(edit, { silent, replaced, written });
     }
     nodes.bind(pending, after.ino);
-    // Only the old name needs a notice: the kernel already knows that the new name stands for this
-    // file.
+    // Only the old name must be invalidated in the kernel's cache: the kernel already knows that
+    // the new name refers to this file.
     if (before !== null && !silent) notices.entry(before.parent, before.name);
     for (const node of nodes.knownAs(after.ino)) if (node !== written) notices.inode(node);
   }
@@ -343,7 +343,7 @@ export class Mount {
       if (before || !this.#warned[what]) continue;
       const percent = Math.floor(100 * used / max);
       const because = reason("config.filling", { used, max, what });
-      this.#parts.say(`the tree is at ${percent} % of its maximum number of ${what}`, because);
+      this.#parts.say(`the tree has reached ${percent} % of its limit on ${what}`, because);
     }
   }
 

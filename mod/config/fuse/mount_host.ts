@@ -32,12 +32,12 @@ import type { LocksEntry } from "../wire/locks.ts";
 import type { Entry, MessageOf } from "../wire/messages.ts";
 
 /**
- * Maximum number of rounds of outcomes and retries in one step; more rounds mean an endless loop,
- * which is a bug.
+ * How often the mount may receive transaction outcomes and respond with retries while one event is
+ * being handled. Exceeding this indicates an endless loop, which is a bug.
  */
 const ROUNDS_MAX = 10_000;
 
-/** Prefix of the tags of the mount's transactions. */
+/** Tag prefix for the mount's transactions. */
 const TAG = "fuse:";
 
 /** Changes the seed, so that the IDs of lock sessions come from a separate random sequence. */
@@ -74,16 +74,17 @@ export class MountSeat {
   #views = 0;
   #outcomes: { readonly tag: Tag; readonly outcome: Outcome }[] = [];
   #proposed = false;
-  /** Callbacks to call after a read barrier, by the barrier's tag. */
+  /** Callbacks to run after a read barrier, by the barrier's tag. */
   readonly #barriers = new Map<Tag, () => void>();
-  /** Callbacks whose read barrier has completed; they are called in the same step. */
+  /** Callbacks whose read barrier has completed; they run before the next event is handled. */
   readonly #passed: (() => void)[] = [];
   #barrierCount = 0;
   /** Tags of writes by earlier mounts whose outcome is unknown; they may still be sent again. */
   #former: readonly Tag[] = [];
   /**
-   * When writes started waiting for the end of a batch of kernel requests,
-   * so that concurrent writes are sent together; `NEVER` if no write is waiting.
+   * Concurrent writes are held back until the current batch of kernel requests ends, so that they
+   * can be sent together. This is when the first of them was held back, or `NEVER` if none is
+   * waiting.
    */
   #gathers: Instant = NEVER;
 
@@ -104,8 +105,8 @@ export class MountSeat {
 
   /**
    * Handles a kernel request. Returns true if it was answered from local state, as most are.
-   * Then the step is over, and the core's time is set back to `before`, so that everything else
-   * still happens when it is due.
+   * In that case the core skips its usual processing, and its clock is reset to `before`, so that
+   * timers that fell due in the meantime still fire.
    */
   onFuse(bytes: Uint8Array, before: Instant): boolean {
     const { raft, clients } = this.#parts;
@@ -114,8 +115,9 @@ export class MountSeat {
     if (request.call === "init") this.#logs.reads = true;
     if (request.call === "destroy") this.#logs.reads = false;
     this.#mount.request(request, raft.now);
-    // Do this after the request has been handled: that may withdraw a write, and so start another
-    // write that waited for its turn.
+    // Record the previous mount's pending writes only after INIT or DESTROY has been handled,
+    // because handling it may withdraw one write and thereby start another that was queued behind
+    // it.
     if (request.call === "init" || request.call === "destroy") {
       this.#former = [...clients.proposals.tags()].filter((tag) => tag.startsWith(TAG));
     }
@@ -193,7 +195,7 @@ export class MountSeat {
     this.#sample(this.#parts.raft.self, vitals, now);
   }
 
-  /** Adds a message of this node to the cluster log. */
+  /** Adds a message from this node to the cluster log. */
   log(msg: string, now: Instant): void {
     const { raft } = this.#parts;
     const time = this.#wallSeconds(now);
@@ -222,9 +224,9 @@ export class MountSeat {
     if (raft.leadTransfer !== null || (known?.incarnation === incarnation && known.seq >= seq)) {
       return;
     }
-    // The entry is appended after the member's waiting writes, which were made before the member
-    // releases a lock. It is accepted now, because the member may be gone soon and unable to send
-    // it again.
+    // Queue the entry behind the member's waiting writes, because they must be committed before it
+    // releases a lock. Do not rely on the member to resend the entry later: it may be shutting
+    // down.
     clients.appendBehind(from, { kind: "locks", node, incarnation, before, seq, commands });
   }
 
@@ -250,8 +252,8 @@ export class MountSeat {
   }
 
   /**
-   * Called when a program asks for the removal of a lock that its holder does not renew. Only the
-   * leader acts on it.
+   * Called when a program asks for the removal of a lock that its holder has stopped renewing. Only
+   * the leader acts on it.
    */
   #onUnlock(path: string, version: number): void {
     const { raft, clients } = this.#parts;
@@ -267,7 +269,10 @@ export class MountSeat {
     );
   }
 
-  /** Ends a step: delivers outcomes, sends retries, and passes the output on to the kernel. */
+  /**
+   * Called after each event: delivers outcomes, sends retries, and passes the output on to the
+   * kernel.
+   */
   turn(): void {
     const { raft, clients, replica } = this.#parts;
     this.#gathers = NEVER;
@@ -349,8 +354,8 @@ export class MountSeat {
 
   #newCourier(): LockCourier {
     const { raft, replica, options } = this.#parts;
-    // Use a separate random number generator, so that new lock sessions do not change any other
-    // random draw.
+    // Use a separate random number generator, so that new lock sessions do not affect the random
+    // numbers used elsewhere.
     const prng = new Prng((options.seed ^ LIVES_SALT) >>> 0).split();
     return new LockCourier({
       self: raft.self,
@@ -369,8 +374,8 @@ export class MountSeat {
   /**
    * True once no write of an earlier mount is pending. The first lock entry of a new mount releases
    * the locks of the earlier one, and writes made under those locks must not be committed after
-   * that. A node that is shutting down has little time for that entry: pending writes then go ahead
-   * of it and are not sent again.
+   * that. A node that is shutting down cannot wait: it sends the lock entry right behind the
+   * pending writes, and does not resend them.
    */
   #isFormerOver(): boolean {
     if (this.#former.length === 0) return true;
@@ -395,7 +400,7 @@ export class MountSeat {
     return true;
   }
 
-  /** Releases the locks of nodes that are certainly dead. */
+  /** Releases the locks of nodes that have been proven dead. */
   #releaseDead(): void {
     const { raft, clients, replica } = this.#parts;
     if (raft.role !== "leader" || raft.leadTransfer !== null) return;

@@ -63,14 +63,14 @@ export class Shared {
     this.committer = new Committer({ parts, flights, handles, nodes, notices, stat: this.stat });
   }
 
-  /** The error for every write while this node has no quorum; null if it can write. */
+  /** The error that every write gets while this node has no quorum; null if writes are possible. */
   get frozen(): Errno | null {
     return this.parts.frozen() === null ? null : NO_QUORUM;
   }
 
   /**
-   * The path of a name in a directory, and the directory's inode in the tree; or the error if there
-   * can be no such path.
+   * The path of a name in a directory, and the directory's inode in the tree; or an error if the
+   * path would be invalid.
    */
   named(node: number, name: string): { readonly ino: number; readonly path: string } | Errno {
     const { nodes } = this;
@@ -82,9 +82,8 @@ export class Shared {
   }
 
   /**
-   * Returns the error if nothing can be created at this path or moved there; null if it can.
-   * `freed`: inodes whose names the operation frees, namely those of the file that moves and of the
-   * one that it replaces.
+   * Returns an error if nothing may be created at this path or moved there, otherwise null. `freed`
+   * lists the inodes whose names a rename frees: the file being moved and the file being replaced.
    */
   whyNot(path: string, freed: readonly number[]): Errno | null {
     if (pathFault(path) !== null) {
@@ -100,7 +99,7 @@ export class Shared {
     return null;
   }
 
-  /** The path of a file for log messages; the node number if it has no path. */
+  /** The path of a file for log messages; the FUSE node ID if it has no path. */
   pathOf(node: number): string {
     const place = this.nodes.find(node);
     return (place && this.nodes.pathOf(place)) ?? `inode ${node}`;

@@ -23,7 +23,7 @@ export class Call {
   deadline: Instant;
   /** Inodes that the kernel keeps locked until the reply. */
   readonly holds: readonly number[];
-  /** Withdraws the work in progress. Returns true if it certainly had no effect. */
+  /** Withdraws the work in progress. Returns true if it is guaranteed to have had no effect. */
   withdraw: () => boolean = () => true;
   /**
    * The reply if the deadline passes or a signal arrives. If null, the reply is an error that
@@ -67,12 +67,12 @@ export class Calls {
   }
 
   /**
-   * Registers a request that is answered later. If too many are waiting, answers it with an error
-   * and returns null.
+   * Registers a request that will be answered later. If too many are waiting, answers it with an
+   * error and returns null.
    */
   open(request: FuseRequest, holds: readonly number[] = []): Call | null {
-    // Most requests come from root, so the waiting requests of other users are counted only if this
-    // is one of them.
+    // Non-root users have a lower limit. Their waiting requests are counted only when the caller is
+    // not root, which spares most calls that work.
     const { uid } = request.caller;
     const full = this.#open.size >= CALLS_MAX ||
       (uid !== 0 && ofOthers(this.#open.values()) >= OTHERS_CALLS_MAX);

@@ -51,18 +51,19 @@ export interface FlightRequest {
   /** Called with the result, and a second time if an `unknown` result becomes known later. */
   readonly done: (result: FlightResult) => void;
   /**
-   * True if the reply to the kernel's request reports the changed names, so that no notice is
-   * needed.
+   * True if the kernel learns of the changed names from the reply to its own request, so that they
+   * need not be invalidated in its cache.
    */
   readonly silent: () => boolean;
   /**
-   * True if the transaction is tried again on the new tree when another one was committed first.
+   * True if the transaction should be retried against the updated tree after a conflict with
+   * another transaction.
    */
   readonly retry: boolean;
   /**
-   * Node number of the file whose uncommitted changes this transaction commits. No notice is needed
-   * for this file: the kernel drops the cached size and times of an inode at each write, and the
-   * mount does not let it cache new ones until the commit.
+   * FUSE node ID of the file whose uncommitted changes this transaction commits. The kernel's cache
+   * need not be invalidated for this file: the kernel drops the cached size and times of an inode
+   * at each write, and the mount does not let it cache new ones until the commit.
    */
   readonly written?: number;
 }
@@ -77,8 +78,8 @@ export interface Flight {
   tag: Tag;
   tries: number;
   /**
-   * True if this transaction was sent before with an unknown outcome, so that it may be committed
-   * even if it is refused now.
+   * True if this transaction was sent before with an unknown outcome, in which case it may be
+   * committed even if it is refused now.
    */
   isDoubtful: boolean;
   /**
@@ -127,8 +128,8 @@ export class Flights {
   }
 
   /**
-   * Withdraws a transaction. Returns true if it is certainly not in any log; then `done` is not
-   * called.
+   * Withdraws a transaction. Returns true if it is guaranteed not to be in any log; in that case
+   * `done` is not called.
    */
   withdraw(flight: Flight): boolean {
     // Do not withdraw a transaction that is still waiting for its turn: shells ignore the result of
@@ -150,7 +151,7 @@ export class Flights {
   }
 
   /**
-   * Passes the turn on to the next transaction of the same file. Thousands of waiting transactions
+   * Starts the next transaction that is queued for the same file. Thousands of waiting transactions
    * may have nothing to do, so this uses a loop rather than recursion.
    */
   #pass(flight: Flight): void {
@@ -175,13 +176,16 @@ export class Flights {
     return this.#byRequest.has(request);
   }
 
-  /** True if the reply to the kernel's request reports the names that this transaction changes. */
+  /**
+   * True if the kernel learns of this transaction's name changes from the reply to its own request,
+   * so that they need not be invalidated in its cache.
+   */
   isSilent(request: RequestId): boolean {
     return this.#byRequest.get(request)?.ask.silent() ?? false;
   }
 
   /**
-   * Returns the node number of the file whose changes this transaction commits; null if there is
+   * Returns the FUSE node ID of the file whose changes this transaction commits; null if there is
    * none.
    */
   writtenNode(request: RequestId): number | null {
@@ -193,8 +197,8 @@ export class Flights {
     const flight = this.#byTag.get(tag);
     if (flight === undefined) return;
     if (outcome.ok) {
-      // If this node has already applied the entry, the outcome is that of an earlier attempt; a
-      // retry gets the same outcome.
+      // If this node has already applied the entry, an earlier attempt succeeded, and the retry has
+      // returned that attempt's outcome. Complete the transaction now.
       if (outcome.index <= this.#parts.applied()) this.#end(flight, outcome);
       else flight.committed = outcome;
       return;
@@ -237,8 +241,8 @@ export class Flights {
   #end(flight: Flight, outcome: Outcome): void {
     if (!outcome.ok && isOpen(outcome.problem.code, flight)) {
       flight.isDoubtful = true;
-      // If the transaction is applied here later, it is matched by its request ID and completed
-      // then.
+      // Forget only the tag: if the transaction is applied here later, it can still be found by its
+      // request ID and completed.
       this.#byTag.delete(flight.tag);
       return this.#tell(flight, { result: "unknown" });
     }
@@ -296,8 +300,9 @@ export class Flights {
 }
 
 /**
- * True if a transaction may be committed although it failed with this problem. The last three
- * problems say nothing about earlier attempts to send it.
+ * True if a transaction may be committed although it failed with this problem. "No quorum", "busy"
+ * and "expired request" apply only to the latest attempt, so an earlier attempt with an unknown
+ * outcome may still succeed.
  */
 function isOpen(code: ProblemCode, { isDoubtful }: Flight): boolean {
   if (code === "config.unknown-outcome") return true;

@@ -28,7 +28,7 @@ export function modeOf(kind: "file" | "directory", path: string): number {
   return isPrivate(path) ? 0o600 : 0o640;
 }
 
-/** Removes write permission from a mode, as shown without quorum. */
+/** Removes write permission from a mode, for display while there is no quorum. */
 export function readOnly(mode: number): number {
   return mode & ~0o222;
 }

@@ -78,7 +78,7 @@ export class Stat {
     return shown ? own : this.#shown(own);
   }
 
-  /** Permission bits as they are while writing is possible. */
+  /** Permission bits as shown while this node has quorum. */
   ownMode(place: Place): number {
     if (place.place === "root") return 0o755;
     if (place.place === "special") {
@@ -97,7 +97,8 @@ export class Stat {
 
   /**
    * What a program reads through a handle: the committed content with the uncommitted changes that
-   * this reader may see. `reader`: the process, by its lock owner; null if unknown.
+   * this reader may see. `reader` is the lock owner that identifies the reading process, or null if
+   * it is unknown.
    */
   view(file: OpenFile, reader: bigint | null): Uint8Array | null {
     const base = this.content(this.#parts.nodes.find(file.node));
@@ -108,9 +109,9 @@ export class Stat {
   }
 
   /**
-   * The handles whose uncommitted changes this reader sees, in the order of their last write: this
-   * handle, and those through which its process wrote. A file that only this node has (new or
-   * unlinked) looks the same to all programs that have it open.
+   * Returns the handles whose uncommitted changes are visible through `file`, ordered by last
+   * write: `file` itself, and any handle that the process `reader` wrote through. For a file that
+   * is new or unlinked, the changes of all handles are visible.
    */
   layers(file: OpenFile, reader: bigint | null): readonly OpenFile[] {
     const { nodes, handles } = this.#parts;
@@ -167,7 +168,9 @@ export class Stat {
   }
 }
 
-/** The length of a file of `base` bytes after what was written through these handles. */
+/**
+ * The length of a file of `base` bytes once the uncommitted changes in these handles are applied.
+ */
 function lengthThrough(layers: readonly OpenFile[], base: number): number {
   return layers.reduce((below, { commit, draft }) => {
     return draft.length(commit === null ? below : commit.draft.length(below));

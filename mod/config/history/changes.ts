@@ -1,6 +1,6 @@
 /**
- * Finds out what a past transaction did to each path, by replaying its operations on the rows that
- * its undo record contains. Pure functions, which need no tree.
+ * Finds out what a past transaction did to each path, by replaying its operations on the rows in
+ * its undo record. These are pure functions that do not need the tree.
  *
  * @module
  */

@@ -10,11 +10,11 @@ import type { StoredRow } from "../../host/ports.ts";
 import { unifiedHunks } from "./line_diff.ts";
 import type { PathDiff } from "./tree_at.ts";
 
-/** Maximum number of characters in all diffs of one answer. */
+/** Maximum number of characters in all the diffs in one API response. */
 export const DIFF_CHARACTERS_MAX = 4 * 1024 * 1024;
-/** Maximum number of bytes compared for one answer, counting both sides of all files. */
+/** Maximum number of bytes compared for one API response, counting both sides of all files. */
 export const COMPARED_BYTES_MAX = 16 * 1024 * 1024;
-/** Maximum number of paths in one answer. */
+/** Maximum number of paths in one API response. */
 export const PATHS_MAX = 10_000;
 
 /** Size and checksum of a file's content. */
@@ -36,13 +36,13 @@ export interface FileDiff {
   /** True if the content before or after the change is not text. */
   readonly binary: boolean;
   /**
-   * The unified diff; null if the path is a directory, if one side is not text, or if the answer
-   * would become too long.
+   * The unified diff; null if the path is a directory, if one side is not text, or if the API
+   * response would become too long.
    */
   readonly diff: string | null;
 }
 
-/** The changed paths of one answer. */
+/** The changed paths in one API response. */
 export interface FileDiffs {
   readonly files: readonly FileDiff[];
   /** Number of paths that are left out because there are too many. */
@@ -50,8 +50,8 @@ export interface FileDiffs {
 }
 
 /**
- * Describes the changed paths. Beyond the limits of one answer, diffs are left out, and so are
- * whole paths.
+ * Describes the changed paths. Diffs and paths that would exceed the size limits of an API response
+ * are omitted.
  */
 export function fileDiffs(changes: readonly PathDiff[]): FileDiffs {
   const files: FileDiff[] = [];

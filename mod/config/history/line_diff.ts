@@ -13,7 +13,7 @@ const CONTEXT = 3;
  * needs grows with the square of this number.
  */
 const EDITS_MAX = 1000;
-/** Maximum number of steps of the search, which take about 20 ms. */
+/** Maximum number of search steps; this many take about 20 ms. */
 const STEPS_MAX = 2_000_000;
 
 /** Replaces the old lines `[from, upTo)` with the new lines `[newFrom, newUpTo)`. */
@@ -95,8 +95,8 @@ function shortest(a: Int32Array, b: Int32Array): readonly Edit[] | null {
 }
 
 /**
- * Reconstructs the edits, from the last to the first. `trace` contains what the search had reached
- * before each edit.
+ * Reconstructs the edits, from the last to the first. `trace` holds, for each number of edits, the
+ * furthest position that the search had reached on each diagonal.
  */
 function walkBack(trace: readonly Int32Array[], endA: number, endB: number): readonly Edit[] {
   const edits: Edit[] = [];
@@ -165,7 +165,8 @@ function hunk(
 }
 
 /**
- * Formats a range of a hunk's header. Lines count from 1; an empty range names the line before it.
+ * Formats a range of a hunk's header. Lines are numbered from 1; an empty range names the line
+ * before it.
  */
 function range(from: number, upTo: number): string {
   const count = upTo - from;

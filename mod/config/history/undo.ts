@@ -25,7 +25,7 @@ export interface Undo {
   readonly operations: readonly Operation[];
 }
 
-/** What an undo is based on. */
+/** The data needed to plan an undo. */
 export interface UndoGround {
   /** The current tree. */
   readonly tree: TreeReader;
@@ -78,7 +78,7 @@ export function undoOf(record: HistoryRecord, ground: UndoGround): Undo | Proble
 }
 
 /**
- * The highest code of a blank character: ASCII begins with the control characters and the space.
+ * Bytes up to this value count as blank: the ASCII control characters and the space.
  */
 const BLANK = 0x20;
 
@@ -89,9 +89,9 @@ interface PathStep {
 }
 
 /**
- * Returns the row to restore at a path. If a file with HA definitions defined nothing before, the
- * row contains a comment that says so: the HA manager would mistake a missing or blank file for a
- * failed save, and keep the definitions.
+ * Returns the row to restore at a path. If an HA definition file used to be missing or blank, it is
+ * restored with a comment saying that nothing is defined. Otherwise the HA manager would mistake it
+ * for a failed save and keep the current definitions.
  */
 function meant(path: string, then: StoredRow | null, now: StoredRow | null): StoredRow | null {
   const wasBlank = then === null || then.data.every((byte) => byte <= BLANK);
@@ -139,8 +139,8 @@ function touchedSince(
     }
   }
   for (const [path, { first, why }] of changes) {
-    // The state before that later transaction is the state that the transaction being undone left
-    // behind.
+    // The undo record of the first later change to this path shows what the transaction being
+    // undone left there. The undo is allowed if the path has that content again.
     const left = recordAt(first)?.undo?.find((each) => each.path === path)?.before;
     if (left === undefined || !isSame(left, tree.find(path))) return cannot(why);
   }

@@ -40,13 +40,13 @@ export function isPlain(batch: DatabaseBatch): boolean {
 
 /**
  * True for a batch whose data can be rebuilt from the log: the applied state, and the index up to
- * which the log is dropped.
+ * which the log is compacted.
  */
 export function isDerived(batch: DatabaseBatch): boolean {
   return Object.keys(batch).every((part) => part === "applied" || part === "compact");
 }
 
-/** Size of the files in a batch's applied state, and of their previous contents. */
+/** Total size in bytes of the files that a batch writes, including their previous contents. */
 export function appliedBytes({ applied }: DatabaseBatch): number {
   let bytes = 0;
   for (const { data } of applied?.rows ?? []) bytes += data.length;

@@ -1,12 +1,13 @@
 /**
  * Writes the replicated configuration to the database (contract: `events.ts`). One commit is in
- * progress at a time; writes that arrive in the meantime are merged into the next one. A frame
- * waits for the writes before it, unless the frame is eager or they are lazy. A read of the history
- * waits until everything that was applied before it is in the database.
+ * progress at a time; writes that arrive in the meantime are merged into the next one. An outgoing
+ * frame is held back until all earlier writes are durable, unless the frame is marked `eager` or
+ * those writes are marked `lazy`. A read of the history waits until everything that was applied
+ * before it is in the database.
  *
  * Log entries overtake data that can be rebuilt from the log (`isDerived`), because clients wait
- * for the entries. Derived data touches many more pages of the database, so many writes of it are
- * combined. If the database supports it, entries and derived data are written concurrently.
+ * for the entries. Derived data touches many more pages of the database, so it is written in large
+ * batches. If the database supports it, entries and derived data are written concurrently.
  *
  * A failed write is final: nothing is sent or written after it, and the process must exit.
  *
@@ -24,14 +25,20 @@ import type {
 import { appliedBytes, isDerived, isPlain, joinBatches, standsAlone } from "./batch.ts";
 import type { ConfigEffect, ConfigEvent } from "../events.ts";
 
-/** Maximum time that derived data waits, so that more of it can be written together. */
+/**
+ * Maximum time for which derived data (data that can be rebuilt from the log) is held back so that
+ * it can be written in larger batches.
+ */
 export const LAZY_MS = 100;
-/** Once this many writes of derived data are waiting, they start immediately. */
+/**
+ * Once this many writes of derived data (data that can be rebuilt from the log) are waiting, they
+ * start immediately.
+ */
 export const LATER_MAX = 512;
 /**
- * Once derived data of this size is waiting, it is written immediately, and further commits wait
- * for it: SQLite's write-ahead log grows by several times the size of a transaction, and may fill a
- * small disk.
+ * Once this many bytes of derived data (data that can be rebuilt from the log) are waiting, they
+ * are written immediately, and further commits wait for that write: SQLite's write-ahead log grows
+ * by several times the size of a transaction, and may fill a small disk.
  */
 export const LATER_BYTES_MAX = 4 * 1024 * 1024;
 /** Maximum number of writes in one transaction. */
@@ -42,7 +49,7 @@ export const GROUP_MAX = 1024;
  */
 export const HELD_MAX = 8192;
 /**
- * Maximum number of readers of the history that may wait at the same time; further ones are
+ * Maximum number of history reads that may be waiting at the same time; further ones are
  * refused.
  */
 export const READS_MAX = 64;
@@ -82,13 +89,13 @@ interface Read {
 
 type Persist = Extract<ConfigEffect, { kind: "persist" }>;
 
-/** Performs those effects of one node's config core that use the database or send frames. */
+/** Carries out the config core's effects that access the database or send frames. */
 export class PersistDriver {
   readonly #parts: PersistDriverParts;
   readonly #timer: TimerHandle;
   /** The writes that are waiting, in the order in which they will be carried out. */
   #waiting: Persist[] = [];
-  /** Writes of derived data, which log entries may overtake. */
+  /** Deferred writes of data that can be rebuilt from the log. Log entries may overtake them. */
   #later: Persist[] = [];
   /** Size of the data in `#later`. */
   #laterBytes = 0;
@@ -96,11 +103,11 @@ export class PersistDriver {
   #reads: Read[] = [];
   /** Reads that the database is working on. */
   readonly #reading = new Set<Read>();
-  /** Number of the oldest write of the commit in progress; null if there is none. */
+  /** Sequence number of the oldest write in the commit in progress; null if there is none. */
   #committing: number | null = null;
   /**
-   * Number of the oldest write of the derived data that the database writes concurrently with log
-   * entries; null if it writes none.
+   * While the database is writing derived data (data that can be rebuilt from the log) concurrently
+   * with log entries, the sequence number of the oldest write in that batch; otherwise null.
    */
   #deriving: number | null = null;
   /**
@@ -112,7 +119,7 @@ export class PersistDriver {
   #whole = -1;
   /** Number of the newest write. */
   #newest = -1;
-  /** Number of the newest write that frames wait for. */
+  /** Sequence number of the newest write that must be durable before further frames are sent. */
   #barrier = -1;
   #lazyDue: Instant = NEVER;
   #stopped = false;
@@ -122,7 +129,10 @@ export class PersistDriver {
     this.#timer = parts.clock.timer(() => this.#commitNext());
   }
 
-  /** Starts a write or a verification; sends a frame or holds it back. */
+  /**
+   * Performs one effect: starts a database write or verification, or sends a frame, holding it back
+   * if earlier writes are not durable yet.
+   */
   perform(effect: PersistDriverEffect): void {
     if (this.#stopped) return;
     if (effect.kind === "persist") return this.#persist(effect);
@@ -139,7 +149,8 @@ export class PersistDriver {
       return done({ failure: "too many requests are already reading the history" });
     }
     this.#reads.push({ ask, done, behind: this.#newest });
-    // Write derived data now, so that the reader need not wait until it is due.
+    // The history is among the deferred writes, so flush them now rather than make the reader wait
+    // for their timer.
     if (this.#later.length > 0) this.#lazyDue = this.#parts.clock.now();
     this.#commitNext();
     this.#readNext();
@@ -224,7 +235,8 @@ export class PersistDriver {
     const beside = this.#parts.database.appendsBeside === true &&
       group.every(({ batch }) => isPlain(batch));
     if (!beside) group.push(...due);
-    // The entries go first, because the derived data may already include their effects.
+    // Commit the log entries first, because the state derived from the log may already include
+    // their effects.
     if (group.length > 0) this.#commit(group, false);
     if (beside && due.length > 0) this.#commit(due, true);
   }
@@ -236,7 +248,7 @@ export class PersistDriver {
     return taken;
   }
 
-  /** Commits some writes. `beside`: log entries may be written at the same time. */
+  /** Commits a group of writes. If `beside` is true, log entries may be written concurrently. */
   #commit(group: readonly Persist[], beside: boolean): void {
     const numbers = group.map(({ number }) => number);
     const oldest = Math.min(...numbers);
@@ -263,7 +275,8 @@ export class PersistDriver {
       return this.#parts.onFatal(failure);
     }
     const open = [...this.#waiting.map(({ number }) => number), this.#committing ?? Infinity];
-    // Derived data may be durable before older log entries, which frames wait for.
+    // A concurrent write of derived data can finish before older log entries are durable. Do not
+    // advance the durable position past those entries, because frames are waiting for them.
     const reached = beside ? Math.min(newest, ...open.map((number) => number - 1)) : newest;
     this.#durable = Math.max(this.#durable, reached);
     const derived = [this.#later[0]?.number ?? Infinity, this.#deriving ?? Infinity];
@@ -271,8 +284,8 @@ export class PersistDriver {
     const upTo = this.#durable;
     this.#release(upTo);
     this.#readNext();
-    // Start the next write first, so that the disk works while the core handles what is durable
-    // now.
+    // Start the next write first, so that the disk stays busy while the core handles the completed
+    // write.
     this.#commitNext();
     if (!this.#stopped) this.#parts.feed({ kind: "persisted", upTo });
   }

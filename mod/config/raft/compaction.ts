@@ -13,8 +13,8 @@ import type { Log } from "./log.ts";
 /** Limits for the tail of the log (the applied entries that are kept), and for snapshots. */
 export interface ConfigLimits {
   /**
-   * The tail of applied entries takes at least as much memory as a snapshot, or this number of
-   * bytes if a snapshot is larger.
+   * Applied entries are kept until they take up as much memory as a snapshot would, or this many
+   * bytes, whichever is less.
    */
   readonly tailBytes: number;
   /** The log keeps at least this number of applied entries. */
@@ -40,25 +40,25 @@ export const CONFIG_LIMITS: ConfigLimits = {
 };
 
 /**
- * Minimum memory in bytes for the tail of applied entries, however small a snapshot is. It is
- * enough for a few thousand small writes.
+ * Applied log entries may always take up this many bytes of memory, however small a snapshot would
+ * be. It is enough for a few thousand small writes.
  */
 const SHORT_TAIL_BYTES = 2 * 1024 * 1024;
 /** Memory in bytes that a log entry takes in addition to its body, which may be much smaller. */
 export const ENTRY_BYTES = 512;
 /**
- * Maximum size of the bodies in the tail of applied entries, as a multiple of the size of a
+ * Maximum total size of the applied log entries that are kept, as a multiple of the size of a
  * snapshot. If `tailBytes` is larger, `tailBytes` is the maximum instead.
  */
 const TAIL_SNAPSHOTS_MAX = 4;
 /**
- * Maximum number of log entries that one step drops, because a long delete transaction would delay
+ * Maximum number of log entries to drop at a time, because a long delete transaction would delay
  * the next write.
  */
 const STEP_ENTRIES_MAX = 4 * APPEND_ENTRIES_MAX;
 /**
- * The tail may exceed its minimum size by this fraction before entries are dropped, because each
- * time entries are dropped, a row is written to the database.
+ * The retained log entries may exceed their target size by this fraction before any are dropped.
+ * Every compaction costs a database write, so entries are dropped in batches.
  */
 const SLACK_RATIO = 1 / 8;
 
@@ -77,7 +77,10 @@ export interface CompactionInput {
   readonly snapshotBytes: number;
 }
 
-/** Returns the index up to which the log is to be dropped now; null if nothing is to be dropped. */
+/**
+ * Returns the index up to which the log should be compacted now; null if no entries should be
+ * dropped.
+ */
 export function compactTo(
   { log, applied, needed, snapshotBytes }: CompactionInput,
   limits: ConfigLimits,
@@ -104,7 +107,7 @@ export function compactTo(
   return at === base ? null : at;
 }
 
-/** Memory in bytes that the entries after index `after` take, up to and including `upTo`. */
+/** Bytes of memory used by the entries after index `after`, up to and including `upTo`. */
 function memoryBetween(log: Log, after: number, upTo: number): number {
   return log.bytesBetween(after, upTo) + ENTRY_BYTES * (upTo - after);
 }

@@ -30,7 +30,7 @@ interface Difference {
 interface Hashes {
   /** Rolling CRC of all changes to the tree. */
   readonly state: number;
-  /** Content hash of tree and locks. */
+  /** Content hash of the tree and the locks. */
   readonly content: number;
 }
 
@@ -60,8 +60,8 @@ export class Twins {
     const progress = raft.progress.get(from);
     if (progress === undefined) return;
     const differs = this.differs(raft, message);
-    // A peer can withdraw its own report that it is wrong, but not a difference that the leader
-    // found.
+    // If a peer stops reporting that it has diverged, clear its diverged flag, unless the leader
+    // has found a difference itself.
     if (progress.confessed && !message.diverged && !progress.differs) progress.diverged = false;
     progress.confessed = message.diverged;
     progress.differs ||= differs !== null;
@@ -91,7 +91,8 @@ export class Twins {
     raft: Raft,
     { ok, index, chain, applied, state, content }: MessageOf<"append-reply">,
   ): Difference | null {
-    // A refusal names no entry that the peer holds, but it contains the hashes of the peer's state.
+    // If the peer rejected the append, its reply has no log CRC to compare, but the hashes of its
+    // state can still be checked.
     const ours = ok ? raft.log.chainAt(index) : undefined;
     if (ours !== undefined && ours !== chain) {
       return { index, theirs: formatCrc(chain), mine: formatCrc(ours) };

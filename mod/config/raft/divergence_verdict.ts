@@ -1,7 +1,7 @@
 /**
  * Decides which of two differing replicas is wrong. If a majority agrees with the leader, the other
  * replica is wrong; if most replicas differ from the leader's, the leader's is wrong
- * (`divergence.ts`). Otherwise not even the leader's replica counts as right. Then both nodes
+ * (`divergence.ts`). Otherwise neither replica is trusted, not even the leader's. Then both nodes
  * verify their data, in memory and on disk, and a node whose verification fails reports its replica
  * as wrong. If both verifications succeed, an administrator decides, and nothing is overwritten
  * until then.
@@ -38,8 +38,8 @@ export function condemn(raft: Raft, because: Reason): void {
 }
 
 /**
- * Called at each heartbeat of the leader, for each member: tells a member whose replica differs
- * from the leader's about the difference, for as long as it lasts.
+ * Called on the leader for each member at every heartbeat. As long as the member's replica differs
+ * from the leader's, tells the member so.
  */
 export function tendDoubt(raft: Raft, node: NodeId, progress: Progress): void {
   if (raft.role !== "leader" || !progress.diverged || progress.confessed) return;
@@ -53,7 +53,8 @@ export function tendDoubt(raft: Raft, node: NodeId, progress: Progress): void {
 export function onDiffers(raft: Raft, from: NodeId, message: MessageOf<"differs">): void {
   const { term, index, sure } = message;
   if (term !== raft.term || from !== raft.leader || raft.diverged || raft.recovery !== null) return;
-  // If the leader may lack something that is committed here, no majority proves this replica wrong.
+  // Accept the majority's verdict against this replica only if the leader is known to have
+  // everything that was committed here. Otherwise the majority may be the side that lost data.
   const isProven = sure && raft.continuedIn === term;
   if (isProven) condemn(raft, reason("config.told-odd", { node: raft.name(from), index }));
   else doubt(raft, from, index);
@@ -61,8 +62,9 @@ export function onDiffers(raft: Raft, from: NodeId, message: MessageOf<"differs"
 
 /**
  * Called when a second instance of a member has started, for example from a copied disk, or has
- * gone. The two instances have one vote and one log, and each can make promises that the other does
- * not know of. So messages from both are disregarded, including those received earlier.
+ * stopped. The two instances count as a single voter with a single log, and each can make promises
+ * that the other does not know of. So messages from both are disregarded, including those received
+ * earlier.
  */
 export function onTwin(raft: Raft, node: NodeId, twin: boolean): void {
   if (twin) raft.twins.add(node);
@@ -71,7 +73,9 @@ export function onTwin(raft: Raft, node: NodeId, twin: boolean): void {
   if (raft.progress.has(node)) raft.follow(node);
 }
 
-/** Called at each step: forgets a difference between two replicas that is no longer reported. */
+/**
+ * Called after each event: forgets a difference between two replicas that is no longer reported.
+ */
 export function endDoubt(raft: Raft): void {
   const { doubt, now, timing } = raft;
   if (doubt !== null && now - doubt.at > DOUBT_BEATS * timing.raftBeatMs) raft.doubt = null;

@@ -28,8 +28,8 @@ const LEAVING_ELECTIONS = 10;
 
 /**
  * True if this node may campaign. A node that is shutting down leaves campaigning to the others,
- * but not forever: they may be unable to win because only this node has the end of the log. If it
- * wins, it hands over the leadership immediately.
+ * but not forever: they may be unable to win because only this node has the newest log entries. If
+ * it wins, it hands over leadership immediately.
  *
  * For the same reason, a node may campaign although its own removal is in its log, if that is not
  * known to be committed: perhaps no other node has that entry, and then this node, whose log is
@@ -43,7 +43,7 @@ export function mayStand(raft: Raft): boolean {
   return able && (!raft.leaving || missing);
 }
 
-/** Called at each step: campaigns if the election timeout has expired. */
+/** Called after each event: campaigns if the election timeout has expired. */
 export function tickElection(raft: Raft): void {
   if (raft.role === "leader" || raft.now < raft.electionAt) return;
   raft.resetElection();
@@ -75,7 +75,7 @@ export function onWitness(raft: Raft, held: boolean, register: WitnessRegister |
       raft.becomeFollower(null, noMajority(raft));
     }
   } else if (raft.role !== "leader") {
-    // Campaign immediately: it is already decided that this node gets the witness vote.
+    // Campaign immediately: the tie-break has already given this node the witness vote.
     raft.electionAt = raft.now;
     tickElection(raft);
   }
@@ -111,7 +111,7 @@ export function onVote(raft: Raft, from: NodeId, message: MessageOf<"vote">): vo
     raft.vote = from;
     raft.resetElection();
   }
-  // Needed even if the vote was refused: the new term must be durable before this node answers.
+  // Persist even if the vote was refused: the new term must be durable before this node answers.
   raft.persist({ hardState: raft.hardState() });
   reply(granted);
 }
@@ -135,8 +135,8 @@ function isAhead(raft: Raft, from: NodeId, { lastIndex, lastTerm }: MessageOf<"v
  * candidate lacks.
  */
 function mayVote(raft: Raft, candidate: NodeId, upToDate: boolean): boolean {
-  // Do not compare the logs: this node's log may end with entries that the candidate lacks and that
-  // were never committed.
+  // A recovering replica does not compare logs, because its log may end with entries that the
+  // candidate lacks and that were never committed.
   if (raft.recovery !== null) return maySecond(raft, candidate);
   if (!raft.diverged) return upToDate;
   return isHeir(raft, candidate) || (upToDate && raft.electors.length <= 2);

@@ -40,7 +40,10 @@ const ASK_ELECTIONS = 2;
 const SWAPS_MAX = 3;
 
 const READ_TAG = "config:force:read";
-/** A version that the witness register never has, so a swap that expects it always fails. */
+/**
+ * A version that the witness register never has, so a compare-and-swap that expects it always
+ * fails.
+ */
 const NO_VERSION = -1;
 
 /**
@@ -66,8 +69,8 @@ export class Force {
   #swapTag = "";
   #index = 0;
   /**
-   * The report on what continuing alone may cost, as it was when the decision was made; null before
-   * that.
+   * The report on the risks of continuing alone, created once the voters have had time to answer;
+   * null until then.
    */
   #report: ForceReport | null = null;
 
@@ -127,8 +130,8 @@ export class Force {
   }
 
   /**
-   * Called when a swap of the witness register has completed. Returns true if this command had
-   * requested the swap.
+   * Called when a compare-and-swap on the witness register has completed. Returns true if this
+   * command requested it.
    */
   onSwapped({ tag, ok, register }: Swapped): boolean {
     if (tag === READ_TAG) {
@@ -142,7 +145,7 @@ export class Force {
     return true;
   }
 
-  /** Called at each step; `applied` is the index of the last applied entry. */
+  /** Advances the command after each event; `applied` is the index of the last applied entry. */
   tend(applied: number): void {
     const ask = this.#ask;
     if (ask === null) return;
@@ -214,8 +217,8 @@ export class Force {
   }
 
   /**
-   * Reads the witness register: requests a swap that must fail, because the answer to a failed swap
-   * contains the content of the register.
+   * Reads the witness register: requests a compare-and-swap that is bound to fail, because a failed
+   * one returns the register's content.
    */
   #readRegister(): void {
     const raft = this.#raft;
@@ -291,7 +294,7 @@ export class Force {
   }
 }
 
-/** Reports what continuing alone may cost, as far as this node can know. */
+/** Reports the risks of continuing alone, based on what this node knows. */
 function reportOf(raft: Raft, answered: ReadonlySet<NodeId>): ForceReport {
   const { last: lastIndex, lastTerm } = raft.log;
   const others = voters(raft.spec).filter(({ id }) => id !== raft.self)

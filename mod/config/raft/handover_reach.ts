@@ -1,8 +1,8 @@
 /**
- * Hands the leadership over if another voter reaches more members than the leader does. Example:
+ * Hands over leadership if another voter reaches more members than the leader does. Example:
  * one cable of a ring is broken, and the leader is out of touch with a member that another voter
  * still reaches. That member gets no log entries and no HA commands, although it is part of a
- * majority and keeps running. So the leadership goes to a voter that reaches every member that the
+ * majority and keeps running. So leadership goes to a voter that reaches every member that the
  * leader reaches, and at least one more. Each new leader reaches more members than the one before,
  * so the hand-overs eventually stop.
  *
@@ -21,7 +21,7 @@ import type { Raft } from "./state.ts";
 const DOUBLINGS_MAX = 6;
 
 /**
- * Hands the leadership over while another voter reaches more members than this leader; one per
+ * Hands over leadership while another voter reaches more members than this leader; one per
  * node.
  */
 export class Narrow {
@@ -47,14 +47,14 @@ export class Narrow {
   }
 
   /**
-   * Called at each step: hands the leadership over if another voter reaches more members and the
-   * wait before the next attempt is over.
+   * Called after each event: hands over leadership if another voter reaches more members and
+   * the wait before the next attempt is over.
    */
   tend(): void {
     const raft = this.#raft;
     const leads = raft.role === "leader";
     // A new leader does not hand over immediately: the voter that reaches more members may be the
-    // last leader, which is shutting down, or an administrator may have chosen this node.
+    // previous leader, which is shutting down, or an administrator may have chosen this node.
     if (leads && !this.#leads) this.#since = raft.now;
     this.#leads = leads;
     const to = this.#wider;
@@ -73,8 +73,9 @@ export class Narrow {
   }
 
   /**
-   * How long to wait before the next attempt to hand over. It is at least `deadMs`, because the
-   * nodes notice a dead member at different moments, but all of them within that time.
+   * How long to wait before the next attempt to hand over. It is at least `deadMs`: nodes notice a
+   * dead member at different times, so another voter may appear to reach more members for up to
+   * that long.
    */
   #waitMs(): Millis {
     return this.#raft.timing.deadMs * 2 ** Math.min(this.#tries, DOUBLINGS_MAX);

@@ -1,8 +1,8 @@
 /**
- * Hands the leadership over if no majority receives the leader's heartbeats although its TCP frames
+ * Hands over leadership if no majority receives the leader's heartbeats although its TCP frames
  * arrive, for example because a packet filter drops its datagrams. The leader also manages HA and
- * must be heard, so the leadership goes to the next voter by node id. If the new leader is not
- * heard either, it hands over in turn: the leadership rotates, and never bounces back and forth
+ * must be heard, so leadership goes to the next voter by node id. If the new leader is not
+ * heard either, it hands over in turn: leadership rotates, and never bounces back and forth
  * between two nodes. A voter that did not take over is skipped.
  *
  * @module
@@ -16,12 +16,12 @@ import { Narrow } from "./handover_reach.ts";
 import type { Raft } from "./state.ts";
 
 /**
- * The wait before the next attempt to hand over doubles each time that all other voters have been
+ * The wait before the next attempt to hand over doubles each time all other voters have been
  * tried without success, but at most this many times.
  */
 const DOUBLINGS_MAX = 6;
 
-/** Hands the leadership over while no majority hears from this leader; one per node. */
+/** Hands over leadership while no majority hears from this leader; one per node. */
 export class Unheard {
   readonly #raft: Raft;
   readonly #narrow: Narrow;
@@ -31,7 +31,9 @@ export class Unheard {
   #alone = false;
   /** Send time of this node's newest heartbeat that a majority received. */
   #provenAt: Instant = EPOCH;
-  /** When this node became leader or last tried to hand over; null if this node does not lead. */
+  /**
+   * When this node became leader or last tried to hand over; null if this node is not the leader.
+   */
   #since: Instant | null = null;
   /**
    * The voter to which this node last tried to hand over; this node itself before the first
@@ -58,8 +60,8 @@ export class Unheard {
   }
 
   /**
-   * Called at each step: hands the leadership over if no majority has heard from this leader for
-   * long enough, or if another voter reaches more members.
+   * Called after each event: hands over leadership if no majority has heard from this leader
+   * for long enough, or if another voter reaches more members.
    */
   tend(): void {
     this.#narrow.tend();

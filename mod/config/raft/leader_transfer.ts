@@ -22,7 +22,7 @@ import type { MessageOf } from "../wire/messages.ts";
 const LIMIT_ELECTIONS = 2;
 
 /**
- * Returns the most up-to-date voter that could take over the leadership;
+ * Returns the most up-to-date voter that could take over leadership;
  * null if there is none.
  */
 export function bestSuccessor(raft: Raft): NodeId | null {
@@ -32,7 +32,7 @@ export function bestSuccessor(raft: Raft): NodeId | null {
 }
 
 /**
- * Returns the voter that could take over the leadership and has the next higher node id after
+ * Returns the voter that could take over leadership and has the next higher node id after
  * `last`, or else the lowest id; null if no voter could take over.
  */
 export function nextSuccessor(raft: Raft, last: number): NodeId | null {
@@ -41,7 +41,7 @@ export function nextSuccessor(raft: Raft, last: number): NodeId | null {
   return ring.find((id) => id > last) ?? ring[0] ?? null;
 }
 
-/** Starts to transfer the leadership to the voter `to`; if `to` is null, to the best successor. */
+/** Starts transferring leadership to the voter `to`; if `to` is null, to the best successor. */
 export function startTransfer(
   raft: Raft,
   to: NodeId | null,
@@ -62,8 +62,8 @@ export function startTransfer(
 }
 
 /**
- * Called at each step: tells the target of a transfer to campaign once it holds the whole log, and
- * aborts a transfer that took too long.
+ * Called after each event: tells the target of a transfer to campaign once it holds the whole log,
+ * and aborts a transfer that took too long.
  */
 export function tendTransfer(raft: Raft): void {
   const transfer = raft.leadTransfer;
@@ -112,11 +112,11 @@ export function onTimeoutNow(raft: Raft, from: NodeId, message: MessageOf<"timeo
   if (!mayStand(raft)) return;
   raft.say("starting an election", reason("config.asked-to-lead", { node: raft.name(from) }));
   campaign(raft, true);
-  // Otherwise this node's own election timeout could expire in the middle of the campaign.
+  // Extend this node's election timeout, so that it does not expire in the middle of the campaign.
   raft.electionAt = after(raft.now, LIMIT_ELECTIONS * raft.timing.electionMinMs);
 }
 
-/** Why a node cannot take over the leadership, as a clause; null if it can. */
+/** Why a node cannot take over leadership, as a message fragment; null if it can. */
 function unfit(raft: Raft, node: NodeId): string | null {
   const name = memberOf(raft.spec, node)?.name;
   if (name === undefined) return `node ${node} is not a member`;

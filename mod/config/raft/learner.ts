@@ -15,7 +15,7 @@ import type { Raft } from "./state.ts";
 /** After this many rounds in a row that took too long, a learner is reported as too slow. */
 export const ROUNDS_MAX = 10;
 
-/** Called at each step of a leader: updates the catch-up round of each learner. */
+/** Called on the leader after each event: updates the catch-up round of each learner. */
 export function tendCatchUp(raft: Raft): void {
   for (const { id, name, role } of raft.spec.members) {
     const progress = raft.progress.get(id);
@@ -49,7 +49,7 @@ function next({ log, now, timing }: Raft, progress: Progress): CatchUp {
 export function lagOf(raft: Raft, { id, name }: Member): Problem | null {
   const progress = raft.progress.get(id);
   const behind = (why: string) => problem("config.learner-behind", why);
-  if (progress === undefined) return behind(`the leader does not replicate to "${name}" yet`);
+  if (progress === undefined) return behind(`the leader is not replicating to "${name}" yet`);
   const silent = Math.round(raft.now - progress.ackedAt);
   if (silent >= raft.timing.electionMinMs) {
     return behind(`"${name}" has not answered for ${silent} ms`);

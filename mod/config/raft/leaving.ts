@@ -1,5 +1,5 @@
 /**
- * Orderly shutdown of a node. Once nothing runs on it any more, it hands the leadership to a voter
+ * Orderly shutdown of a node. Once nothing runs on it any more, it hands leadership to a voter
  * that holds the whole log, and stops campaigning, so that the others need no election timeout to
  * notice that it is gone. In a pair with a witness it first waits until the witness register names
  * both nodes again: if it named only this node, the other node could not lead while this node is
@@ -11,18 +11,18 @@ import { after, EPOCH, type Instant, NEVER } from "../../base/time.ts";
 import { bestSuccessor, startTransfer } from "./leader_transfer.ts";
 import type { Raft } from "./state.ts";
 
-/** After this many minimum election timeouts the node stops, even if it still leads. */
+/** After this many minimum election timeouts the node stops, even if it is still the leader. */
 const LIMIT_ELECTIONS = 6;
 
 /**
- * Hands over the leadership before this node stops; one per node, idle until the node is told to
+ * Hands over leadership before this node stops; one per node, idle until the node is told to
  * stop.
  */
 export class Leaving {
   readonly #raft: Raft;
   #asked = false;
   /**
-   * True once no resource runs here any more. The node then tries to hand over the leadership,
+   * True once no resource runs here any more. The node then tries to hand over leadership,
    * until `#until` at the latest.
    */
   #yielding = false;
@@ -45,7 +45,7 @@ export class Leaving {
     this.#until = after(this.#raft.now, LIMIT_ELECTIONS * this.#raft.timing.electionMinMs);
   }
 
-  /** Called at each step: hands the leadership over, and reports when the node may stop. */
+  /** Called after each event: hands over leadership, and reports when the node may stop. */
   tend(): void {
     const raft = this.#raft;
     if (!this.#yielding) return;

@@ -17,14 +17,14 @@ interface Kept extends StoredEntry {
   readonly end: number;
 }
 
-/** The base of a log from which nothing was dropped. */
+/** The starting point of a log that has never been compacted. */
 export const LOG_BEGINNING: LogBase = { index: 0, term: 0, chain: 0 };
 
 /** The log of one replica. Indexes begin at 1; index 0 is the empty log, of term 0. */
 export class Log {
   #entries: Kept[] = [];
   #base: LogBase;
-  /** Total size in bytes of the bodies of all entries up to the base of the log. */
+  /** Total size in bytes of the bodies of all entries that compaction has dropped. */
   #start = 0;
 
   constructor(stored: readonly StoredEntry[], base: LogBase = LOG_BEGINNING) {
@@ -43,12 +43,12 @@ export class Log {
     return this.#base;
   }
 
-  /** Index of the last entry; if the log holds none, index of its base. */
+  /** Index of the last entry; if the log is empty, that of the last entry dropped by compaction. */
   get last(): number {
     return this.#base.index + this.#entries.length;
   }
 
-  /** Term of the last entry; if the log holds none, term of its base. */
+  /** Term of the last entry; if the log is empty, that of the last entry dropped by compaction. */
   get lastTerm(): number {
     return this.#entries.at(-1)?.term ?? this.#base.term;
   }
@@ -99,7 +99,7 @@ export class Log {
     return entry;
   }
 
-  /** Drops the entries from an index on. */
+  /** Drops the entry at index `from` and all later ones. */
   truncate(from: number): void {
     assert(
       from > this.#base.index,
@@ -133,8 +133,8 @@ export class Log {
   }
 
   /**
-   * Returns the entries from an index on, as many as fit into one append message, but at least one
-   * if there is any.
+   * Returns the entries starting at an index, as many as fit into one append message, but at least
+   * one if there is any.
    */
   from(index: number): readonly StoredEntry[] {
     const found: StoredEntry[] = [];

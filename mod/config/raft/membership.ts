@@ -38,7 +38,7 @@ export function changeSpec(raft: Raft, change: SpecChange): SpecAt | Problem {
     return problem("config.membership-busy", "another change is not committed yet");
   }
   if (raft.leadTransfer !== null) {
-    return problem("config.membership-busy", "the leadership is being handed over");
+    return problem("config.membership-busy", "a leadership transfer is in progress");
   }
   const { spec, highest } = raft.specAt;
   const index = raft.log.last + 1;
@@ -117,7 +117,10 @@ function carried(raft: Raft, spec: ClusterSpec): Problem | null {
     : problem("config.unsafe-membership", why);
 }
 
-/** Why the voters that answer could not commit the change, as a clause; null if they could. */
+/**
+ * Why the voters that answer could not commit the change, as a message fragment; null if they
+ * could.
+ */
 function shortOf(
   raft: Raft,
   spec: ClusterSpec,
@@ -145,8 +148,8 @@ function isFresh(raft: Raft, node: NodeId): boolean {
 }
 
 /**
- * True if a voter has not answered this leader yet. Its `ackedAt` is then the time of the election,
- * and the voter may have been dead for a long time.
+ * True if a voter has not answered this leader yet. Such a voter only appears to be alive, because
+ * its `ackedAt` is initialized to the time of the election; it may have been dead for a long time.
  */
 function isAwaited(raft: Raft, node: NodeId): boolean {
   return mayBeFresh(raft, node) && !hasAnswered(raft, node);
@@ -178,9 +181,9 @@ export function readyLearner(raft: Raft): Member | null {
 }
 
 /**
- * Called at each step: once both nodes of a pair hold the whole log, the leader makes the witness
- * register name both. If the witness was removed while the leader was running alone, it is enough
- * that all voters hold the whole log.
+ * Called after each event: once both nodes of a pair hold the whole log, the leader makes the
+ * witness register name both. If the witness was removed while the leader was running alone, it is
+ * enough that all voters hold the whole log.
  */
 export function tendWitness(raft: Raft): void {
   const { witness } = raft;
@@ -196,7 +199,8 @@ export function tendWitness(raft: Raft): void {
   // the register succeeds.
   witness.solo = false;
   raft.alone = false;
-  // Persist this immediately, so that this node may vote for another node if it loses its database.
+  // Record immediately that this node is no longer committing alone. If it later loses its
+  // database, it may vote for the other node only if that was recorded.
   if (!raft.hasWitness) return raft.persist({ hardState: raft.hardState() });
   const { term } = raft;
   const known = witness.register;
@@ -206,13 +210,13 @@ export function tendWitness(raft: Raft): void {
     ...{ lastTerm: 0, lastIndex: 0 },
   };
   const register = widened(known ?? blank, leader, both);
-  // The tag names the spec, so that an answer from the previous witness disk is not mistaken for
-  // one from this disk.
+  // The request's tag includes the index of the cluster spec, so that an answer from the previous
+  // witness disk is not mistaken for one from this disk.
   const tag = `config:widen:${term}:${raft.specAt.index}`;
   witness.swap = { tag, register };
   witness.retryAt = after(raft.now, raft.timing.electionMinMs);
-  // If the content of the register is not known yet, expect version 0, which no disk has: the swap
-  // then fails, and its answer contains the content.
+  // If the content of the register is not known yet, expect version 0, which no disk has: the
+  // compare-and-swap then fails and returns the current content.
   const expect = known?.version ?? 0;
   raft.ask({ request: "storage.swap", tag, expect, held: false, register });
 }
@@ -228,8 +232,8 @@ function deposed(raft: Raft): void {
 }
 
 /**
- * Called when a swap of the witness register has completed, whether it requested the witness's vote
- * or was meant to make the register name both nodes.
+ * Called when a compare-and-swap on the witness register has completed, whether it requested the
+ * witness's vote or was meant to make the register name both nodes.
  */
 export function onSwapped(
   raft: Raft,

@@ -10,7 +10,7 @@ import type { Instant } from "../../base/time.ts";
 import type { WitnessRegister } from "../../streams.ts";
 import type { Transfer } from "../snapshot/sender.ts";
 
-/** What a leader knows of a recovering member (`recovery.ts`). */
+/** What a leader knows about a recovering member (`recovery.ts`). */
 export interface Recovery {
   readonly nonce: number;
   readonly known: boolean;
@@ -23,7 +23,7 @@ export interface Recovery {
   confirmed: boolean;
 }
 
-/** What a leader knows of one other member. */
+/** What a leader knows about another member. */
 export interface Progress {
   next: number;
   /**
@@ -32,13 +32,13 @@ export interface Progress {
    */
   floor: number;
   /**
-   * For each append message that contained entries and is not answered yet: the index of its last
-   * entry.
+   * For each append message that contained entries and has not been answered yet: the index of its
+   * last entry.
    */
   appends: number[];
   /** The commit index that was last sent to this member. */
   told: number;
-  /** Index up to which this member is known to hold the log, durably. */
+  /** Index up to which this member is known to have stored the log durably. */
   match: number;
   ackedAt: Instant;
   /** The newest ReadIndex round that this member has answered. */
@@ -93,14 +93,14 @@ export interface Doubt {
   readonly at: Instant;
 }
 
-/** A read barrier that waits until a majority has answered its heartbeat round. */
+/** A read barrier that is waiting for a majority to answer its heartbeat round. */
 export interface Barrier {
   readonly round: number;
   readonly index: number;
   readonly answer: (ok: boolean, index: number) => void;
 }
 
-/** What this node knows of the witness and its register. */
+/** What this node knows about the witness and its register. */
 export interface WitnessState {
   /** True if this node holds the witness vote. */
   held: boolean;
@@ -114,11 +114,11 @@ export interface WitnessState {
   /** True if this leader knows that the witness register names both nodes of the pair. */
   shared: boolean;
   /**
-   * The swap of the witness register that is under way: its tag, and the new content. Null if there
-   * is none.
+   * The tag and new content of the compare-and-swap in progress on the witness register; null if
+   * there is none.
    */
   swap: { readonly tag: string; readonly register: WitnessRegister } | null;
-  /** No new swap of the witness register begins before this time. */
+  /** No new compare-and-swap on the witness register begins before this time. */
   retryAt: Instant;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Majorities. Normally they are counted among the voters of the newest spec in the log, and one
- * voter changes at a time, so that any two majorities share a node.
+ * Computes majorities. Normally a majority is counted among the voters of the newest spec in the
+ * log, and one voter changes at a time, so that any two majorities share a node.
  *
  * The witness breaks this rule: it votes only between two voters, so it gains or loses its vote in
  * the same change as a data node ({A,B,witness} → {A,B,C}). Two such majorities may share no node

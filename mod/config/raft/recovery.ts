@@ -47,8 +47,9 @@ export function judgeLoss(
   const { term, vote, known, sealed } = rescued;
   const entry = sealed?.spec ? decodeEntry(sealed.spec.body) : null;
   const members = entry?.kind === "spec" ? entry.spec : spec;
-  // The identity of the node that created the cluster never names another node, so only the seal
-  // file of the database can name its peers.
+  // Recovery needs another voter to copy the data from. Prefer the member list in the database's
+  // seal file to the one in the node's identity, because on the node that created the cluster, the
+  // identity lists no other node.
   if (!voters(members).some(({ id }) => id !== self)) return { code: "node.database-lost", why };
   return { beginning: { term, vote, sealed, recovery: { nonce, known, why } } };
 }
@@ -75,17 +76,17 @@ export function sayRecovery(raft: Raft, to: NodeId): void {
   raft.send(to, { kind: "recovery", term: raft.term, nonce, known });
 }
 
-/** Called at start: logs that this node is recovering. */
+/** Called at startup: logs that this node is recovering. */
 export function announceRecovery(raft: Raft): void {
   if (raft.recovery === null) return;
   raft.say("recovering", reason("config.recovering", { why: raft.recovery.why }));
 }
 
 /**
- * Called at start if the database is sound but its seal file is damaged, so that the database may
- * be an older copy. The database is kept, and this node has no vote until a leader has seen that
- * nothing is missing. Without peers the node continues: its database is intact, and there is no
- * other node to ask.
+ * Called at startup if the database is sound but its seal file is damaged, so that the database may
+ * be an older copy. The database is kept, and this node has no vote until a leader has confirmed
+ * that nothing is missing. Without peers the node continues: its database is intact, and there is
+ * no other node to ask.
  */
 export function onUnproven(raft: Raft, why: string): void {
   const others = raft.electors.some((id) => id !== raft.self);
@@ -114,8 +115,9 @@ export function onRecoveryWord(
 function onLost(raft: Raft, from: NodeId, { term }: MessageOf<"lost">): void {
   if (term !== raft.term || from !== raft.leader || raft.recovery !== null) return;
   const why = "it lacks entries that it had acknowledged";
-  // The seal file did not show the loss at start, so it is as old as the database, and the newest
-  // term and vote are lost too.
+  // The seal file, which keeps a separate copy of the term and vote, did not reveal the loss at
+  // startup. It must therefore be as outdated as the database, so treat the term and vote as lost
+  // too.
   raft.recovery = { nonce: 1 + raft.prng.u32(), known: false, why };
   announceRecovery(raft);
   raft.persist({ recovery: raft.recovery });
@@ -178,8 +180,8 @@ export function tendRecovery(raft: Raft, node: NodeId, progress: Progress): void
 }
 
 function isConfirmed(raft: Raft, node: NodeId, { round, known }: Recovery): boolean {
-  // In a pair, only the recovering node could lead instead of this leader, and it already follows
-  // this leader in a term that is not older than its own.
+  // In a pair, this node needs no further proof that it is still the leader: the only possible
+  // rival is the recovering node, which is already following it.
   if (raft.isSettledPair && (known || !raft.hasWitness)) return true;
   const answered = (id: NodeId) => {
     if (id === raft.self) return true;
@@ -189,7 +191,8 @@ function isConfirmed(raft: Raft, node: NodeId, { round, known }: Recovery): bool
   const { electors, electorates, witness } = raft;
   const witnessed = witness.solo && witness.held;
   if (!known && electors.includes(node)) {
-    // The recovering node may have led with the witness, in a term that only the register knows.
+    // The recovering node may have been elected by the witness, in a term that is recorded only in
+    // the witness register.
     const sure = !raft.hasWitness || witnessed;
     return sure && electors.every((id) => id === node || answered(id));
   }

@@ -53,15 +53,19 @@ export class Standing {
     return doubtText(this.#raft) ?? this.#blocked;
   }
 
-  /** True if this node was removed from the cluster, as far as it can know. */
+  /**
+   * True if this node has been removed from the cluster, according to its own log or to another
+   * member.
+   */
   get removed(): boolean {
     const { committedSpec, self } = this.#raft;
     return memberOf(committedSpec.spec, self) === undefined || this.#removedBy !== null;
   }
 
   /**
-   * Retracts the spec that was reported at start, if another leader has removed it from this node's
-   * log. The other cores must know that before they act on that leader's entries.
+   * At startup, the newest cluster spec in the log is reported to the other cores even if it is
+   * uncommitted. If a new leader has since truncated it from the log, this reports the previous
+   * spec, which the other cores must have before they act on that leader's entries.
    */
   retractSpec(): void {
     if (this.#raft.committedSpec.index < this.#specIndex) this.tellSpec();
@@ -72,8 +76,9 @@ export class Standing {
     const raft = this.#raft;
     const { spec, index, forced, highest } = raft.committedSpec;
     if (index === this.#specIndex) return;
-    // At start the log may hold newer specs than the last one that is known to be committed. The
-    // other cores must never count votes by the newest of them alone.
+    // At startup the log may hold cluster specs that are not known to be committed. Report all of
+    // the specs that may be in use first, so that the other cores never count votes by the newest
+    // one alone.
     if (this.#specIndex < 0) this.#tellOpen();
     this.#specIndex = index;
     raft.tell({ fact: "config.spec", spec, index, ...(forced && { forced }) });
@@ -116,8 +121,9 @@ export class Standing {
    */
   get #decidesAlone(): boolean {
     const { leader, vote, self, commit, committedSpec, witness } = this.#raft;
-    // After a restart this node uses the newest spec in its log, committed or not. The members that
-    // it removes may still reach a majority under the previous spec.
+    // After a restart this node uses the newest spec in its log, committed or not. Until that spec
+    // is known to be committed, the members that it removes may still form a majority without this
+    // node under the previous spec.
     if (committedSpec.index > commit) return false;
     if ([leader, vote].some((node) => node !== null && node !== self)) return false;
     const free = !(witness.solo && witness.held);
@@ -179,7 +185,9 @@ export class Standing {
     this.#because = because;
   }
 
-  /** Why nothing can be written through this node, as a clause; null if writes are possible. */
+  /**
+   * Why this node currently refuses writes, worded for use in a message; null if it accepts them.
+   */
   get frozen(): string | null {
     const { role, leader } = this.#raft;
     const { blocked } = this;
@@ -191,7 +199,7 @@ export class Standing {
     return blocked ?? "no majority of votes is present";
   }
 
-  /** True if something can be written through this node. */
+  /** True if this node currently accepts writes. */
   get writable(): boolean {
     const raft = this.#raft;
     if (raft.role === "leader") {

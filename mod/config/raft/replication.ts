@@ -18,13 +18,14 @@ import { endSuspicion, noteLoss, sayRecovery, tendRecovery } from "./recovery.ts
 import { APPEND_BYTES_MAX, type MessageOf } from "../wire/messages.ts";
 
 /**
- * Maximum number of entries that were sent to a peer and are not answered yet; further ones wait.
+ * Maximum number of entries that have been sent to a peer but not yet acknowledged; further ones
+ * wait.
  */
 export const WINDOW_ENTRIES = 4096;
 /**
- * Maximum size in bytes of the entries that were sent to a peer and are not answered yet. Together
- * with one more entry, which may itself be that long, they fit into the queue of a connection;
- * beyond that, frames are dropped.
+ * Maximum size in bytes of the entries that have been sent to a peer but not yet acknowledged. This
+ * leaves room for one more large entry in the connection's send queue, which drops frames when it
+ * is full.
  */
 export const WINDOW_BYTES = 2 * 1024 * 1024;
 /**
@@ -44,7 +45,8 @@ export const SPREAD_MS = 2;
 const CHECK_QUORUM_RATIO = 1.5;
 
 /**
- * Called at each step: sends a leader's heartbeats, and makes it step down if no majority answers.
+ * Called after each event: sends a leader's heartbeats, and makes it step down if no majority
+ * answers.
  */
 export function tickLeader(raft: Raft): void {
   if (raft.role !== "leader") return;
@@ -133,8 +135,8 @@ function hasRoom(raft: Raft, progress: Progress): boolean {
 }
 
 /**
- * Sends the log to a member again, from the index `next` on. Answers to earlier append messages are
- * no longer expected.
+ * Sends the log to a member again, starting at the index `next`. Answers to earlier append messages
+ * are no longer expected.
  */
 export function beginAt(progress: Progress, next: number): void {
   progress.next = next;
@@ -143,9 +145,10 @@ export function beginAt(progress: Progress, next: number): void {
 }
 
 /**
- * Sends the commit index to members that are sent nothing else: a change that a client of this node
- * sees as done should be visible on the other nodes soon, not a heartbeat later. The next write
- * carries the index too and usually comes sooner, so the leader waits `SPREAD_MS` for a write.
+ * Sends the commit index to members that have no other message coming: a change that a client of
+ * this node sees as done should be visible on the other nodes soon, not a heartbeat later. The next
+ * write carries the index too and usually comes sooner, so the leader waits `SPREAD_MS` for a
+ * write.
  */
 export function spreadCommit(raft: Raft): void {
   if (raft.role !== "leader") return;
@@ -167,8 +170,8 @@ export function sendCommit(raft: Raft, to: NodeId): void {
 
 function sendAppend(raft: Raft, to: NodeId, progress: Progress): void {
   const { base } = raft.log;
-  // The log no longer holds what this member needs next. Its answer to an append message at the
-  // base of the log shows whether the member can continue from there.
+  // The log no longer holds what this member needs next. Its answer to an append that starts at the
+  // oldest remaining entry shows whether the member can continue from there.
   if (progress.next <= base.index) beginAt(progress, base.index + 1);
   // While a snapshot is being sent, appends are only heartbeats: index 0 matches every log.
   const prevIndex = progress.transfer === null ? progress.next - 1 : 0;
@@ -189,8 +192,8 @@ function sendAppend(raft: Raft, to: NodeId, progress: Progress): void {
 }
 
 /**
- * Term, vote and divergence, if they have changed: the caller writes them to the database, together
- * with its own changes, before it answers the sender.
+ * The term, vote and diverged flag, if they have changed. They must be written to the database,
+ * along with any other changes, before this node replies to the leader.
  */
 type HardState = Pick<DatabaseBatch, "hardState">;
 
@@ -202,7 +205,8 @@ export function hearLeader(raft: Raft, from: NodeId, term: number): HardState {
   if (raft.role !== "follower") raft.becomeFollower(from, because);
   if (raft.leader !== from) raft.say(`leader=${raft.name(from)}, term=${term}`, because);
   raft.leader = from;
-  // A leader that was elected later than this node holds everything that this node committed.
+  // Any later leader holds everything that this node committed, so this node is no longer the only
+  // one with those entries.
   raft.alone = false;
   raft.heardLeaderAt = raft.now;
   raft.resetElection();
@@ -226,12 +230,14 @@ export function onAppend(raft: Raft, from: NodeId, message: MessageOf<"append">)
   if (term < raft.term) return reply(false, raft.log.last + 1, 0);
   const hardState = hearLeader(raft, from, term);
   const { prevIndex, prevTerm, entries } = behindBase(raft.log.base, message);
-  // Later entries of that leader may no longer show the contradiction. If this node answered them,
-  // it would be sent a snapshot, which replaces what only this node still holds.
+  // This leader's log has already contradicted an entry that is committed here, so keep ignoring it
+  // even if its later messages look consistent. A reply would trigger a snapshot that overwrites
+  // data that only this node still holds.
   if (raft.contradictedIn === term) {
     return contradicted(raft, from, { index: raft.doubt?.index ?? prevIndex });
   }
-  // This log no longer holds the entry at its base, but its term is known.
+  // The last compacted entry is gone from this log, but its term was kept and can still be compared
+  // with the leader's.
   const { base } = raft.log;
   const atBase = message.entries[base.index - message.prevIndex - 1];
   if (atBase !== undefined && atBase.term !== base.term) {
@@ -270,8 +276,8 @@ export function onAppend(raft: Raft, from: NodeId, message: MessageOf<"append">)
 }
 
 /**
- * The part of an append message that is after the base of this node's log: everything up to the
- * base is committed, and in every leader's log.
+ * Strips the entries that this node has already compacted from an append message. They are
+ * committed, and therefore in every leader's log.
  */
 function behindBase(
   base: LogBase,
@@ -288,8 +294,8 @@ function behindBase(
 /**
  * Called when a leader's log or snapshot differs from this log in a committed entry. One of the two
  * nodes is wrong, perhaps because it was restored to an older state, and no vote shows which. So
- * this node replaces nothing, answers nothing, and alerts the administrator. `body`: the leader's
- * entry, if it is known.
+ * this node replaces nothing, answers nothing, and alerts the administrator. `body` is the leader's
+ * entry, if known.
  */
 export function contradicted(
   raft: Raft,
@@ -335,8 +341,8 @@ export function onAppendReply(
     beginAt(progress, Math.max(progress.match + 1, Math.min(index, raft.log.last + 1)));
     // If the log no longer holds what this member needs next, the member needs a snapshot.
     if (progress.next <= raft.log.base.index) progress.behind = true;
-    // Retry only if the answer moves `next` back; otherwise the retries would be refused forever.
-    // The next heartbeat tries again.
+    // Retry immediately only if the reply moved `next` back; otherwise the same append would be
+    // rejected in an endless loop. In that case the next heartbeat retries.
     else if (progress.next < before) sendAppend(raft, from, progress);
     return;
   }

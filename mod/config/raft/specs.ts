@@ -20,8 +20,8 @@ export interface SpecAt {
   /** Highest node id ever assigned. */
   readonly highest: number;
   /**
-   * True if one node adopted this spec alone on an administrator's command; no other voter is asked
-   * (`force_single.ts`).
+   * True if one node adopted this spec alone on an administrator's command, without asking any
+   * other voter (`force_single.ts`).
    */
   readonly forced: boolean;
 }
@@ -37,8 +37,8 @@ export interface LostSpec {
 export class Specs {
   #all: SpecAt[];
   /**
-   * Index of the last log entry at start. It is not known yet which of the entries up to this index
-   * are committed.
+   * Index of the last log entry at startup. It is not known yet which of the entries up to this
+   * index are committed.
    */
   #inherited: number;
   /** The spec from before a data loss: in force until the log has caught up with it. */
@@ -58,7 +58,7 @@ export class Specs {
 
   /**
    * Called when the log was lost: the spec from before the loss is in force until the log holds a
-   * newer one. Null means that the log is complete again.
+   * newer one. Pass null once the log is complete again.
    */
   setLost(lost: LostSpec | null): void {
     this.#lost = lost;
@@ -75,15 +75,17 @@ export class Specs {
   }
 
   /**
-   * The newest committed spec. Entries that the log held at start are treated as committed, because
-   * a majority under an older spec may no longer be a real majority.
+   * The newest committed spec. Entries that were in the log at startup are treated as committed,
+   * because they may have been committed without this node knowing it, and counting votes by an
+   * outdated spec could then yield a false majority.
    */
   committed(commit: number): SpecAt {
     return this.#newer(this.before(Math.max(commit, this.#inherited)));
   }
 
   /**
-   * The cluster spec in force after the entry at `index`, which must not be before the log's base.
+   * The cluster spec in force after the entry at `index`, which must not precede the last compacted
+   * entry.
    */
   before(index: number): SpecAt {
     const found = this.#all.findLast((each) => each.index <= index);
@@ -91,7 +93,7 @@ export class Specs {
     return found;
   }
 
-  /** The specs whose voters decide now, the newest last. */
+  /** The specs in which a majority is currently required, newest last. */
   inForce(commit: number): readonly ClusterSpec[] {
     const [before, newest] = this.#all.slice(-2);
     const single = before === undefined || newest === undefined;
@@ -130,7 +132,7 @@ export class Specs {
     return chain.filter((each) => each !== told).map(({ spec }) => spec);
   }
 
-  /** True if a node has a vote in a spec that may still be in force, as far as this node knows. */
+  /** True if a node has a vote in any spec that this node believes may still be in force. */
   mayHaveVote(node: NodeId, commit: number): boolean {
     const known = this.#all.findLastIndex((each) => each.index <= commit);
     return this.#all.slice(Math.max(0, known)).some(({ spec }) =>
@@ -146,7 +148,7 @@ export class Specs {
   }
 
   /**
-   * The cluster spec that shows that a node was permanently removed; null if no spec shows that.
+   * The cluster spec that proves that a node was permanently removed; null if there is none.
    * Node ids are never reused, so an id that was once assigned, but that no member has now, belongs
    * to a former member. Only a spec that is known to be committed, or that an administrator forced,
    * is proof of that.
@@ -172,7 +174,9 @@ export class Specs {
     return noted;
   }
 
-  /** Called when the log has dropped its entries from an index on: forgets the specs in them. */
+  /**
+   * Called when the log has been truncated at an index: forgets the specs in the dropped entries.
+   */
   truncate(from: number): void {
     this.#all = this.#all.filter((each) => each.index < from);
     this.#inherited = Math.min(this.#inherited, from - 1);

@@ -101,8 +101,9 @@ export class Raft {
   /** When the leader sends the commit index to the members, unless a write carries it earlier. */
   spreadAt: Instant = NEVER;
   /**
-   * The current time if a follower has just received new entries: these are written to the disk
-   * first, and entries that were committed earlier are applied at the next step. Otherwise `NEVER`.
+   * When a follower should apply committed entries; `NEVER` if nothing has been deferred. A
+   * follower that receives new entries starts writing them to disk first, and sets this to the
+   * current time so that it applies the committed ones right afterwards.
    */
   applyAt: Instant = NEVER;
   round = 0;
@@ -113,7 +114,7 @@ export class Raft {
    */
   leadTransfer: LeadTransfer | null = null;
   /**
-   * True if this node is shutting down: it hands over the leadership if it can, and leaves
+   * True if this node is shutting down: it hands over leadership if it can, and leaves
    * campaigning to others.
    */
   leaving = false;
@@ -150,7 +151,7 @@ export class Raft {
       readonly term: number;
       readonly vote: NodeId | null;
       readonly applied: number;
-      /** The spec in force at the log's base; absent if no spec was compacted away. */
+      /** The spec in force at the last compacted entry; absent if no spec was compacted away. */
       readonly stored?: StoredSpec | null;
       readonly diverged?: boolean;
       readonly recovery?: StoredRecovery | null;
@@ -207,7 +208,7 @@ export class Raft {
     return this.#specs.isSettled(this.commit) && this.electorates[0]?.voters.length === 2;
   }
 
-  /** The newest committed spec, as far as this node can know. */
+  /** The newest cluster spec that this node considers committed. */
   get committedSpec(): SpecAt {
     return this.#specs.committed(this.commit);
   }
@@ -218,7 +219,7 @@ export class Raft {
   }
 
   /**
-   * The cluster spec that shows that a node was permanently removed; null if no spec shows that.
+   * The cluster spec that proves that a node was permanently removed; null if there is none.
    */
   outBy(node: NodeId): SpecAt | null {
     return this.#specs.outBy(node, this.commit);
@@ -269,7 +270,7 @@ export class Raft {
     return added;
   }
 
-  /** Drops the entries from an index on. They were never committed. */
+  /** Drops the entry at index `from` and all later ones. They were never committed. */
   truncate(from: number): void {
     assert(from > this.commit, "A committed entry is never dropped");
     this.log.truncate(from);
@@ -350,7 +351,7 @@ export class Raft {
     }
   }
 
-  /** Term, vote and divergence, in the form in which the database stores them. */
+  /** The term, vote and diverged flag, in the form in which the database stores them. */
   hardState(): NonNullable<DatabaseBatch["hardState"]> {
     return { term: this.term, vote: this.vote ?? 0, diverged: this.diverged };
   }
@@ -398,7 +399,7 @@ export class Raft {
     Object.assign(this.witness, { solo: false, shared: false, swap: null });
   }
 
-  /** Draws a new election timeout: between one and two times the minimum. */
+  /** Picks a new random election timeout, between one and two times the minimum. */
   resetElection(): void {
     this.electionAt = after(this.now, this.#electionDelay());
   }
@@ -412,8 +413,8 @@ export class Raft {
     const noted = this.#specs.note(stored);
     if (noted === null) return;
     this.timing = timingOf(noted.spec.profile);
-    // The witness register still names the voters of the previous spec, and a new disk has its own
-    // register.
+    // After a spec change, the witness register may no longer name the current voters. If the
+    // witness disk has changed too, forget everything about the old disk's register.
     this.witness.shared = false;
     if (noted.spec.witness?.disk !== disk) Object.assign(this.witness, NOTHING_KNOWN);
     if (this.role === "leader") this.noteParting();
@@ -438,7 +439,7 @@ export class Raft {
     for (const node of members) if (!this.progress.has(node)) this.follow(node);
   }
 
-  /** Begins to track a member's progress, as leader. */
+  /** On the leader, starts tracking a member's progress. */
   follow(node: NodeId): void {
     const { last } = this.log;
     this.progress.set(node, {

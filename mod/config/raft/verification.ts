@@ -1,8 +1,8 @@
 /**
  * Schedules the verification of this node's database, in which everything is read back and checked:
- * soon after start, every hour, when another replica differs and nothing shows which is wrong, and
- * when an administrator asks. The database does this in slices between its commits, which costs a
- * third of the throughput of heavy writes. So a scheduled verification waits for a burst of
+ * soon after startup, every hour, when another replica differs and nothing shows which is wrong,
+ * and when an administrator asks. The database does this in slices between its commits, which costs
+ * a third of the throughput of heavy writes. So a scheduled verification waits for a burst of
  * writes to end, though not forever. This file also decides how to act on the result.
  *
  * Data that is damaged on disk is still intact in memory: it was read when it was sound, and peers
@@ -28,7 +28,7 @@ import type { Replica } from "../state/state_machine.ts";
 import { storedSpecOf } from "./specs.ts";
 
 /**
- * The first verification begins this long after start, so that the node can join its peers first.
+ * The first verification begins this long after startup, so that the node can join its peers first.
  */
 export const VERIFY_FIRST_MS = 30_000;
 /** Time from the end of one verification to the beginning of the next. */
@@ -52,8 +52,8 @@ export class Verification {
   /** From this time on the verification no longer waits for a burst to end. */
   #lateAt: Instant;
   /**
-   * Where the log ended at the time `at`, and how many entries per second were added before that
-   * time.
+   * The latest measurement of the write rate: its time, the last log index at that time, and the
+   * entries added per second.
    */
   #pace: { readonly at: Instant; readonly last: number; readonly entries: number };
   #running = false;
@@ -65,7 +65,7 @@ export class Verification {
   /** True if the data in memory fails its own content hash. */
   #unsound = false;
   /**
-   * True if it was already known at the last step that this replica and another one differ. Only a
+   * True if the difference between this replica and another one has already been noticed. Only a
    * new difference starts a verification.
    */
   #doubted = false;
@@ -112,8 +112,8 @@ export class Verification {
       raft.say("verification found damage", reason("config.damaged", args));
     }
     const damage = vitalDamage(found)?.why ?? null;
-    // If the damage is back right after it was repaired, the disk is at fault: do not repair it
-    // again before the next verification.
+    // If the damage is back right after it was repaired, the disk is at fault: do not attempt
+    // another repair before the next verification.
     this.#damage = this.#mended ? null : damage;
     this.#mended = false;
     if (damage !== null) this.#unsound ||= !this.#replica.isSound();
@@ -126,7 +126,7 @@ export class Verification {
     this.#dueIn(VERIFY_FIRST_MS);
   }
 
-  /** Called at each step: starts a verification that is due, and acts on damage. */
+  /** Called after each event: starts a verification that is due, and acts on damage. */
   tend(): void {
     const raft = this.#raft;
     const doubted = raft.doubt !== null;
@@ -197,7 +197,8 @@ export class Verification {
         ...{ base, spec, stateCrc, content, rows, requests, locks },
         ...{ keepLog: true, keepHistory: true },
       },
-      // A verification that begins earlier would still read the damaged rows.
+      // Verify again only once the repair is durable; any earlier, the damaged rows would still be
+      // read.
     }, { done: () => this.#dueNow() });
     raft.say("repaired", reason("config.mended", { rows: rows.length, index: base.index }));
   }

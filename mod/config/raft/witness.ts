@@ -7,14 +7,15 @@
  *   that it elects has every committed entry.
  * - A vote narrows the set to the elected node in the same write. From then on the elected node
  *   commits alone, and the other node cannot be elected without the elected node's vote.
- * - A leader widens the set again only when it already waits for both nodes before it commits.
+ * - A leader widens the set again only after it has resumed waiting for both nodes before each
+ *   commit.
  *
  * @module
  */
 import type { NodeId } from "../../base/id.ts";
 import type { WitnessRegister } from "../../streams.ts";
 
-/** A node that asks for the witness's vote. */
+/** A node that is asking for the witness's vote. */
 export interface Candidate {
   readonly node: NodeId;
   readonly term: number;

@@ -49,7 +49,7 @@ const BYTES_MAX = TREE_BYTES_MAX + FILE_BYTES_MAX;
 
 type RowPart = Extract<Part, { kind: "row" }>;
 
-/** Reads the chunks of one snapshot, in order. After an error, the reader must be dropped. */
+/** Reads the chunks of one snapshot, in order. After an error, the reader must be discarded. */
 export class SnapshotReader {
   readonly #index: number;
   readonly #check = new TreeCheck();
@@ -74,7 +74,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Consumes the chunk that is needed next. Returns what is wrong with it, as a clause, or null.
+   * Consumes the chunk that is needed next. Returns what is wrong with it, as a message fragment,
+   * or null.
    */
   take({ at, last, crc, whole, body }: Chunk): string | null {
     if (at !== this.#next) return `chunk ${at} arrived instead of chunk ${this.#next}`;
@@ -92,8 +93,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Called after the last chunk. Returns the whole content or, as a clause, why it is not a valid
-   * state.
+   * Called after the last chunk. Returns the whole content or, as a message fragment, why it is not
+   * a valid state.
    */
   finish(): SnapshotContent | string {
     return this.#check.finish() ?? storedFault(this.#locks) ??
@@ -199,7 +200,8 @@ class TreeCheck {
   readonly #directories = new Map<number, number>();
 
   /**
-   * Returns why this row cannot be in the same tree as the rows before it, as a clause, or null.
+   * Returns why this row cannot be in the same tree as the rows before it, as a message fragment,
+   * or null.
    */
   add({ ino, parent, name, kind }: StoredRow): string | null {
     if (this.#inodes.has(ino)) return `inode ${ino} appears twice`;
@@ -211,7 +213,7 @@ class TreeCheck {
     return null;
   }
 
-  /** Returns why the rows do not form a tree, as a clause; null if they do. */
+  /** Returns why the rows do not form a tree, as a message fragment; null if they do. */
   finish(): string | null {
     for (const parent of this.#names.keys()) {
       if (parent !== ROOT_INO && !this.#directories.has(parent)) {
@@ -230,7 +232,7 @@ class TreeCheck {
   }
 }
 
-/** Returns why rows do not form a tree, as a clause; null if they do. */
+/** Returns why rows do not form a tree, as a message fragment; null if they do. */
 export function treeFault(rows: readonly StoredRow[]): string | null {
   const check = new TreeCheck();
   for (const row of rows) {

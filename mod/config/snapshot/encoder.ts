@@ -1,7 +1,8 @@
 /**
  * A replica's state as a sequence of chunks, for another replica that the log cannot bring up to
  * date. A snapshot is a list of the rows and copies nothing, because rows are never modified. A
- * chunk is encoded when it is sent, so no single step takes long, however large the tree is.
+ * chunk is encoded when it is sent, so the event loop is never blocked for long, however large the
+ * tree is.
  *
  * @module
  */
@@ -15,8 +16,8 @@ export interface Snapshot extends ReplicaState {
   /** The last log entry whose effect the state includes. */
   readonly base: LogBase;
   /**
-   * The cluster spec in force when the state was taken; null for the initial spec, which is not in
-   * any log.
+   * The cluster spec in force when the snapshot was taken; null for the initial spec, which is not
+   * in any log.
    */
   readonly spec: StoredSpec | null;
 }
@@ -31,18 +32,21 @@ export interface Chunk {
 }
 
 /**
- * Maximum number of parts (rows, for example) in a chunk. If files are small, the time that it
- * takes to write and read a chunk limits its size, not the number of bytes.
+ * Maximum number of parts (rows, for example) in a chunk. With many small files, a chunk would
+ * otherwise take too long to encode and decode, even within the byte limit.
  */
 export const CHUNK_PARTS_MAX = 512;
-/** Maximum size of a part without its texts and data, in bytes. */
+/**
+ * Maximum encoded size in bytes of one item in a chunk (a row, for example), excluding its strings
+ * and file data.
+ */
 const PART_BYTES = 64;
 
 /** Splits a snapshot into chunks, one at a time; the same snapshot always gives the same chunks. */
 export class SnapshotEncoder {
   readonly #parts: Iterator<Part>;
   readonly #chunkBytes: number;
-  /** A part that did not fit into the previous chunk, and so begins the next one. */
+  /** An item that did not fit into the previous chunk, and so begins the next one. */
   #held: Part | null = null;
   #at = 0;
   #whole = 0;

@@ -39,8 +39,8 @@ export class Installer {
   readonly #replica: Replica;
   #incoming: Incoming | null = null;
   /**
-   * The last snapshot that was installed. It is remembered because its acknowledgement may have
-   * been lost.
+   * The last snapshot that was installed. It is remembered so that it can be acknowledged again if
+   * the first acknowledgement was lost.
    */
   #installed: Omit<Incoming, "reader" | "early"> | null = null;
 
@@ -86,8 +86,8 @@ export class Installer {
   }
 
   /**
-   * Called at each step: drops a snapshot that no leader will continue. The leader of the current
-   * term may continue it even after a long silence, because a term has only one leader.
+   * Called after each event: drops a snapshot that no leader will continue. The leader of the
+   * current term may continue it even after a long silence, because a term has only one leader.
    */
   tend(): void {
     if (this.#incoming !== null && this.#incoming.term !== this.#raft.term) this.#incoming = null;
@@ -127,9 +127,9 @@ export class Installer {
   }
 
   /**
-   * Called when a complete snapshot lacks a request that this replica has committed. Its leader was
-   * restored to an older state, for example, and this replica may hold the only copy of that
-   * request. So this replica stays as it is, and an administrator decides.
+   * Called when a complete snapshot lacks a request that this replica has committed. This happens,
+   * for example, if the leader was restored to an older state, and this replica may hold the only
+   * copy of that request. So this replica stays as it is, and an administrator decides.
    */
   #keep(from: NodeId, index: number): void {
     this.#incoming = null;

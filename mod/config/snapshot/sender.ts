@@ -96,10 +96,10 @@ export class Transfer {
     // The receiver has received a later chunk than the one it needs, so the needed one was lost or
     // overtaken.
     if (arrived === 0 && next > this.#doubled) this.#repeat();
-    // Ignore a late reply, and the number of a chunk that was never sent.
+    // Ignore stale replies, and replies that acknowledge a chunk that was never sent.
     if (arrived <= 0 || next > this.#most) return;
-    // If chunks were sent again needlessly, the receiver may have more chunks than were sent since
-    // then.
+    // After an unnecessary restart of the transfer, the receiver may acknowledge chunks that have
+    // not been re-encoded yet. Skip over them in the encoder.
     for (let at = this.#acknowledged + this.#window.length; at < next; at++) this.#encoder.next();
     this.#window.splice(0, arrived);
     this.#sent = Math.max(0, this.#sent - arrived);
@@ -108,7 +108,7 @@ export class Transfer {
     this.movedAt = now;
   }
 
-  /** Makes all unacknowledged chunks due again. */
+  /** Schedules all unacknowledged chunks to be resent. */
   resend(now: Instant): void {
     this.#repeat();
     this.#resends++;

@@ -39,7 +39,7 @@ export interface TransferParts {
 
 /**
  * Sends snapshots to the members that need one. Each node has one instance, which is idle unless
- * the node leads.
+ * the node is the leader.
  */
 export class Transfers {
   readonly #parts: TransferParts;
@@ -51,7 +51,7 @@ export class Transfers {
     this.#parts = parts;
   }
 
-  /** Called at each step: starts the transfers that are needed, and sends lost chunks again. */
+  /** Called after each event: starts the transfers that are needed, and sends lost chunks again. */
   tend(): void {
     const { raft } = this.#parts;
     let needed = false;
@@ -68,7 +68,7 @@ export class Transfers {
         Object.assign(progress, { behind: false, transfer: null });
         continue;
       }
-      // A snapshot older than the log's base is useless: the entries that follow it were dropped.
+      // A snapshot is useless once compaction has dropped log entries that follow it.
       if (transfer === null || transfer.snapshot.base.index < raft.log.base.index) {
         this.#begin(node, progress);
       } else if (
@@ -138,7 +138,10 @@ export class Transfers {
     this.#send(node, progress.transfer);
   }
 
-  /** Returns a snapshot from which the log continues, and takes one now if there is none. */
+  /**
+   * Returns the cached snapshot if the log still holds every entry after it; otherwise takes a new
+   * one.
+   */
   #current(): Snapshot {
     const { raft, state } = this.#parts;
     const known = this.#snapshot;
@@ -166,12 +169,12 @@ export class Transfers {
 }
 
 function mayRebuild(raft: Raft, node: NodeId, { divergedAt, confessed }: Progress): boolean {
-  // The leader itself may be wrong, unless the member found its own damage or a majority disagrees
-  // with the member.
+  // Rebuild a member only if it reports that its own replica is wrong, because it found damage or a
+  // majority disagrees with it. Otherwise the leader's replica could be the wrong one.
   if (!confessed) return false;
-  // With two voters and a committed spec, the leader has everything that is committed. It cannot
-  // commit an entry of its own term first, because the other node does not count until it is
-  // rebuilt.
+  // The leader must first commit an entry of its own term, except in a cluster with two voters and
+  // a committed spec. There the leader already has everything that is committed, and could not
+  // commit anything until the other node has been rebuilt.
   if (raft.commit < raft.termStart && !raft.isSettledPair) return false;
   return raft.electors.every((id) => {
     const progress = raft.progress.get(id);

@@ -19,12 +19,12 @@ export const LATER_FORMS = ["patch"] as const;
 /** A message form that was added after the first release. */
 export type LaterForm = typeof LATER_FORMS[number];
 
-/** Keeps track of which later forms the leader can read. */
+/** Tracks which of the message forms added after the first release the leader can read. */
 export class Dialect {
   readonly #raft: Raft;
   /**
-   * The forms that the leader of a term reported. A leader that restarts no longer leads, so they
-   * are valid for the whole term.
+   * The message forms that the leader reported it can read. They are valid for the whole term,
+   * because a leader cannot change its version without restarting and thereby losing leadership.
    */
   #known: { readonly term: number; readonly forms: ReadonlySet<string> } | null = null;
   #askedAt: Instant = EPOCH;

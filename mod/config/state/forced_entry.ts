@@ -13,8 +13,7 @@ import type { TreeReader } from "./tree.ts";
 import type { ForcedEntry } from "../wire/messages.ts";
 
 /**
- * Path of the list of members that were removed by force and may be alive: a line `ID NAME` for
- * each.
+ * Path of the list of members that were removed by force and may be alive: one `ID NAME` line each.
  */
 export const OUT_FILE = "ha/out_nodes";
 
@@ -51,7 +50,10 @@ export function transactionOfForced(entry: ForcedEntry, tree: TreeReader | null)
   };
 }
 
-/** Returns an unused path beside {@link OUT_FILE}, for a directory that is in the way. */
+/**
+ * Returns an unused path beside {@link OUT_FILE}, so that a directory occupying that path can be
+ * moved aside.
+ */
 function freeName(tree: TreeReader): string {
   for (let number = 1;; number++) {
     const path = `${OUT_FILE}.${number}`;

@@ -28,10 +28,13 @@ import {
   OFFSET_MAX,
 } from "../wire/locks.ts";
 
-/** Key of the lock sessions in the stored table; the other keys are inode numbers, never 0. */
+/**
+ * The key under which the lock sessions are stored. All other keys are inode numbers, which are
+ * never 0.
+ */
 const LIVES_KEY = 0;
 
-/** The result of one lock command. `full`: a limit is reached (ENOLCK). */
+/** The result of one lock command. `full` means that a limit has been reached (ENOLCK). */
 export type LockResult = "done" | "conflict" | "full";
 
 /** The result of one lock command, and the locks that its owner had before. */
@@ -70,7 +73,7 @@ const NOTHING: LockStep = { outcomes: null, changed: [], freed: new Set() };
 export class LockTable {
   readonly #locks = new Map<number, readonly Lock[]>();
   readonly #lives = new Map<number, Incarnation>();
-  /** Number of locks of each node. */
+  /** Number of locks held by each node. */
   readonly #counts = new Map<number, number>();
   #touched = new Set<number>();
   #freed = new Set<number>();
@@ -113,7 +116,10 @@ export class LockTable {
     return this.locks(ino).filter((lock) => isOf(lock, owner));
   }
 
-  /** Returns the first lock of another owner that conflicts with a command from `node`, or null. */
+  /**
+   * Returns the first lock held by another owner that conflicts with a command from `node`, or
+   * null.
+   */
   conflict(node: number, command: LockCommand): Lock | null {
     if (command.kind === "unlock") return null;
     const { type, owner, kind } = command;
@@ -124,7 +130,7 @@ export class LockTable {
     ) ?? null;
   }
 
-  /** Applies a log entry that contains lock commands of a node. */
+  /** Applies a log entry that contains lock commands from a node. */
   run({ node, incarnation, before, seq, commands }: LocksEntry): LockStep {
     const known = this.#lives.get(node);
     const begins = known?.incarnation !== incarnation;
@@ -251,7 +257,10 @@ function sameKind(before: readonly Lock[], { kind }: LockCommand): boolean {
   return before.length > 0 && before.every((lock) => lock.kind === kind);
 }
 
-/** Why stored locks from an untrusted source are invalid, as a clause; null if they are valid. */
+/**
+ * Why stored locks from an untrusted source are invalid, as a message fragment; null if they are
+ * valid.
+ */
 export function storedFault(stored: readonly StoredLocks[]): string | null {
   const keys = new Set<number>();
   const counts = new Map<number, number>();

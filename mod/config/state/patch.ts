@@ -12,14 +12,16 @@ import { FILE_BYTES_MAX } from "../wire/messages.ts";
 
 /** A change to a file's content. */
 export interface Patch {
-  /** Number of bytes at the start of the old content that are kept; null: all of them. */
+  /** Number of bytes at the start of the old content that are kept, or null to keep all of it. */
   readonly keep: number | null;
-  /** The final length of the file; null: the length that results from the writes. */
+  /** The final length of the file, or null to let the writes determine it. */
   readonly size: number | null;
   readonly writes: readonly { readonly offset: number; readonly data: Uint8Array }[];
   /** Data to append to the file, wherever its end is when the patch is applied. */
   readonly tail: Uint8Array;
-  /** The new modification time, in seconds since 1970; null: the time of the transaction. */
+  /**
+   * The new modification time, in seconds since 1970, or null to use the time of the transaction.
+   */
   readonly mtime: number | null;
 }
 
@@ -36,8 +38,8 @@ export interface FilePatch extends Patch {
   readonly seen: Seen;
   /**
    * The lock session of the author's node when it made the patch (`lock_table.ts`); null if the
-   * node held no locks. If another node holds the lock by now, data that was written under it must
-   * not overwrite what that node wrote.
+   * node held no locks. If that session has ended, another node may hold its locks, so the patch
+   * must not be applied on top of what that node wrote.
    */
   readonly incarnation: string | null;
 }
@@ -94,9 +96,9 @@ type Step = ((length: number) => number) | null;
  * version.
  */
 export class Forecast {
-  /** The operations on each path whose log entries are not applied yet, in log order. */
+  /** The operations on each path whose log entries have not been applied yet, in log order. */
   readonly #steps = new Map<string, { readonly index: number; readonly step: Step }[]>();
-  /** The entries that are not applied yet, in log order. */
+  /** The entries that have not been applied yet, in log order. */
   #noted: { readonly index: number; readonly paths: ReadonlySet<string> }[] = [];
 
   /** Called when a transaction has been appended to the log at an index. */
@@ -126,7 +128,7 @@ export class Forecast {
     }
   }
 
-  /** Called when this node no longer leads: drops all predictions. */
+  /** Called when this node loses leadership: drops all predictions. */
   clear(): void {
     this.#steps.clear();
     this.#noted = [];
@@ -142,8 +144,8 @@ export class Forecast {
     if (row === null || path === null) return seen;
     let now = { path, version: row.version, length: row.data.length };
     for (const { index, step } of this.#steps.get(path) ?? []) {
-      // This operation creates, removes or renames the path, which may then stand for another file.
-      // If so, the patch is refused, and its author checks the tree again.
+      // This operation creates, removes or renames the path, which may then refer to a different
+      // file. If so, the patch is refused, and its author checks the tree again.
       if (step === null) break;
       const length = step(now.length);
       // The tree refuses an entry that makes a file too long, so the file stays as it is.

@@ -12,7 +12,8 @@ export const NAME_BYTES_MAX = 255;
 export const DEPTH_MAX = 32;
 
 /**
- * Why a path is invalid, as a clause; null if it is valid. The root's empty path is invalid here.
+ * Why a path is invalid, as a message fragment; null if it is valid. The root's empty path is
+ * invalid here.
  */
 export function pathFault(path: string): string | null {
   if (path === "") return "the path is empty";

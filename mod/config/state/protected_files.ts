@@ -1,5 +1,5 @@
 /**
- * Protected files of the HA manager. An undo never restores the manager's decisions. If a user's
+ * The HA manager's protected files. An undo never restores the manager's decisions. If a user's
  * save of the definitions fails, the manager keeps the previous definitions.
  *
  * The manager's decisions are based on what it knew at the time. If an old version of them were
@@ -14,7 +14,7 @@ import type { Operation } from "../../streams.ts";
 import type { RowsView } from "./rows.ts";
 
 /**
- * Path of the file with all decisions of the manager. It also marks the nodes that may run
+ * Path of the file that holds all of the manager's decisions. It also marks the nodes that may run
  * resources without a lease (`unguarded`). If it is removed, the manager makes all decisions again.
  */
 export const STATUS_FILE = "ha/manager_status";
@@ -31,7 +31,7 @@ export function isDisarmed(tree: Pick<RowsView, "find">): boolean {
 }
 
 /**
- * The lock of the HA manager: an empty directory. The manager takes and releases it with
+ * The HA manager's lock: an empty directory. The manager takes and releases it with
  * transactions that expect a certain version of it. With anything else in its place, no node could
  * take it.
  */

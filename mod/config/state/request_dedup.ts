@@ -24,8 +24,8 @@ export class RequestMemory implements Iterable<[request: string, Remembered]> {
   /** Outcomes by request id, in log order. */
   readonly #known = new Map<string, Remembered>();
   /**
-   * A single iterator is reused, because a new one would first have to skip the slots of all
-   * entries that were deleted from the map.
+   * Iterator used to find the oldest outcome. It is reused because a new one would first have to
+   * skip the slots of all entries that were deleted from the map.
    */
   readonly #walk = this.#known.entries();
   #oldest: [request: string, Remembered] | undefined;
@@ -36,8 +36,8 @@ export class RequestMemory implements Iterable<[request: string, Remembered]> {
 
   /** Remembers the newest outcome, and forgets those that are now too old. */
   note(request: string, remembered: Remembered): void {
-    // A request may be decided again after its first outcome became too old. It then moves to the
-    // end.
+    // A request whose first outcome has expired can get a new one. Delete the old entry first, so
+    // that the new one goes to the end of the map, which is in log order.
     this.#known.delete(request);
     this.#known.set(request, remembered);
     for (;;) {

@@ -83,7 +83,7 @@ export class Rows {
     return this.#rows.get(ino) ?? null;
   }
 
-  /** The row of this name in a directory, or null. */
+  /** The row with this name in a directory, or null. */
   child(directory: number, name: string): StoredRow | null {
     const ino = this.#children.get(directory)?.get(name);
     return ino === undefined ? null : this.row(ino);

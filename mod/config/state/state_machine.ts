@@ -141,7 +141,10 @@ export class Replica {
     return this.#crc;
   }
 
-  /** Content hash of tree and locks after the last applied entry (`base/codec/content_sum.ts`). */
+  /**
+   * Content hash of the tree and the locks after the last applied entry
+   * (`base/codec/content_sum.ts`).
+   */
   get content(): number {
     return this.#content;
   }
@@ -165,9 +168,10 @@ export class Replica {
   }
 
   /**
-   * Compares the requests that were decided here with those of another replica after its entry
-   * `upTo`. Returns the index of the first one that the other replica did not decide there; null if
-   * there is none. Requests that the other replica may have forgotten are not compared.
+   * Compares the requests recorded here with those that another replica had recorded as of index
+   * `upTo`. Returns the log index of the first request that the other replica lacks or has at a
+   * different index; null if there is none. Requests that the other replica may have forgotten are
+   * not compared.
    */
   missingIn(theirs: readonly StoredRequest[], upTo: number): number | null {
     const indexes = new Map(theirs.map(({ request, index }) => [request, index]));
@@ -241,8 +245,8 @@ export class Replica {
   }
 
   #refused(index: number, { request }: Transaction, { code, why: whole }: Problem): Step {
-    // The text contains paths, which can be very long, so it is clipped before it is sent over the
-    // network and stored in the database.
+    // The reason for the refusal contains paths, which can be very long, so it is clipped before it
+    // is sent over the network and stored in the database.
     const why = clipText(whole, WHY_BYTES_MAX);
     const refused = problem(code, why);
     this.#requests.note(request, { index, problem: refused });

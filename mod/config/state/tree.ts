@@ -61,8 +61,8 @@ export interface Stamp {
   readonly index: number;
   readonly writer: number;
   /**
-   * True if the transaction must not be refused: it may exceed the limits of the tree, and move a
-   * directory that is not empty.
+   * True for a transaction that has to succeed: it is allowed to exceed the limits of the tree, and
+   * move a directory that is not empty.
    */
   readonly forced?: boolean;
 }
@@ -336,7 +336,8 @@ export class Tree {
       const row = this.#rows.row(ino);
       if (row !== null) this.#rows.displace(row);
     }
-    // Restore directories first, because a guest's configuration file is recognized by its path.
+    // Restore directories first, because the VMID index recognizes a guest's configuration file by
+    // its full path, which requires its parent directories to be in place.
     for (const [ino, { before }] of this.#before) {
       if (before === null) this.#rows.forget(ino);
       else if (before.kind === "directory") this.#rows.place(before);

@@ -1,5 +1,6 @@
 /**
- * Read access to the replicated tree for the API; no decision of this node is based on it.
+ * Read access to the replicated tree for the API. The node itself does not rely on it for any
+ * decision.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
- * The guests that the tree configures: `nodes/NODE/{qemu-server,lxc}/VMID.conf`. A VMID is unique
- * in the whole cluster, so two nodes can never both own the same guest. Every replica refuses a
- * transaction that would use a VMID twice.
+ * The guests that are configured in the tree: `nodes/NODE/{qemu-server,lxc}/VMID.conf`. A VMID is
+ * unique in the whole cluster, so two nodes can never both own the same guest. Every replica
+ * refuses a transaction that would use a VMID twice.
  *
  * @module
  */
@@ -19,7 +19,7 @@ export interface Guest {
   readonly kind: GuestKind;
 }
 
-/** The VMID of the guest that a file of this name may configure; null for any other name. */
+/** The VMID of the guest that a file with this name may configure; null for any other name. */
 export function vmidOf(name: string): string | null {
   return /^([1-9]\d*)\.conf$/.exec(name)?.[1] ?? null;
 }
@@ -41,7 +41,7 @@ export class GuestIndex {
   readonly #guests = new Map<number, Guest>();
   readonly #places = new Map<string, Set<number>>();
 
-  /** Records that the file of this inode configures a guest. */
+  /** Records that the file with this inode number configures a guest. */
   add(ino: number, guest: Guest): void {
     this.#guests.set(ino, guest);
     const places = this.#places.get(guest.vmid);
@@ -49,7 +49,10 @@ export class GuestIndex {
     else places.add(ino);
   }
 
-  /** Removes the file of this inode, because it was deleted or is about to move. */
+  /**
+   * Removes the file with this inode number from the index, because it was deleted or is about to
+   * move.
+   */
   delete(ino: number): void {
     const guest = this.#guests.get(ino);
     if (guest === undefined) return;
@@ -59,7 +62,7 @@ export class GuestIndex {
     if (places?.size === 0) this.#places.delete(guest.vmid);
   }
 
-  /** Returns the guest that the file of this inode configures, or undefined. */
+  /** Returns the guest that is configured by the file with this inode number, or undefined. */
   get(ino: number): Guest | undefined {
     return this.#guests.get(ino);
   }

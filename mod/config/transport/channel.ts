@@ -30,7 +30,7 @@ import {
 import { decode, encode, hex, struct, u16 } from "../../base/codec/schema.ts";
 import { deriveKey, TAG_BYTES } from "../../base/codec/seal.ts";
 
-/** Version of handshake and framing; a node refuses any other. */
+/** Version of the handshake and framing protocol; a node refuses any other. */
 export const PEER_VERSION = 4;
 /** Maximum length of the payload of one frame. */
 export const FRAME_BYTES_MAX = 2 * 1024 * 1024;
@@ -138,7 +138,7 @@ export class Channel {
     this.#state = options.role === "initiator" ? "new" : "hello";
   }
 
-  /** True from the `open` output on, until the `close` output. */
+  /** True between the `open` output and the `close` output. */
   get isOpen(): boolean {
     return this.#state === "open";
   }
@@ -221,8 +221,8 @@ export class Channel {
   }
 
   /**
-   * Checks the length in a complete header. No memory is allocated for a body whose length cannot
-   * be right at this point.
+   * Checks the length in a complete header. No memory is allocated for a body whose length is
+   * invalid for the current state.
    */
   #beginBody(out: ChannelOutput[]): void {
     const length = new Reader(this.#header).u32();

@@ -19,7 +19,7 @@ export const RETRY_MAX_MS = 2000;
 
 /**
  * A session that lasted less than this may have used a network path that drops large frames and
- * passes small ones (an MTU black hole).
+ * passes small ones (an MTU black hole), so the next attempt uses another address.
  */
 const STEADY_MS = 60_000;
 
@@ -57,7 +57,7 @@ export class Dialer {
   readonly #events: DialEvents;
   readonly #timer: TimerHandle;
   #session: PeerSession | null = null;
-  /** The key of the latest attempt. */
+  /** The key used for the latest attempt. */
   #psk: Uint8Array | null = null;
   #failures = 0;
   /** Index of the next attempt's address; wraps around after the last address. */
@@ -88,7 +88,9 @@ export class Dialer {
     this.#timer.set(this.#ports.clock.now());
   }
 
-  /** Replaces the keys. A session that was opened with any key but the first is opened again. */
+  /**
+   * Replaces the keys. A session that was opened with any key but the first is closed and reopened.
+   */
   setKeys(keys: readonly Uint8Array[]): void {
     this.#keys = keys;
     const [first, used] = [keys[0], this.#psk];
@@ -99,7 +101,7 @@ export class Dialer {
     this.nudge();
   }
 
-  /** Stops permanently; no event follows. */
+  /** Stops permanently; no further events are emitted. */
   close(): void {
     this.#closed = true;
     this.#timer.set(NEVER);

@@ -1,4 +1,4 @@
-/** Asks whether a member of a cluster answers, without taking part in that cluster. @module */
+/** Checks whether a member of a cluster is responding, without joining that cluster. @module */
 import { KEY_BYTES } from "../../base/codec/seal.ts";
 import type { BootId, NodeId } from "../../base/id.ts";
 import { after, NEVER } from "../../base/time.ts";
@@ -9,14 +9,15 @@ import { PeerSession, type SessionPorts } from "./session.ts";
 const NO_BOOT = "0".repeat(16) as BootId;
 
 /**
- * How long to stay silent on a new connection. A relay, such as a forwarded port, also accepts
- * connections for a host that is down, but soon closes them. A member waits for the first message.
+ * How long to wait on a new connection without sending anything, to see whether it stays open. A
+ * relay, such as a forwarded port, also accepts connections for a host that is down, but soon
+ * closes them. A real member keeps the connection open and waits for the first message.
  */
 const SILENT_MS = 1000;
 
 /**
- * What answers at an address: `member` has proven that it has the cluster's key; `unknown` waits for
- * messages and has proven nothing.
+ * What is listening at an address: a `member` has proven that it has the cluster's key; an
+ * `unknown` peer keeps the connection open but has not authenticated.
  */
 export type Answerer = "member" | "unknown" | "nobody";
 

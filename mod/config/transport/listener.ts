@@ -12,7 +12,7 @@ import type { TcpConnection, TcpEvents, TcpListener } from "../../host/ports.ts"
 import type { Introduction, KeyLookup } from "./channel.ts";
 import { PeerSession, type SessionEnd, type SessionPeer, type SessionPorts } from "./session.ts";
 
-/** Maximum number of connections that may be in their handshake at the same time. */
+/** Maximum number of concurrent handshakes. */
 export const PENDING_MAX = 64;
 /** Maximum number of hosts that may be joining at the same time. */
 export const JOINS_MAX = 16;
@@ -39,7 +39,7 @@ export interface AcceptEvents {
   onClose(node: NodeId): void;
   onJoinFrame(session: number, ticket: string, bytes: Uint8Array): void;
   onJoinClose(session: number): void;
-  /** Called when any session has ended, for the counters. */
+  /** Called when any session has ended, so that the reason can be counted. */
   onEnd(why: SessionEnd): void;
 }
 
@@ -91,7 +91,7 @@ export class Acceptor {
     }
   }
 
-  /** Closes all sessions and stops listening; no event follows. */
+  /** Closes all sessions and stops listening; no further events are emitted. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;

@@ -91,7 +91,8 @@ export class PeerDriver {
   }
 
   /**
-   * Sends one frame of the config core or the HA core, best effort, at most `FRAME_BYTES_MAX` long.
+   * Sends one frame from the config core or the HA core, on a best-effort basis. It must not be
+   * longer than `FRAME_BYTES_MAX`.
    */
   send(to: NodeId, stream: number, bytes: Uint8Array): void {
     const session = this.#sessionTo(to);
@@ -137,7 +138,7 @@ export class PeerDriver {
     this.#acceptor.close();
   }
 
-  /** Closes all sessions and stops listening; no event follows. */
+  /** Closes all sessions and stops listening; no further events are emitted. */
   close(): void {
     this.#closed = true;
     for (const dialer of this.#dialers.values()) dialer.close();

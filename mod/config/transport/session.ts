@@ -35,8 +35,8 @@ export interface SessionPorts {
 }
 
 /**
- * Why a session ended: an error on the channel, a timeout, a decision of the session's owner, or
- * the end of the connection.
+ * Why a session ended: an error on the channel, a timeout, its owner closed it, or the connection
+ * was closed.
  */
 export type SessionEnd =
   | ChannelFault
@@ -172,8 +172,8 @@ export class PeerSession implements TcpEvents {
   }
 
   /**
-   * Frames only postpone the deadline, so the timer is set again when it fires, not with each
-   * frame.
+   * Called when the timer fires. Traffic can only move the deadline later, so the timer is rearmed
+   * here rather than on every frame.
    */
   #onTime(): void {
     if (this.#closed) return;
@@ -184,8 +184,8 @@ export class PeerSession implements TcpEvents {
       if (now >= after(this.#heardAt, IDLE_MS)) return this.close("idle");
       if (now >= after(this.#saidAt, ALIVE_MS)) {
         this.send(STREAM_ALIVE, new Uint8Array(0));
-        // Even if the keepalive was dropped, the queued data shows the other end that this end is
-        // alive.
+        // Treat the keepalive as sent even if it was dropped because the send queue is full: the
+        // queued data will show the other end that this end is alive.
         this.#saidAt = now;
       }
     }

@@ -60,13 +60,15 @@ const COMMAND = struct({
   pid: u32,
 });
 
-/** Commands of one lock session of a node, in order; the lock table applies them in one step. */
+/**
+ * Commands from one of a node's lock sessions, in order; the lock table applies them in one step.
+ */
 export const LOCKS_ENTRY = struct({
   node: u16,
   incarnation: hex(8),
   /**
    * For a new lock session: the session of this node that was in the lock table when the entry was
-   * sent. The entry is void if the table contains another one by now.
+   * sent. The entry is void if the table contains a different session when the entry is applied.
    */
   before: hex(8),
   /**
@@ -78,7 +80,7 @@ export const LOCKS_ENTRY = struct({
 
 /**
  * Releases all locks of a node's lock session. The leader writes this entry when it knows that the
- * session no longer writes anything.
+ * node can no longer write anything under those locks.
  */
 export const RELEASE_ENTRY = struct({ node: u16, incarnation: hex(8) });
 
@@ -108,13 +110,13 @@ export const STORED_LOCKS = struct({ key: u64, body: bytes(LOCKS_BYTES_MAX) });
  * the kind of the lock. `end` is inclusive.
  */
 export type LockCommand = Infer<typeof COMMAND>;
-/** The content of one log entry about locks: commands of one lock session. */
+/** A log entry that contains lock commands from one lock session. */
 export type LocksEntry = Infer<typeof LOCKS_ENTRY>;
 /** One locked range. */
 export type Lock = Infer<typeof LOCK>;
 /**
- * A node's lock session as the lock table knows it. `gone`: the session is over, and its commands
- * are void.
+ * A node's lock session as the lock table knows it. If `gone` is true, the session has ended and
+ * its commands are void.
  */
 export type Incarnation = Infer<typeof LIVES>[number];
 
@@ -145,7 +147,9 @@ export function bytesOfStored(stored: readonly Infer<typeof STORED_LOCKS>[]): Ui
   return writer.finish();
 }
 
-/** What is wrong with a decoded entry of lock commands, as a clause; null if nothing is. */
+/**
+ * What is wrong with a decoded entry of lock commands, as a message fragment; null if nothing is.
+ */
 export function locksFault({ incarnation, seq, commands }: LocksEntry): string | null {
   if (incarnation === NO_INCARNATION) return "the incarnation is missing";
   if (seq < 1) return "the sequence number is invalid";

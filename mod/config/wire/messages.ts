@@ -35,7 +35,7 @@ export const PATH_BYTES_MAX = 4096;
 export const OPERATIONS_MAX = 1024;
 /**
  * Maximum number of ranges that one patch writes. The limit ensures that the transaction made from
- * the patch never has too many operations, whatever the file contains by then.
+ * the patch never has too many operations, whatever the file contains when the patch is applied.
  */
 const PATCH_WRITES_MAX = OPERATIONS_MAX / 2;
 /** Maximum size of one encoded log entry, in bytes: a whole file, and room for the other fields. */
@@ -45,13 +45,13 @@ export const APPEND_BYTES_MAX = 256 * 1024;
 /** Maximum length in bytes of the clause that says why a transaction was refused. */
 export const WHY_BYTES_MAX = 1000;
 /**
- * Maximum size of one chunk of a snapshot, in bytes; a part that is longer than a usual chunk is
- * sent alone.
+ * Maximum size of one chunk of a snapshot, in bytes; an item (a row, for example) that exceeds the
+ * normal chunk size is sent in a chunk of its own.
  */
 export const CHUNK_BYTES_MAX = 512 * 1024;
-/** Maximum number of parts in one chunk. */
+/** Maximum number of items (rows, for example) in one snapshot chunk. */
 export const PARTS_MAX = 16_384;
-/** Maximum number of names of message forms in one message. */
+/** Maximum number of supported message forms that a node may list in a `reads` message. */
 const FORMS_MAX = 64;
 /** Maximum number of entries in one append. */
 export const APPEND_ENTRIES_MAX = 1024;
@@ -215,8 +215,8 @@ export const MESSAGE = union({
     }),
   ],
   /**
-   * Asks for the receiver's vote or, with `pre`, only whether it would vote. `transfer`: the leader
-   * itself wants the sender to take over.
+   * Asks for the receiver's vote or, with `pre`, only whether it would vote. `transfer` is set if
+   * the leader itself wants the sender to take over.
    */
   vote: [
     3,
@@ -251,8 +251,8 @@ export const MESSAGE = union({
     }),
   ],
   /**
-   * Asks the leader to remove a lock directory below `priv/lock` that is no longer renewed; not
-   * answered.
+   * Asks the leader to remove a lock directory below `priv/lock` that is no longer being renewed.
+   * There is no reply.
    */
   unlock: [16, struct({ path: PATH, version: u64 })],
   /**
@@ -265,11 +265,12 @@ export const MESSAGE = union({
    * as they are written.
    */
   "log-ask": [18, struct({})],
-  /** Entries of `.clusterlog` that the receiver may not have yet; not answered. */
+  /** Entries of `.clusterlog` that the receiver may not have yet. There is no reply. */
   log: [19, struct({ entries: list(LOG_ENTRY, LOG_SHOWN_MAX) })],
   /**
    * The message forms added after the first release that the sender can read
-   * (`state/dialect.ts`). `ask`: the sender wants to know which of them the receiver can read.
+   * (`state/dialect.ts`). If `ask` is set, the sender wants to know which of them the receiver can
+   * read.
    */
   reads: [20, struct({ term: u64, forms: list(text(31), FORMS_MAX), ask: bool })],
   /** One chunk of the leader's state, for a member that the log can no longer bring up to date. */
@@ -291,7 +292,7 @@ export const MESSAGE = union({
        * True if the receiver differs from its peers, and must replace its state with this snapshot.
        */
       forced: bool,
-      /** Number of the chunk, from 0. */
+      /** Chunk number, starting at 0. */
       at: u64,
       last: bool,
       /** CRC-32 of this chunk's body. */
@@ -317,8 +318,8 @@ export const MESSAGE = union({
   /** The receiver is no longer a member, according to the cluster spec at this index. */
   removed: [10, struct({ index: u64 })],
   /**
-   * The sender is recovering from a loss of data (`raft/recovery.ts`); nonce 0: it has all its data
-   * again.
+   * The sender is recovering from a loss of data (`raft/recovery.ts`). A nonce of 0 means that it
+   * has all its data again.
    */
   recovery: [11, struct({ term: u64, nonce: u64, known: bool })],
   /**
@@ -328,7 +329,10 @@ export const MESSAGE = union({
   recovered: [12, struct({ term: u64, nonce: u64, commit: u64 })],
   /** The receiver's log holds less than the receiver has acknowledged, so it has lost data. */
   lost: [13, struct({ term: u64 })],
-  /** The receiver's data differs from the leader's; `sure`: also from that of a majority. */
+  /**
+   * The receiver's data differs from the leader's. If `sure` is set, a majority agrees with the
+   * leader.
+   */
   differs: [14, struct({ term: u64, index: u64, sure: bool })],
 });
 
@@ -367,7 +371,7 @@ const PART = union({
 });
 const PARTS = list(PART, PARTS_MAX);
 
-/** A part of a snapshot's chunk. */
+/** One item in a snapshot chunk, such as a row or the locks on an inode. */
 export type Part = Infer<typeof PART>;
 
 /**
@@ -419,8 +423,8 @@ export function decodeEntry(input: Uint8Array): Entry | null {
 }
 
 /**
- * False for a log entry that certainly holds no cluster spec, so that most entries need not be
- * decoded.
+ * Returns false if a log entry cannot contain a cluster spec. This quick check avoids decoding most
+ * entries.
  */
 export function mayDescribe(body: Uint8Array): boolean {
   return body[0] === SPEC_TAG || body[0] === FORCED_TAG;

@@ -1,7 +1,7 @@
 /**
  * Checks what clients request and what other nodes send, before any of it is encoded, stored or
- * trusted. Each check returns what is wrong, as a clause. The encoders assert their bounds: a value
- * that is out of bounds after these checks is a bug.
+ * trusted. Each check returns what is wrong, as a message fragment. The encoders assert their
+ * bounds: a value that is out of bounds after these checks is a bug.
  *
  * @module
  */
@@ -26,8 +26,8 @@ export const AUTHOR_LENGTH_MAX = 80;
 /** Maximum length of the reason for a transaction, in UTF-16 code units. */
 export const REASON_LENGTH_MAX = 300;
 /**
- * The highest term that is accepted; no cluster ever reaches it. A much higher one would leave no
- * room for later terms.
+ * The highest term that is accepted; no real cluster ever reaches it. Without this limit, a bogus
+ * term near the integer maximum would leave no room for later terms.
  */
 export const TERM_MAX = 2 ** 48;
 /**
@@ -137,7 +137,7 @@ function addressesFault(
   return long ? `an address is longer than ${ADDRESS_BYTES_MAX} bytes` : null;
 }
 
-/** What is wrong with a request, no matter which node leads; null if nothing is. */
+/** What is wrong with a request, regardless of which node is the leader; null if nothing is. */
 export function wantFault(want: ClientRequest): Problem | null {
   if (want.want === "barrier" || want.want === "transfer") return null;
   if (want.want === "propose") {

@@ -30,7 +30,7 @@ import { folderOf } from "../../host/linux/fs/files.ts";
 import { exchangeFault } from "../../host/linux/fs/private_directory.ts";
 import type { Identity } from "../lifecycle/identity.ts";
 
-/** Format version of the table `backup`; a reader rejects any other. */
+/** Format version of the `backup` table; a reader rejects any other. */
 export const BACKUP_FORMAT = 1;
 /** Name of the table that only backups have, in addition to the tables of every database. */
 export const BACKUP_TABLE = "backup";
@@ -41,13 +41,13 @@ const TABLE = `CREATE TABLE ${BACKUP_TABLE} (
 
 /** What {@link makeBackup} needs. */
 export interface BackupRequest {
-  /** Path of the database in use. */
+  /** Path of the live database. */
   readonly database: string;
   readonly target: string;
   readonly identity: Identity;
   /** When the backup is made: RFC 3339, UTC. */
   readonly at: string;
-  /** The user who ran the command through sudo. */
+  /** The user who ran the backup command through sudo. */
   readonly sudoer?: Account | null;
 }
 
@@ -61,8 +61,8 @@ export interface BackupContent {
 }
 
 /**
- * Creates a backup, and returns its size and the log index of its state. A failure leaves no file
- * behind.
+ * Creates a backup, and returns its size and the index of the last log entry that it includes. A
+ * failure leaves no file behind.
  */
 export function makeBackup(
   { database, target, identity, at, sudoer = null }: BackupRequest,
@@ -75,8 +75,8 @@ export function makeBackup(
   };
   if (exists(target)) throw new ProblemError("config.backup-exists", `"${target}"`);
   try {
-    // SQLite opens the file by name, so a user who could replace the file would receive the cluster
-    // key.
+    // SQLite opens the file by name, so a user who can replace files in this directory could swap
+    // in a file of their own and obtain the cluster key.
     const fault = exchangeFault(directory, sudoer);
     if (fault !== null) throw new ProblemError("config.backup-failed", `"${target}": ${fault}`);
     // SQLite writes into this empty file, which already has mode 0600, so no other user can ever
@@ -169,7 +169,7 @@ function give(temporary: string, target: string): void {
     Deno.linkSync(temporary, target);
   } catch (error) {
     if (error instanceof Deno.errors.AlreadyExists) throw error;
-    // This file system has no hard links, so rename the file.
+    // This file system does not support hard links, so rename the file instead.
     return Deno.renameSync(temporary, target);
   }
   Deno.removeSync(temporary);

@@ -21,8 +21,8 @@ import type { TreeParts } from "../members/edit_tree_file.ts";
 export interface FormerCluster {
   readonly id: string;
   /**
-   * The cluster key at the time of the backup, in hex. Members reject it if the key has been
-   * renewed since; then only their open port shows that they are running.
+   * The cluster key at the time of the backup, in hex. If the cluster has renewed its key since
+   * then, its members reject this one, and an open port is the only sign that they are running.
    */
   readonly key: string;
   readonly members: readonly FormerMember[];
@@ -72,7 +72,7 @@ export async function mustBeSilent(
   throw new ProblemError("config.not-alone", names + way);
 }
 
-/** Builds the description of the cluster that a backup came from. */
+/** Describes the cluster that a backup came from. */
 export function formerCluster(
   { id, members }: { readonly id: string; readonly members: readonly FormerMember[] },
   clusterKey: Uint8Array,
@@ -108,8 +108,8 @@ function formerIn(text: string | null): readonly FormerCluster[] {
   } catch (error) {
     const said = error instanceof Error ? error.message : String(error);
     const why =
-      `"/etc/pve/${FORMER_FILE}" is damaged (${said}), so the members of the cluster that made the ` +
-      "backup are unknown; if none of them is running, remove that file";
+      `"/etc/pve/${FORMER_FILE}" is damaged (${said}), so the members of the cluster that ` +
+      `the backup came from are unknown; if none of them is running, remove that file`;
     throw new ProblemError("config.not-alone", why, { cause: error });
   }
 }

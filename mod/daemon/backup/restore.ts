@@ -55,7 +55,7 @@ export interface Restored {
   readonly applied: number;
   /** When the backup was made. */
   readonly at: string;
-  /** The cluster that made the backup. */
+  /** The cluster that the backup came from. */
   readonly former: FormerCluster;
 }
 
@@ -107,7 +107,8 @@ export function restoreBackup(
     removeIfThere(copy);
     if (error instanceof ProblemError) throw error;
     const said = error instanceof Error ? error.message : String(error);
-    // If the disk cannot store the copy, the backup itself may still be good.
+    // Distinguish a full or failing local disk from a damaged backup: the backup may be intact even
+    // though it could not be copied here.
     const code = failureCode(said);
     const is = code === "node.database-failed" ? "config.bad-backup" : code;
     throw new ProblemError(is, `"${file}": ${said}`, { cause: error });
@@ -118,8 +119,8 @@ export function restoreBackup(
  * Files that are outdated in the new cluster. The old manager's decisions name nodes that are no
  * longer members, so their resources would wait forever for proof that those nodes are dead.
  * Commands that the old manager had not carried out yet were not meant for this cluster: one of
- * them may arm HA. The witness belongs to the old cluster, which may still use it. The state of a
- * key renewal concerns the old key only.
+ * them may arm HA. The witness belongs to the old cluster, which may still use it. Any key renewal
+ * in progress applies only to the old key.
  */
 const OUTDATED: readonly string[] = [STATUS_FILE, COMMANDS_FILE, WITNESS_FILE, KEY_FILE];
 
@@ -139,11 +140,14 @@ function outdated(tree: BackupContent["tree"]): readonly Operation[] {
   return keys === null ? operations : [...operations, ...writeWhole(path, keys, true)];
 }
 
-/** Returns operations that disarm HA for as long as any member of the former cluster responds. */
+/**
+ * Returns operations that disarm HA and record the former cluster's members, so that HA cannot be
+ * armed while any of them responds.
+ */
 function disarming(tree: BackupContent["tree"], former: FormerCluster): readonly Operation[] {
   const word = printMode("disarmed") ?? new Uint8Array(0);
-  // A backup of a cluster that was restored and never armed also lists the clusters that preceded
-  // it.
+  // Keep the existing entries: if the backup comes from a cluster that was itself restored and
+  // never armed, it already lists earlier clusters.
   const known = tree.get(FORMER_FILE)?.data ?? new Uint8Array(0);
   const files = [[DISARM_FILE, word], [FORMER_FILE, concat(known, formerLine(former))]] as const;
   return files.flatMap(([path, data]) => {
@@ -169,7 +173,7 @@ function forgetting(
       expect: [],
       operations,
       author: `root@${name}`,
-      reason: `restored the backup of ${at}`,
+      reason: `restored the backup from ${at}`,
       time: Math.floor(Date.now() / 1000),
     },
   });
@@ -181,7 +185,7 @@ function bad(file: string, why: string): ProblemError {
 
 function copyFile(from: string, to: string): void {
   removeIfThere(to);
-  // Reading from something other than a regular file may block forever.
+  // Reading from anything other than a regular file may block forever.
   if (!Deno.statSync(from).isFile) throw bad(from, "the path is not a regular file");
   const source = Deno.openSync(from, { read: true });
   try {

@@ -6,7 +6,10 @@
 import type { BackupTime } from "../../base/settings.ts";
 
 const HOUR_MS = 3_600_000;
-/** A failed backup is retried after this time, because the disk may have space again. */
+/**
+ * A failed backup is retried after this time, because disk space may have been freed in the
+ * meantime.
+ */
 export const RETRY_MS = HOUR_MS;
 
 /** The input of {@link nextBackup}; all times are in milliseconds since 1970. */

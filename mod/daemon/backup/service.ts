@@ -30,17 +30,20 @@ const ASKED = "-asked";
  */
 const LEFTOVER = /^config-.*\.new(-journal)?$/;
 /**
- * Maximum duration of the timer for the next backup. Each time it fires, the remaining time is
- * computed again, because the system clock may have been changed.
+ * Maximum delay of the timer that waits for the next backup. Each time it fires, the remaining time
+ * is computed again, because the system clock may have been changed.
  */
 const LOOK_MS = 60_000;
 
 /** What {@link Backups} needs from the daemon. */
 export interface BackupParts {
   readonly settings: Pick<Settings, "state" | "backup">;
-  /** Path of the database in use. */
+  /** Path of the live database. */
   readonly database: string;
-  /** Returns the current identity, because the cluster key may change. */
+  /**
+   * Returns the node's current identity. This is a function because the identity includes the
+   * cluster key, which may be renewed.
+   */
   readonly identity: () => Identity;
   readonly pool: ArchivePool;
   readonly recorder: Recorder;
@@ -51,7 +54,7 @@ export interface BackupParts {
 /** Why a backup is made, and for whom. */
 export interface BackupFor {
   readonly isScheduled?: boolean;
-  /** The user who ran the command through sudo. */
+  /** The user who ran the backup command through sudo. */
   readonly sudoer?: Account | null;
 }
 
@@ -104,7 +107,8 @@ export class Backups {
 
   #next(): number | null {
     const now = Date.now();
-    // A time in the future comes from a clock that was wrong. It would delay all later backups.
+    // If the daemon's start time lies in the future, the clock was wrong at startup. Correct it, or
+    // it would delay the first backup.
     this.#since = Math.min(this.#since, now);
     if (this.#failed !== null) {
       this.#failed = { ...this.#failed, at: Math.min(this.#failed.at, now) };
@@ -177,7 +181,7 @@ function makeDirectory(path: string): void {
   Deno.mkdirSync(path, { recursive: true, mode: 0o700 });
 }
 
-/** Returns the file names in a backup directory, the oldest backup first. */
+/** Returns the file names in a backup directory, oldest backup first. */
 function names(directory: string): readonly string[] {
   try {
     return [...Deno.readDirSync(directory)].map(({ name }) => name).sort();

@@ -12,13 +12,13 @@ import { must, run, WITHOUT_DRBD } from "../copies/programs.ts";
 import { deviceIn } from "../copies/resource_file.ts";
 import { resourceFile } from "../copies/setup.ts";
 
-/** The records of all disks that have copies. */
+/** The cluster's records of all replicated disks and scheduled copies. */
 export interface CopyRecords {
   readonly replicated: ReadonlyMap<string, ReplicatedDisk>;
   readonly scheduled: ReadonlyMap<string, ScheduledCopy>;
 }
 
-/** Describes the copies of a disk path in a machine's definition. */
+/** Describes the copies that exist of one of a virtual machine's disks. */
 type Copied =
   | { readonly kind: "replicated"; readonly name: string; readonly nodes: readonly string[] }
   | {
@@ -52,8 +52,8 @@ export function copiesOf(path: string, { replicated, scheduled }: CopyRecords): 
 }
 
 /**
- * Returns the nodes that can boot a copy of a machine with these disks: all except the node that
- * runs it. If there are none, returns the reason. Pure.
+ * Returns the nodes that have a usable copy of each of a virtual machine's disks, excluding the
+ * node that is running the machine. If there are none, returns the reason. Pure.
  */
 export function holdersOf(
   paths: readonly string[],
@@ -89,8 +89,9 @@ export async function freeze(
   const { name, copy } = copied;
   const id = copy.snapshots[self]?.id;
   const file = `${snapshotFolder(name, copy)}/${id}/data${path.slice(copy.path.length)}`;
-  if (id === undefined || !isThere(file)) throw new Error(`its copy has no "${path}"`);
-  // btrfs keeps the data of a snapshot that is removed while QEMU has the file open.
+  if (id === undefined || !isThere(file)) throw new Error(`"${path}" is missing from its copy`);
+  // There is nothing to hold or release: even if the snapshot is removed during the test, btrfs
+  // keeps its data while QEMU has the file open.
   return { file, release: () => Promise.resolve() };
 }
 

@@ -41,7 +41,10 @@ const LOOK_MS = 60_000;
 /** Time limit for a guest to boot; long enough for a large server with a slow disk. */
 const LIMIT_MS = 10 * 60_000;
 const WATCH_MS = 60_000;
-/** Results older than this are not logged: they were read late, or come from a restored file. */
+/**
+ * Results older than this are not logged: this node has only just caught up with them, or the
+ * results file was restored from an older version.
+ */
 const NEWS_MS = 20 * 60_000;
 
 export interface BootTestsParts {
@@ -82,14 +85,15 @@ export class BootTests {
     }).finally(() => this.#isBusy = false);
   }
 
-  /** Receives every fact of the runtime. */
+  /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     if (fact.fact !== "config.applied") return;
     const change = fact.changes.find(({ path }) => path === BOOT_TESTS_FILE);
     if (change === undefined && !fact.whole) return;
     this.#lookAt = 0;
     const results = Object.entries(parseBootTests(change?.data ?? null).results);
-    // The status is built often, and the file can have thousands of results.
+    // Cache the failed tests: the status is requested often, and the results file can have
+    // thousands of entries.
     this.#failed = results.flatMap(([id, { at, node, result, said }]) =>
       result === "failed" ? [{ id, node, at: new Date(at).toISOString(), said }] : []
     );
@@ -101,7 +105,7 @@ export class BootTests {
     }
   }
 
-  /** The machines whose latest boot test failed. */
+  /** The virtual machines whose latest boot test failed. */
   get failed(): readonly BootTestStatus[] {
     return this.#failed;
   }

@@ -12,12 +12,12 @@ const LOOK_MS = 500;
 const ANSWER_MS = 5000;
 const SAID_BYTES_MAX = 4096;
 
-/** The host cannot carry out the test, which says nothing about the copy. */
+/** Thrown if the host cannot run the boot test. This does not mean that the copy is faulty. */
 export class SkippedError extends Error {}
 
 export interface BootTest {
   readonly command: readonly string[];
-  /** Prefix of the paths of the machine's sockets. */
+  /** Path prefix for the virtual machine's sockets. */
   readonly sockets: string;
   readonly memoryMib: number;
   readonly hasAgent: boolean;
@@ -37,7 +37,8 @@ export async function testBoot(test: BootTest, ports: QmpPorts): Promise<string>
   const files = [monitorPath(sockets), agentPath(sockets)];
   for (const path of files) if (isThere(path)) Deno.removeSync(path);
   const began = performance.now();
-  // Everything else on this host takes priority, including when memory runs out.
+  // Run QEMU at the lowest CPU and I/O priority, and make it the first process to be killed if
+  // memory runs out.
   const child = new Deno.Command("sh", {
     args: [
       "-c",
@@ -57,7 +58,7 @@ export async function testBoot(test: BootTest, ports: QmpPorts): Promise<string>
     while (hasAgent || performance.now() - began < watchMs) {
       // deno-lint-ignore no-await-in-loop -- the guest is watched until it is ready.
       await pause();
-      if (hasEnded) throw new Error("The guest has switched itself off");
+      if (hasEnded) throw new Error("The guest powered itself off");
       // deno-lint-ignore no-await-in-loop
       await mustRun(sockets, ports);
       // deno-lint-ignore no-await-in-loop
@@ -87,7 +88,7 @@ function mustHaveMemory(memoryMib: number): void {
   );
 }
 
-/** Lets the machine run; returns false if its monitor does not answer yet. */
+/** Tells QEMU to start running the guest; returns false if QEMU's monitor is not responding yet. */
 async function letRun(sockets: string, ports: QmpPorts): Promise<boolean> {
   return "answers" in await ask(sockets, "cont", ports);
 }
@@ -111,7 +112,7 @@ function agentPath(sockets: string): string {
   return `${sockets}.qga`;
 }
 
-/** Asks the guest agent for a sign of life (docs/interop/qemu-ga-ref, guest-ping). */
+/** Pings the guest agent (docs/interop/qemu-ga-ref, guest-ping). */
 async function agentAnswers(sockets: string): Promise<boolean> {
   try {
     using agent = await Deno.connect({ transport: "unix", path: agentPath(sockets) });

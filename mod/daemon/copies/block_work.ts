@@ -23,7 +23,7 @@ export interface BlockWork extends DrbdProgress {
   readonly leftMs: number | null;
 }
 
-/** The starting point of an operation, used to compute its speed. */
+/** The starting point of a resync or comparison, used to compute its speed. */
 interface Begun {
   readonly doing: DrbdProgress["doing"];
   readonly at: number;
@@ -32,7 +32,7 @@ interface Begun {
 
 /** A comparison that this daemon has started. */
 interface Comparing {
-  /** Identifies the request. */
+  /** Identifies the request that triggered this comparison. */
   readonly asked: number;
   /** DRBD's event counts at the start of the comparison. */
   readonly counts: ComparisonCounts;
@@ -59,7 +59,10 @@ export class BlockWorks {
     return this.#now.get(name) ?? null;
   }
 
-  /** Checks these disks and does whatever is due. Only one check runs at a time. */
+  /**
+   * Updates the progress figures for these disks, and starts or finishes any comparison that is
+   * due. Only one check runs at a time.
+   */
   async lookAt(names: readonly string[]): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
@@ -79,7 +82,7 @@ export class BlockWorks {
       this.#begun.delete(name);
     }
     const { disk } = this.#records.read(name);
-    // The writer's copy is authoritative, so only the writer runs comparisons.
+    // Only the DRBD primary runs comparisons, because its copy is authoritative.
     const mayCompare = state?.isPrimary === true && state.isConnected && disk?.current.length === 2;
     if (!mayCompare) return;
     const { comparison } = disk;
@@ -121,8 +124,8 @@ export class BlockWorks {
       if (outcome === "interrupted") return await this.#beginComparison(name, asked);
       begun.differed = await this.#heal(name);
     }
-    // A repair also changes the disk's file. If the two writes conflict, the next check records the
-    // result.
+    // Resynchronizing the differing blocks also updates the disk's record in the configuration
+    // tree. If that update conflicts with this one, the result is recorded at the next check.
     await this.#note(name, { asked, ended: Date.now(), differed: begun.differed });
   }
 

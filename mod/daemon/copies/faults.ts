@@ -6,7 +6,7 @@ export class RepeatedFaults {
   readonly #what: string;
   #last = "";
 
-  /** `what`: the name of the service in the log. */
+  /** `what` is the service name to use in log messages. */
   constructor(recorder: Pick<Recorder, "write">, what: string) {
     this.#recorder = recorder;
     this.#what = what;

@@ -15,7 +15,10 @@ import type { CopyQuestion } from "../../storage/mod.ts";
 
 /** The handlers through which DRBD asks for permission before it acts. */
 export const HANDLERS = ["fence-peer", "before-resync-source", "before-resync-target"] as const;
-/** All kinds of queries about disks: DRBD's handlers, plus one that comes from pentad itself. */
+/**
+ * All kinds of queries about disks: DRBD's handlers, plus the query that pentad itself sends before
+ * it promotes a copy.
+ */
 export const DISK_EVENTS = [...HANDLERS, PROMOTION] as const;
 
 /** Returns the path, under the run directory, of the pipe for replies about one disk. */
@@ -55,7 +58,7 @@ done
 `;
 }
 
-/** The content of a query file. The reply must begin with the `id`. */
+/** The content of a query file. The reply must begin with the query's `id`. */
 export interface WrittenQuestion<Event extends string> extends Pick<CopyQuestion, "id"> {
   readonly event: Event;
   readonly pid: number;

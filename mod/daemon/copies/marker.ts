@@ -8,12 +8,12 @@
 import { bytesDurable } from "../../host/linux/fs/atomic_write.ts";
 import { isThere, smallText } from "../../host/linux/fs/files.ts";
 
-/** The directory of these files. */
+/** Names the directory that holds the per-disk state files. */
 interface Known {
   readonly known: string;
 }
 
-/** A host's persistent state for one disk. A path that does not apply is empty. */
+/** A host's persistent state for one disk. Paths that do not apply are empty strings. */
 export interface CopyMarker {
   /** Where this host has created a copy. */
   readonly made: string;

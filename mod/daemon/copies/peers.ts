@@ -1,4 +1,4 @@
-/** What the services for copies and databases know about the other nodes. @module */
+/** What the services that manage disk copies and databases know about the other nodes. @module */
 import type { NodeId } from "../../base/id.ts";
 import type { Fact, MemberState } from "../../streams.ts";
 import type { TreeParts } from "../members/edit_tree_file.ts";
@@ -11,7 +11,7 @@ export class Peers {
     this.#runtime = runtime;
   }
 
-  /** Receives every fact of the runtime. */
+  /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     if (fact.fact === "heartbeat.member") this.#states.set(fact.health.node, fact.health.state);
   }

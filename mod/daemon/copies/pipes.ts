@@ -10,7 +10,7 @@ import type { CopyEvent, CopyQuestion } from "../../storage/mod.ts";
 import { answersPath, parseQuestion, type WrittenQuestion } from "./helper.ts";
 
 const MKFIFO = { limitMs: 10_000, bytesMax: 1000 };
-/** Name of a query file, which consists of the disk name and the process id. */
+/** Matches the name of a query file, which consists of the disk name and the process id. */
 const ASKED = /^(.+)\.\d+\.asks$/;
 
 /**
@@ -32,7 +32,8 @@ export class AnswerPipes<Event extends string = CopyEvent> {
   readonly #pipes = new Map<string, Deno.FsFile>();
   #waiting: readonly AskedQuestion<Event>[] = [];
   /**
-   * The replies for processes that are still waiting, and how many times each reply has been due.
+   * The replies for processes that are still waiting, each with a count of the resend rounds that
+   * it has been through.
    */
   readonly #answers = new Map<string, { readonly status: number; readonly times: number }>();
 
@@ -48,7 +49,8 @@ export class AnswerPipes<Event extends string = CopyEvent> {
   async open(disk: string): Promise<void> {
     const path = answersPath(this.#folder, disk);
     if (this.#pipes.has(disk) && isThere(path)) return;
-    // The pipe of a removed disk is gone, and another disk may have its name now.
+    // Close any earlier handle: it may refer to the deleted pipe of a removed disk that had the
+    // same name.
     this.#pipes.get(disk)?.close();
     this.#pipes.delete(disk);
     if (!isThere(path)) await runBounded(["mkfifo", "-m", "600", path], MKFIFO);

@@ -7,13 +7,16 @@ import { runPaths } from "../../host/linux/process/run_directory.ts";
 import { helperScript } from "./helper.ts";
 
 export interface CopyPlaces {
-  /** Directory for queries, replies and roles, on a tmpfs. */
+  /**
+   * Directory on a tmpfs for the queries to the daemon, its replies, and the files that record
+   * whether each scheduled copy is primary or secondary.
+   */
   readonly run: string;
   /** Directory that lists the disks of this host; it survives a reboot. See `marker.ts`. */
   readonly known: string;
   /** The helper program that queries the daemon. */
   readonly helper: string;
-  /** Directory that drivers search first for commands. */
+  /** Directory that resource drivers search first for commands. */
   readonly commands: string;
 }
 
@@ -33,7 +36,10 @@ export function installHelper({ run, known, helper, commands }: CopyPlaces): voi
   link(helper, `${commands}/${ASK_COMMAND}`);
 }
 
-/** Writes a program unless it already exists, because processes may be reading it. */
+/**
+ * Installs a script. An identical existing file is left alone, because running shells may still be
+ * reading it.
+ */
 export function writeProgram(path: string, text: string): void {
   if (isThere(path) && smallText(path) === text) return;
   bytesDurable(path, new TextEncoder().encode(text));

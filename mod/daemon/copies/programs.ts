@@ -1,4 +1,4 @@
-/** Runs the host's programs for disks and volumes. @module */
+/** Runs the host's disk and volume management tools. @module */
 import { resultOf } from "../../host/linux/system/command.ts";
 
 const BOUNDS = { limitMs: 60_000, bytesMax: 1024 ** 2, env: { LC_ALL: "C" } };

@@ -1,6 +1,6 @@
 /**
- * Carries out the decisions of `mod/storage/copies/` on this host: answers DRBD, and keeps the record of
- * current copies in the tree.
+ * Carries out the decisions of `mod/storage/copies/` on this host: answers DRBD's queries, and
+ * records in the configuration tree which copies are current.
  *
  * @module
  */
@@ -64,7 +64,8 @@ export class CopyRecords {
   }
 
   /**
-   * Stores a disk's file if it still has this version; returns whether a majority has stored it.
+   * Updates a disk's record in the configuration tree, provided that it still has the given
+   * version. Returns whether a majority has stored the update.
    */
   async change(name: string, { version, disk, reason }: DiskChange): Promise<boolean> {
     const path = diskPath(name);

@@ -4,18 +4,22 @@ import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { HANDLERS } from "./helper.ts";
 
 /**
- * The device of a peer whose copy is in a file: DRBD requires a device name, but does not use it.
+ * Placeholder device for a peer whose copy is in a file: DRBD requires a device name, but does not
+ * use it.
  */
 const ELSEWHERE = "/dev/null";
 
 const HERE = "# The copy of this host: ";
 
-/** Returns the device with this host's copy, from the text of the file; empty if pentad did not write it. */
+/**
+ * Extracts the device that holds this host's copy from a DRBD resource file. Returns an empty
+ * string if pentad did not write the file.
+ */
 export function deviceIn(text: string): string {
   return text.split("\n").find((line) => line.startsWith(HERE))?.slice(HERE.length) ?? "";
 }
 
-/** The inputs for the file, other than the disk itself. */
+/** What is needed to write a DRBD resource file, besides the disk's description. */
 export interface ResourceParts {
   /** The IP address of each node. */
   readonly hosts: Readonly<Record<string, string>>;
@@ -27,7 +31,7 @@ export interface ResourceParts {
 }
 
 /**
- * Returns the text of the file.
+ * Returns the text of a disk's DRBD resource file.
  *
  * DRBD identifies the local node by its address, so host names do not matter. DRBD never resolves a
  * conflict between two copies automatically, because that would discard one of them.

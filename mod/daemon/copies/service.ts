@@ -1,7 +1,7 @@
 /**
- * Keeps the copies of replicated disks from diverging: sets up this host's copies, and follows
- * DRBD, which asks before one copy is used without the other. Does nothing on a host without such
- * disks.
+ * Keeps the copies of replicated disks from diverging: sets up this host's copies, tracks DRBD's
+ * state, and answers DRBD when it asks for permission to use one copy without the other. Does
+ * nothing on a host without such disks.
  *
  * @module
  */
@@ -27,7 +27,9 @@ const AGAIN_MS = 1000;
 /** Retry interval for a copy that could not be set up: its device may appear later. */
 const REPAIR_MS = 10_000;
 
-/** The line of `drbdsetup events2` that follows the state of all resources. */
+/**
+ * The line that `drbdsetup events2` prints once it has listed the initial state of all resources.
+ */
 const ALL_KNOWN = "exists -";
 
 /** What {@link ReplicatedDisks} needs from the running member. */
@@ -68,19 +70,19 @@ export class ReplicatedDisks {
     this.#work = new BlockWorks(this.#records, (text, code) => this.#say(text, code));
   }
 
-  /** Receives every fact of the runtime. */
+  /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     if (fact.fact !== "config.applied") return;
     const changed = fact.whole
       ? this.#parts.runtime.node.config.list(DISKS_FOLDER) ?? []
       : fact.changes;
     const names = changed.flatMap(({ path }) => diskAt(path) ?? []);
-    // A disk may have been removed while this node was away.
+    // A disk may have been removed while this node was offline.
     const before = fact.whole ? disksHere(this.#places) : [];
     for (const name of new Set([...names, ...before])) this.#enqueue(name);
   }
 
-  /** The replicated disks of the cluster, as this node knows them. */
+  /** Returns this node's view of the cluster's replicated disks. */
   status(): readonly DiskStatus[] {
     const entries = this.#parts.runtime.node.config.list(DISKS_FOLDER) ?? [];
     return entries.flatMap(({ path }) => {
@@ -106,13 +108,16 @@ export class ReplicatedDisks {
     this.#lane = this.#lane.then(() => this.#settle(name)).catch((error) => this.#fail(error));
   }
 
-  /** Brings this host's copy into the state that the disk's file describes. */
+  /**
+   * Brings this host's copy into the state that the disk's record in the configuration tree
+   * describes.
+   */
   async #settle(name: string): Promise<void> {
     if (this.#isClosed) return;
     const { self } = this.#records;
     const { disk, version } = this.#records.read(name);
     if (disk?.nodes.includes(self) !== true) {
-      // An unreadable file is no reason to take the copy down.
+      // Leave the copy running if the disk's record exists but cannot be parsed.
       if (version > 0) return;
       this.#own.delete(name);
       this.#unfinished.delete(name);
@@ -125,7 +130,7 @@ export class ReplicatedDisks {
     else this.#unfinished.delete(name);
     const next = settled(disk, self, copy);
     if (next === disk) return;
-    const reason = fault || `the copy of ${self} is set up`;
+    const reason = fault || `the copy on ${self} is set up`;
     await this.#records.change(name, { version, disk: next, reason });
   }
 
@@ -158,12 +163,12 @@ export class ReplicatedDisks {
     const old = nodes.filter((node) => !current.includes(node));
     const [text, code] = old.length === 0
       ? ["both copies are current", "storage.copies-current"]
-      : [`the copy of ${old.join()} is old; only ${said} has all data`, "storage.copy-old"];
+      : [`the copy on ${old.join()} is old; only ${said} has all data`, "storage.copy-old"];
     this.#say(`disk ${name}: ${text}`, code);
   }
 
   /**
-   * Follows the state of DRBD; restarts `drbdsetup events2` if it exits. Returns once the state of
+   * Tracks DRBD's state; restarts `drbdsetup events2` if it exits. Returns once the state of
    * all resources is known.
    */
   async #follow(): Promise<void> {
@@ -195,7 +200,10 @@ export class ReplicatedDisks {
     }
   }
 
-  /** Detects each new query immediately, because all writes wait for the answer. */
+  /**
+   * Watches for new queries from DRBD. They must be noticed immediately, because all writes to the
+   * disk are suspended until they are answered.
+   */
   async #watch(): Promise<void> {
     this.#watcher = Deno.watchFs(this.#places.run, { recursive: false });
     for await (const { kind } of this.#watcher) if (kind === "modify") this.#look();
@@ -225,8 +233,8 @@ export class ReplicatedDisks {
   }
 
   /**
-   * Reports an error once. Without a majority, everything is retried until the cluster has one
-   * again.
+   * Reports an error once. Work that failed for lack of a majority is retried until the cluster has
+   * one again.
    */
   #fail(error: unknown): void {
     const why = messageOf(error);
@@ -258,7 +266,8 @@ function settled(disk: ReplicatedDisk, self: string, copy: SetUpCopy | Error): R
     return { ...disk, faults, overwritten, offered, devices: { ...disk.devices, [self]: place } };
   }
   const others = disk.current.filter((node) => node !== self);
-  // The node creates a new copy once the record no longer relies on the lost one.
+  // If this node's copy is lost and another one is current, remove this node from the list of
+  // current copies. Only then will it create a new copy.
   const isReplaced = copy instanceof EmptyDeviceError && others.length > 0;
   if (disk.faults[self] === copy.message && !isReplaced) return disk;
   const faults = { ...disk.faults, [self]: copy.message };

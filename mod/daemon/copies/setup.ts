@@ -58,9 +58,9 @@ export interface CopyParts {
 
 /** A copy that is set up. */
 export interface SetUpCopy {
-  /** Where it is. */
+  /** Path of the device or file that holds the copy. */
   readonly place: string;
-  /** Size of the device, if that decides the size of a new disk. */
+  /** Size of the device, if the disk is new and takes its size from its devices; otherwise null. */
   readonly offered: number | null;
   /** False if part of the setup must be retried shortly. */
   readonly isComplete: boolean;
@@ -173,9 +173,9 @@ async function provideMetadata(
 }
 
 /**
- * Lets DRBD use devices that have grown; returns whether the disk has reached its configured size.
- * DRBD refuses this during a resynchronization, and both devices must have grown, so the call is
- * retried.
+ * Resizes a DRBD disk after its backing devices have grown; returns whether the disk has reached
+ * its configured size. DRBD refuses this during a resynchronization, and both devices must have
+ * grown, so the call is retried.
  */
 async function enlarge(name: string, { size, minor, isNew }: ReplicatedDisk): Promise<boolean> {
   if (size === null || isNew || diskBytes(minor) >= size) return true;
@@ -224,7 +224,8 @@ export async function takeDownCopy(name: string, places: CopyPlaces): Promise<vo
   }
   const { goes, blank } = readMarker(places, name);
   if (goes !== "") await deleteVolume(goes);
-  // With DRBD's signature left on it, the device would be refused when the command is run again.
+  // Wipe DRBD's signature, or the next attempt to create the disk would reject the device as not
+  // empty.
   else if (blank !== "") await run("wipefs", "--all", "--types", "drbd", blank);
   removeMarker(places, name);
 }

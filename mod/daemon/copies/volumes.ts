@@ -20,15 +20,15 @@ const VOLUME = "pentad-";
 /** LVM tag of the volumes that pentad has created, and may delete. */
 const TAG = "pentad";
 
-/** Size of a volume that can hold this many bytes of data. */
+/** Returns the volume size needed for this many bytes of data plus DRBD's metadata. */
 export function volumeBytes(size: number): number {
   return size + Math.ceil(size / GIB) * BITMAP_PER_GIB + METADATA_BYTES;
 }
 
 /**
  * Decides where the volume of a disk will be, without creating anything, and returns its path.
- * Throws an Error if there is no room, or if the path already exists. `begun`: the path that
- * this node had chosen before it was interrupted.
+ * Throws an Error if there is no room, or if the path already exists. `begun` is the path that this
+ * node chose in an earlier attempt that was interrupted.
  */
 export async function planVolume(
   name: string,
@@ -56,13 +56,16 @@ export async function planVolume(
   );
 }
 
-/** How large a file may be, so that a reserve is left for everything else. */
+/**
+ * Returns the maximum size of a new file in this directory that still leaves some space free for
+ * other uses.
+ */
 async function roomFor(folder: string): Promise<number> {
   const above = isThere(folder) ? folder : "/var/lib";
   return (freeBytesAt(above) ?? 0) - SPARE * (await diskBytesAt(above) ?? 0);
 }
 
-/** The volume groups of this host, the one with the most free space first. */
+/** Returns this host's volume groups, starting with the one that has the most free space. */
 async function volumeGroups(): Promise<
   readonly { readonly name: string; readonly free: number }[]
 > {
@@ -97,7 +100,7 @@ export async function makeVolume(path: string, size: number): Promise<void> {
   }
 }
 
-/** Enlarges a volume that pentad has created; any other stays as it is. */
+/** Enlarges a volume that pentad has created; any other volume is left alone. */
 export async function growVolume(path: string, size: number): Promise<void> {
   const bytes = volumeBytes(size);
   if (isFilePath(path)) await reserve(path, bytes);
@@ -114,7 +117,7 @@ async function reserve(path: string, bytes: number): Promise<void> {
   await must("fallocate", "--length", String(bytes), path);
 }
 
-/** True if pentad has created this logical volume. */
+/** True if pentad created this logical volume. */
 async function isOwnVolume(path: string): Promise<boolean> {
   if (!/^\/dev\/[^/]+\/pentad-/.test(path)) return false;
   const { code, output } = await run("lvs", ...WITHOUT_DRBD, "--noheadings", "-o", "lv_tags", path);

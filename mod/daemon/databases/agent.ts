@@ -1,6 +1,6 @@
 /**
- * Runs the agent of a database on this host, outside the resource: followers keep running when the
- * resource stops.
+ * Runs a database's OCF agent on this host. The agent runs separately from the HA resource, so that
+ * follower instances keep running when the resource stops.
  *
  * @module
  */
@@ -48,7 +48,10 @@ export class DatabaseAgent {
     this.parts = parts;
   }
 
-  /** Runs an operation; returns its exit status. `writer`: address of the writer to follow. */
+  /**
+   * Runs an operation; returns its exit status. `writer` is the address of the writable instance to
+   * replicate from.
+   */
   async run(
     operation: PromotableCall["operation"],
     limitMs: Millis,
@@ -72,7 +75,10 @@ export class DatabaseAgent {
     );
   }
 
-  /** Sends a notification. Agents ignore what they do not need, and report no failure. */
+  /**
+   * Sends a notification to the OCF agent. Agents ignore notifications that they do not need, and
+   * never report a failure.
+   */
   async notify(
     about: readonly ["pre" | "post", string],
     { limitMs, writer = null, more = {} }: {
@@ -120,7 +126,7 @@ export class DatabaseAgent {
     return code;
   }
 
-  /** The last reason that the agent gave. */
+  /** Returns the last failure reason that the OCF agent logged. */
   #reason(): string {
     const lines = smallText(this.parts.log, LOG_BYTES_MAX).split("\n");
     const last = lines.findLast((line) => line.startsWith(REASON)) ?? "";
@@ -136,6 +142,6 @@ function killGroup(pid: number): void {
   try {
     Deno.kill(-pid, "SIGKILL");
   } catch {
-    // The agent has just exited.
+    // The agent has already exited.
   }
 }

@@ -28,16 +28,22 @@ const PAUSE_MS = { min: 500, max: 10_000 } as const;
  */
 const FAILURES_TOLD = 3;
 const DEMOTE_MS: Millis = 60_000;
-/** Maximum number of attempts to update the record when other nodes change it concurrently. */
+/**
+ * Maximum number of attempts to update a database's record in the configuration tree when other
+ * nodes change it concurrently.
+ */
 const TRIES_MAX = 8;
 
-/** The record of a database, and its version; 0 if there is none. */
+/**
+ * A database's record in the configuration tree, and the record's version (0 if there is no
+ * record).
+ */
 export interface KnownDatabase {
   readonly database: ReplicatedDatabase | null;
   readonly version: number;
 }
 
-/** A query from a driver that is waiting for the reply. */
+/** A query from a resource driver that is waiting for the reply. */
 export interface DatabaseQuestion {
   readonly id: string;
   readonly event: DatabaseEvent;
@@ -47,7 +53,10 @@ export interface DatabaseQuestion {
 export interface DatabaseParts {
   readonly self: string;
   readonly read: () => KnownDatabase;
-  /** Stores the record if it still has this version. Throws a ProblemError if there is no majority. */
+  /**
+   * Updates the database's record in the configuration tree, provided that it still has the given
+   * version. Throws a ProblemError if there is no majority.
+   */
   readonly change: (
     next: ReplicatedDatabase,
     version: number,
@@ -76,7 +85,8 @@ export class DatabaseKeeper {
   #lookedAt = -Infinity;
   #seen = 0;
   /**
-   * See `WriterScene`. Initially true, because an earlier daemon may have left a change unfinished.
+   * True if an update of the database's record that this node proposed got no reply, and may still
+   * be committed. Initially true, because an earlier daemon may have left such an update behind.
    */
   #isUncertain = true;
   /** The number of consecutive failures, and the earliest time for a retry. */
@@ -104,8 +114,8 @@ export class DatabaseKeeper {
   }
 
   /**
-   * Refuses queries right away if this instance is old: it may be busy fetching new data for a long
-   * time, and another node is waiting for the reply.
+   * Refuses promotion requests right away if this instance is old. It may be busy catching up for a
+   * long time, and no other node can take over until the request is answered.
    */
   #refuseOld(): void {
     const { self, read, questions, answer } = this.#parts;
@@ -126,7 +136,8 @@ export class DatabaseKeeper {
       [this.#lookedAt, this.#seen] = [now, version];
       while (!this.#isClosed && await this.#doNext(local));
     } catch (error) {
-      // Without a majority, everything is retried until the cluster has one again.
+      // A ProblemError means that the cluster has no majority. Ignore it: the work is retried until
+      // there is one again.
       if (!(error instanceof ProblemError)) throw error;
     }
   }
@@ -154,7 +165,7 @@ export class DatabaseKeeper {
     }
   }
 
-  /** Makes this node the recorded writer, with an instance that is ready to be promoted. */
+  /** Records this node as the database's writer, and prepares its instance for promotion. */
   async #claim({ server, agent }: LocalDatabase): Promise<boolean> {
     const { self, read, change, barrier, say } = this.#parts;
     for (let tries = 1; tries <= TRIES_MAX; tries++) {
@@ -172,7 +183,8 @@ export class DatabaseKeeper {
         return false;
       }
       if (!await change(next, version, `${self} becomes the writer`)) continue;
-      // The followers that it waited for when it was last the writer may be gone.
+      // Clear the list of synchronous followers: those that this instance waited for when it was
+      // last the writer may be gone.
       await server.waitFor([]);
       return (await server.look()).run === instance.run;
     }
@@ -203,7 +215,8 @@ export class DatabaseKeeper {
     const check = database?.checks[self];
     if (database === null || check === undefined) return false;
     try {
-      // Once the database has run as a resource, its instances can swap roles.
+      // Check the instance's setup once, and recheck a faulty one only until the database first has
+      // a writer. After that the check no longer applies, because the instances can swap roles.
       if (check === null || (check !== "" && database.generation === 0)) {
         const why = await local.server.fault(self in database.current) ?? "";
         if (why !== "") this.#againAt = performance.now() + PAUSE_MS.max;
@@ -253,7 +266,7 @@ export class DatabaseKeeper {
     const { change, barrier, say } = this.#parts;
     switch (step.step) {
       case "renew":
-        if (!await change(database, version, "earlier changes are void")) await barrier();
+        if (!await change(database, version, "cancel any pending changes")) await barrier();
         this.#isUncertain = false;
         return;
       case "store": {
@@ -295,7 +308,10 @@ export class DatabaseKeeper {
     return false;
   }
 
-  /** Records why this instance cannot fulfil its role; an empty `why` means that it can. */
+  /**
+   * Records why this instance cannot fulfil its role as writer or follower; an empty `why` means
+   * that it can.
+   */
   async #check(why: string): Promise<void> {
     const { self, read, change, say } = this.#parts;
     const { database, version } = read();

@@ -19,7 +19,7 @@ import type { DatabaseAgent } from "./agent.ts";
 import { type DatabaseServer, DOWN, type Following, type Instance, isRunning } from "./server.ts";
 
 const ASK = { limitMs: 10_000, bytesMax: 256 * 1024 };
-/** A server may have a lot of data to recover or apply. */
+/** Generous limits for operations in which a server may have a lot of data to recover or apply. */
 const LONG = { ...ASK, limitMs: 300_000 };
 const FOLLOW = { limitMs: 30_000, connectMs: 10_000 } as const;
 const SETTLE_MS = 10_000;
@@ -59,7 +59,7 @@ trap 'rm -r "$folder"' EXIT
 
 type Fields = ReadonlyMap<string, string>;
 
-/** A position in the log of the writer: the number of the file, and the offset in it. */
+/** A position in the writer's binary log: the file number, and the offset within that file. */
 type Position = readonly [file: number, offset: number];
 
 export class MariaDb implements DatabaseServer {
@@ -132,8 +132,8 @@ export class MariaDb implements DatabaseServer {
     if (self.get("logs") !== "1") {
       return "it keeps no log for its followers: add log_bin=mysql-bin to its configuration";
     }
-    // A copy resumes from the position of the first instance. Without that position, older data
-    // would be missing.
+    // Every instance but the first must be a copy with a known replication position. Without one,
+    // it would miss the data that was written before replication began.
     return isFirst || this.#pointOf(self) !== ""
       ? null
       : `it is not a copy of the first instance: ${NEW_COPY}`;
@@ -144,7 +144,10 @@ export class MariaDb implements DatabaseServer {
     await this.#apply();
   }
 
-  /** `writer`: see `PromotableCall`. */
+  /**
+   * Starts the server. `writer` is the address of the instance to replicate from, or null if there
+   * is none.
+   */
   async #start(writer: string | null): Promise<void> {
     // After a crash, another process may have the pid that the agent uses to identify the server.
     const file = pidFile(this.#agent.parts.action, "mariadb");
@@ -163,7 +166,8 @@ export class MariaDb implements DatabaseServer {
     if (!this.#isAlive()) await this.#start(isCurrent ? null : writer);
     const before = await this.#ask(LOOK);
     if (before.get("Slave_SQL_Running") === "Yes" && before.get("Master_Host") === writer) {
-      // Otherwise the follower would wait a minute before reconnecting. The relay log is kept.
+      // Restart the replication I/O thread, or the follower would wait a minute before
+      // reconnecting. This preserves the relay log.
       await this.#do("stop slave io_thread; start slave io_thread");
       return await this.#untilFollowing();
     }
@@ -181,7 +185,8 @@ export class MariaDb implements DatabaseServer {
       const self = await this.#ask(LOOK);
       if (isReplicating(self)) return;
       const why = self.get("Last_SQL_Error") || self.get("Last_IO_Error") || "it is not connecting";
-      // The writer's log lacks a transaction of this instance, or no longer has what it needs.
+      // The instances have diverged if this one has a transaction that the writer's log lacks, or
+      // if that log no longer contains the transactions that this one needs.
       const isApart = self.get("Last_IO_Errno") === "1236" || self.get("Last_SQL_Errno") !== "0";
       if (isApart) throw new Error(`${why.slice(0, 160)}; ${NEW_COPY}`);
       if (performance.now() > end) throw new Error(why);
@@ -211,7 +216,10 @@ export class MariaDb implements DatabaseServer {
     this.#waits = { nodes, position: await this.#position() };
   }
 
-  /** Applies everything that a follower has received. Its promotion would not wait for that. */
+  /**
+   * Applies all transactions that a follower has received, because the promotion itself would not
+   * wait for them to be applied.
+   */
   async #finish(self: Fields): Promise<void> {
     await this.#do("stop slave io_thread");
     const last = self.get("Gtid_IO_Pos") ?? "";
@@ -224,7 +232,10 @@ export class MariaDb implements DatabaseServer {
     this.#waits = { nodes: [], position: [0, 0] };
   }
 
-  /** The agent's notification stops all writes and closes all client connections. */
+  /**
+   * Stops all writes and closes all client connections by notifying the OCF agent. Returns the
+   * followers that have received everything.
+   */
   async settle(): Promise<readonly string[]> {
     const { node } = this.#agent.parts;
     const more = { OCF_RESKEY_CRM_meta_notify_demote_uname: node };
@@ -244,7 +255,7 @@ export class MariaDb implements DatabaseServer {
     return positionOf(file, offset);
   }
 
-  /** The results of queries that return one row each. */
+  /** Runs queries that return one row each, and returns all their fields. */
   async #ask(queries: string): Promise<Fields> {
     return fieldsOf(await this.#do(queries, ASK, ["-E"]));
   }
@@ -321,7 +332,10 @@ function isAtLeast([file, offset]: Position, [otherFile, otherOffset]: Position)
   return file > otherFile || (file === otherFile && offset >= otherOffset);
 }
 
-/** Output of the client with `-E`: `Name: value` lines, below a title for each row. */
+/**
+ * Parses the output of the MariaDB client with `-E`: a heading for each row, followed by `Name:
+ * value` lines.
+ */
 function fieldsOf(text: string): Fields {
   return new Map(
     text.split("\n").flatMap((line) => {

@@ -19,14 +19,17 @@ import { type DatabaseServer, DOWN, type Following, type Instance, isRunning } f
 
 const ASK = { limitMs: 10_000, bytesMax: 256 * 1024, env: { LC_ALL: "C" } };
 const START_MS: Millis = 300_000;
-/** Copying what has changed may take a long time. */
+/** Generous limits for pg_rewind, which may take a long time to copy the changed blocks. */
 const REWIND = { ...ASK, limitMs: 3_600_000 };
 /** How long a follower may fail to connect before its data is compared with that of the writer. */
 const PATIENCE_MS: Millis = 20_000;
 const RELOAD_MS: Millis = 10_000;
 const LOOK_MS: Millis = 50;
 
-/** The state that a server records (pg_controldata(1)) if it was not shut down cleanly. */
+/**
+ * Server states as pg_controldata(1) prints them: that of a follower that crashed, and the pattern
+ * for a clean shutdown.
+ */
 const CRASHED = { follower: "in archive recovery", clean: /^shut down/ } as const;
 
 /**
@@ -44,7 +47,8 @@ const LOOK = `
     order by application_name, backend_start desc) as newest`;
 
 /**
- * Terminates connections that a follower has replaced. The server would wait for them as well.
+ * Terminates the stale connections of followers that have reconnected. Otherwise the server would
+ * wait for those as well.
  */
 const END_OLD = `select pg_terminate_backend(old.pid) from pg_stat_replication as old
   where exists (select from pg_stat_replication as new
@@ -60,9 +64,6 @@ const REACH = `PGCONNECT_TIMEOUT=2 exec "$1/psql" -XAtq -c "select 1" \\
  * first, because a run started by an earlier daemon may still be in progress. pg_rewind reads the
  * writer's timeline from its last checkpoint, so there must have been a checkpoint since the
  * promotion.
- *
- * An earlier daemon may still have this done, so it waits for its lock. pg_rewind reads from the writer's
- * last checkpoint on which timeline it is, so there must be one since its promotion.
  */
 const REWIND_SCRIPT = `
 set -e
@@ -153,12 +154,15 @@ export class PostgreSql implements DatabaseServer {
     const state = await this.#state();
     if (CRASHED.clean.test(state) || isThere(`${this.#data}/backup_label`)) return;
     if (state === CRASHED.follower) return await this.#startFollower();
-    // A server without clients replays its log, and then exits.
+    // In single-user mode and with no input, the server replays its log and then exits.
     const script = 'rm -f "$2/standby.signal"; exec "$1/postgres" --single -F -D "$2" $3 template1';
     await this.#shell(script, [], { ...ASK, limitMs: START_MS });
   }
 
-  /** The agent has its own way of starting a follower that has crashed. */
+  /**
+   * Starts a follower that has crashed. The agent does this only in response to a pre-stop
+   * notification, so one is sent here.
+   */
   async #startFollower(): Promise<void> {
     const { node, id } = this.#agent.parts;
     const more = Object.fromEntries(
@@ -175,8 +179,8 @@ export class PostgreSql implements DatabaseServer {
     if (role === "follower" && sinceMs < PATIENCE_MS) return;
     if (role === "writer") await this.#agent.kill();
     if (role === "follower") {
-      // The instance may have transactions that the writer lacks. It waits until a writer is
-      // reachable.
+      // This follower cannot connect, perhaps because it has transactions that the writer lacks.
+      // Stop it for a rewind, but only if the writer is reachable.
       await this.#shell(REACH, [], ASK);
       await this.#agent.must("stop", START_MS);
     }
@@ -206,8 +210,8 @@ export class PostgreSql implements DatabaseServer {
     }
     if (nodes.length > 0) {
       await this.#sql(END_OLD);
-      // The checkpointer tells all sessions to wait: once it has completed this checkpoint, it has
-      // read the new list.
+      // It is the checkpointer that makes sessions wait for synchronous followers. Force a
+      // checkpoint to be sure that it has read the new list of followers.
       await this.#sql("checkpoint", { ...ASK, limitMs: START_MS });
     }
     const [[position = ""] = []] = await this.#sql(

@@ -24,8 +24,9 @@ const LAG_SECONDS = 3;
 const NONE = 1000;
 const SETTLE_MS: Millis = 10_000;
 /**
- * How long to wait for the agent. It blocks until the follower has all data, although the follower
- * also syncs without it, and in the meantime this instance could not become the writer.
+ * How long to wait for the OCF agent when it turns this instance into a follower. The agent blocks
+ * until the initial sync is complete, and this instance could not become the writer during that
+ * time. The sync continues without the agent.
  */
 const FOLLOW_MS: Millis = 5000;
 const LOOK_MS: Millis = 50;
@@ -69,7 +70,8 @@ export class Redis implements DatabaseServer {
       ? this.#waits
       : null;
     const followers = await this.#followers(info, waits?.offset ?? Infinity);
-    // If this server has just died, its followers are disconnected, but still have all data.
+    // Make sure that the server did not restart in the meantime. Its followers would then appear
+    // disconnected, although they still have all the data.
     if ((await this.#info()).get("run_id") !== run) throw new Error("The server was restarted");
     return { role, run, isDurable, isFollowing, waitsFor: waits?.nodes ?? null, followers };
   }
@@ -79,8 +81,9 @@ export class Redis implements DatabaseServer {
     for (const { ip, port, state, position } of replicasIn(info)) {
       const node = this.#nodeAt(ip);
       if (node === null || state !== "online") continue;
-      // Read the follower's run id before trusting its position: a server that was restarted in
-      // between has a different connection.
+      // Ask the follower itself for its run id before trusting its position, because it may have
+      // restarted since the writer listed it. Skip it if it does not respond or is no longer
+      // connected.
       const identity = await this.#identityAt(ip, port).catch(() => null);
       if (identity !== null) found.set(node, { ...identity, isComplete: position >= offset });
     }
@@ -135,7 +138,9 @@ export class Redis implements DatabaseServer {
     if (followed !== writer) throw new Error(`it follows "${followed}" instead of "${writer}"`);
   }
 
-  /** The address that the instance follows, whether it is connected or not. */
+  /**
+   * Returns the address that the instance is set to replicate from, whether or not it is connected.
+   */
   async #followed(): Promise<string | undefined> {
     return (await this.#info()).get("master_host");
   }
@@ -218,7 +223,10 @@ function fieldsOf(text: string): Fields {
   );
 }
 
-/** The followers in the output of `INFO`: `slave0:ip=10.0.0.2,port=6379,state=online,offset=42,lag=0`. */
+/**
+ * Parses the followers in the output of `INFO`, from lines such as
+ * `slave0:ip=10.0.0.2,port=6379,state=online,offset=42,lag=0`.
+ */
 export function replicasIn(info: Fields) {
   return [...info].filter(([key]) => /^slave\d+$/.test(key)).map(([, text]) => {
     const of = new Map(text.split(",").map((each) => each.split("=") as [string, string]));

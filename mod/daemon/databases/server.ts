@@ -3,12 +3,12 @@ import type { Millis } from "../../base/time.ts";
 import { type Engine, ENGINES } from "../../ha/mod.ts";
 import type { Follower, InstanceIdentity } from "../../storage/mod.ts";
 
-/** An instance as its server describes it. */
+/** The state of a database instance, as its server reports it. */
 export interface Instance extends InstanceIdentity {
   readonly role: "writer" | "follower" | "down";
-  /** True if it is a follower that receives transactions. */
+  /** True if it is a follower that is currently receiving transactions. */
   readonly isFollowing: boolean;
-  /** See `WriterScene`. */
+  /** The followers that must have a transaction before it is confirmed; null if unknown. */
   readonly waitsFor: readonly string[] | null;
   readonly followers: ReadonlyMap<string, Follower>;
 }
@@ -17,7 +17,7 @@ export interface Instance extends InstanceIdentity {
 export interface Following {
   /** How long the instance has been trying to follow without success. */
   readonly sinceMs: Millis;
-  /** True if a majority has recorded that it has every confirmed transaction. */
+  /** True if a majority has recorded that this instance has every confirmed transaction. */
   readonly isCurrent: boolean;
 }
 
@@ -25,9 +25,9 @@ export interface Following {
 export interface DatabaseServer {
   /** Throws if the server is running but does not respond. */
   look(): Promise<Instance>;
-  /** Returns why the instance cannot take part, with the remedy; null if it can. */
+  /** Returns why the instance cannot take part in replication, with the remedy; null if it can. */
   fault(isFirst: boolean): Promise<string | null>;
-  /** Starts an instance that is down as a follower that will be promoted. */
+  /** Starts a stopped instance as a follower, in preparation for its promotion. */
   prepare(): Promise<void>;
   /**
    * Makes the instance follow the node with this address. Data that exists only on a former writer

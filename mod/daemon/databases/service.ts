@@ -76,8 +76,8 @@ export interface DatabasesParts extends TreeParts {
 interface Kept {
   readonly keeper: DatabaseKeeper;
   /**
-   * The action of the database's resource, as text, and the local server and agent; null if there
-   * is no such resource.
+   * The local server and OCF agent, with the serialized resource definition that they were built
+   * from; null if no resource is defined for the database.
    */
   local: { readonly text: string; readonly database: LocalDatabase } | null;
 }
@@ -104,7 +104,7 @@ export class ReplicatedDatabases {
     this.#faults = new RepeatedFaults(parts.recorder, "databases");
   }
 
-  /** Receives every fact of the runtime. */
+  /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     this.#peers.onFact(fact);
     if (fact.fact !== "config.applied") return;
@@ -116,7 +116,7 @@ export class ReplicatedDatabases {
     }
   }
 
-  /** The databases of the cluster, as this node knows them. */
+  /** Returns this node's view of the cluster's databases. */
   status(): readonly DatabaseStatus[] {
     const entries = this.#parts.runtime.node.config.list(DATABASES_FOLDER) ?? [];
     return entries.flatMap(({ path }) => {
@@ -138,7 +138,7 @@ export class ReplicatedDatabases {
   #follow(name: string): void {
     const { database, version } = this.#read(name);
     const isHere = database !== null && this.#self in database.checks;
-    // An unreadable record is no reason to stop.
+    // Keep managing the database if its record exists but cannot be parsed.
     if (isHere === this.#kept.has(name) || (database === null && version > 0)) return;
     if (!isHere) {
       this.#kept.get(name)?.keeper.close().catch((error) => this.#faults.report(error));

@@ -57,7 +57,7 @@ export async function formatDisk(
   const disks: { readonly path: string; readonly disk: Disk; readonly uuid: string }[] = [];
   try {
     for (const each of paths) {
-      // Open one disk after the other, so that the error names the first disk that is refused.
+      // Open the disks one at a time, so that the error names the first disk that is refused.
       const disk = await diskCall<Disk>(each, (done) => port.open(each, done));
       disks.push({ path: each, disk, uuid: toHex(randomBytes(16)) });
       const known = await ours(disk, each, ask);
@@ -107,7 +107,7 @@ async function ours(disk: Disk, path: string, ask: FormatRequest): Promise<strin
     throw new ProblemError("storage.foreign-disk", `"${path}" contains: ${content.name}`);
   }
   if (content.cluster === ask.cluster) return content.uuid;
-  const why = `"${path}" has the label of the cluster "${content.clusterName}"`;
+  const why = `"${path}" is labelled for the cluster "${content.clusterName}"`;
   throw new ProblemError("storage.wrong-cluster", why);
 }
 
@@ -153,7 +153,7 @@ async function readAll(
   const all = new Uint8Array(to - from);
   for (let at = from; at < to; at += WRITE_BYTES_MAX) {
     const length = Math.min(WRITE_BYTES_MAX, to - at);
-    // Read one block after the other, because sequential reads are the fastest on a disk.
+    // Read the blocks in order, because sequential reads are fastest.
     all.set(await diskCall<Uint8Array>(path, (done) => disk.read(at, length, done)), at - from);
   }
   return all;
@@ -167,14 +167,14 @@ async function label(
   const wallSeconds = Math.floor(Date.now() / 1000);
   const input = { uuid, cluster, clusterName, self, wallSeconds, group };
   for (const { offset, bytes } of freshBlocks(input)) {
-    // Write one block after the other, because the label must be written last.
+    // Write the blocks one at a time, because the label must be written last.
     await diskCall<null>(path, (done) => disk.write(offset, bytes, done));
   }
 }
 
 /**
- * Turns one call of a disk port into a promise. A failure becomes a ProblemError that names the
- * disk.
+ * Wraps a callback-based disk operation in a promise. A failure becomes a ProblemError that names
+ * the disk.
  */
 export function diskCall<T>(
   path: string,

@@ -32,7 +32,7 @@ import type { WitnessPlaces } from "./witness_places.ts";
 import { mustBeDecidable, mustKeepVote, placeWarnings, planWitness } from "./witness_plan.ts";
 import { prepareWitness } from "./witness_setup.ts";
 
-/** Added to the error if a change of the witness fails halfway. */
+/** Appended to the error if a witness change fails halfway. */
 const STILL_VOTES =
   "the old witness still has its vote, but the nodes no longer know its location: run the command again";
 const NO_WITNESS =
@@ -46,8 +46,8 @@ export class SharedDisks implements StorageNode {
   readonly #places: WitnessPlaces;
   #changing = false;
   /**
-   * The last witness ticket that was used, and the location that it led to; null once that location
-   * is stored in the cluster.
+   * The last witness ticket that was redeemed, and the witness location obtained with it; null once
+   * that location is stored in the cluster.
    */
   #claimed: { readonly ticket: string; readonly home: WitnessHome } | null = null;
 
@@ -100,7 +100,10 @@ export class SharedDisks implements StorageNode {
     return { before, after, steps, warnings };
   }
 
-  /** The uuid of the witness at the location that the tree names; null if it is unknown. */
+  /**
+   * The uuid of the witness at the location that is stored in the configuration tree; null if it is
+   * unknown.
+   */
   get #uuidAtHome(): string | null {
     const { home } = this.#places;
     const path = home === null ? null : homeName(home);
@@ -182,7 +185,7 @@ export class SharedDisks implements StorageNode {
     this.#changing = true;
     try {
       for (const [at, disk] of steps.entries()) {
-        // One step after the other, because each needs the result of the one before.
+        // Run the steps in order, because each depends on the previous one.
         await this.#member.changeSpec({ change: "witness", disk }).catch((error) => {
           throw withRest(error, at === 0 ? rest : NO_WITNESS);
         });

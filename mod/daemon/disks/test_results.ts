@@ -21,7 +21,7 @@ export interface ShownTest {
   readonly steps: KeptTest["steps"];
 }
 
-/** What `storage show` adds to the view of the storage core. */
+/** What `storage show` displays in addition to the state that the storage core reports. */
 export interface ShownTests {
   readonly checks: readonly (ShownTest & { readonly path: string; readonly unit: string })[];
   /** Reasons why some test results could not be read or stored. */
@@ -48,13 +48,13 @@ export class DiskTests {
   async load(): Promise<void> {
     this.#past = await read(this.#state);
     for (const fault of this.#past.faults) {
-      this.#say(`self-test: a stored result is ignored: ${fault}`);
+      this.#say(`self-test: ignoring a stored result: ${fault}`);
     }
   }
 
   /**
-   * Returns the daily tests that ran before the daemon started. They are for the storage
-   * core, which starts at `now`.
+   * Returns the daily tests that ran before the daemon started. Their times are converted for the
+   * storage core, whose clock reads `now` at startup.
    */
   past(now: Instant): readonly PastTest[] {
     const wall = Date.now();
@@ -80,8 +80,8 @@ export class DiskTests {
   }
 
   /**
-   * Returns the view of the storage core, with the time of each test, and with the tests that an
-   * administrator ran.
+   * Returns the storage core's state, extended with the time of each test and with the tests that
+   * an administrator ran.
    */
   async shown(view: StorageView): Promise<unknown> {
     const { tests, faults } = await read(this.#state);

@@ -1,6 +1,6 @@
 /**
- * Opens a witness that is not a disk as if it were one, at the location that a file in the tree
- * names.
+ * Opens a witness that is not a disk as if it were one, at the location that is stored in the
+ * configuration tree.
  *
  * @module
  */
@@ -27,12 +27,12 @@ import { parseWitnessTicket } from "../../host/witness/server_ticket.ts";
 import { type HomeTrial, tryHome } from "../../host/witness/try_home.ts";
 import type { Fact } from "../../streams.ts";
 
-/** Opens disks and witnesses that are not disks through the same interface. */
+/** Opens both disks and non-disk witnesses through the same interface. */
 export class WitnessPlaces implements DiskPort {
   readonly #disks: DiskPort;
   readonly #memory: string;
   /**
-   * Identifies the connections of this node to a witness. It stays the same until the daemon exits,
+   * Identifies this node's connections to a witness. It stays the same until the daemon exits,
    * so that a new connection keeps the node's registration.
    */
   readonly #nexus = toHex(randomBytes(8));
@@ -41,7 +41,7 @@ export class WitnessPlaces implements DiskPort {
   #opened: Disk | null = null;
 
   /**
-   * `disks` opens paths of this host. `memory` is the directory in which this node stores the
+   * `disks` opens local disks by path. `memory` is the directory in which this node stores the
    * newest revision that it has seen of each witness.
    */
   constructor(disks: DiskPort, memory: string) {
@@ -69,7 +69,8 @@ export class WitnessPlaces implements DiskPort {
         this.#opened = result;
         return done(result);
       }
-      // Otherwise nothing would ever close it, and it would keep connecting to the former witness.
+      // The witness changed while it was being opened. Close the handle, or it would keep
+      // reconnecting to the former witness forever.
       result.close();
       done({ failure: "absent", detail: "The cluster now uses a different witness" });
     }, how);
@@ -114,9 +115,10 @@ export class WitnessPlaces implements DiskPort {
   }
 
   /**
-   * Called for each fact of the runtime, to learn from the tree where the witness is. Returns the
-   * name of the new location if it has changed, null if the tree no longer names a location, and
-   * undefined if nothing has changed. A file that cannot be parsed changes nothing and is reported.
+   * Called for every fact (notification) that the runtime emits, to keep track of the witness
+   * location in the configuration tree. Returns the name of the new location if it has changed,
+   * null if the tree no longer names a location, and undefined if nothing has changed. A file that
+   * cannot be parsed changes nothing and is reported.
    */
   onFact(fact: Fact, say: (text: string) => void): string | null | undefined {
     if (fact.fact !== "config.applied") return undefined;
@@ -152,7 +154,7 @@ export class WitnessPlaces implements DiskPort {
     try {
       if (memory.load() === 0) return false;
     } catch {
-      // The record is damaged, and no longer needed.
+      // The stored revision is damaged, which does not matter because it is being deleted.
     }
     memory.save(0);
     return true;

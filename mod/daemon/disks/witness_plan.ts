@@ -18,7 +18,7 @@ import type { StorageView } from "../../storage/mod.ts";
  */
 const CLAIM_CHANGES = 2;
 
-/** What this node knows of the cluster and its disks when a change of the witness is requested. */
+/** What this node knows about the cluster and its disks when a witness change is requested. */
 export interface WitnessSituation {
   readonly spec: ClusterSpec;
   readonly self: NodeId;
@@ -31,14 +31,14 @@ export interface WitnessSituation {
 }
 
 /**
- * The planned change of the witness: the disk that is the witness after each step, or null for
+ * A planned witness change: the disk that is the witness after each step, or null for
  * none.
  */
 export interface WitnessPlan {
   readonly steps: readonly (string | null)[];
   /**
-   * Warnings about capabilities of the disk that no test has proven, or about what the cluster
-   * loses by the change.
+   * Warnings about disk capabilities that no test has confirmed, or about what the cluster will
+   * lose through the change.
    */
   readonly warnings: readonly string[];
 }
@@ -92,7 +92,7 @@ function fit(situation: WitnessSituation, chosen: readonly Disk[]): string {
     const disk = situation.view.disks.find((each) => each.uuid === uuid);
     if (disk === undefined) {
       throw unfit(
-        `the disk ${uuid}, which belongs to the same witness, is not a disk of this node`,
+        `the disk ${uuid}, which belongs to the same witness, is not one of this node's disks`,
       );
     }
     mustBeReady(disk);
@@ -126,7 +126,7 @@ function mustBeShared({ spec, self, deadMs }: WitnessSituation, { path, heard }:
 }
 
 /**
- * Refuses a change of the witness that the cluster could not commit now. The leader has the final
+ * Refuses a witness change that the cluster could not commit now. The leader has the final
  * say.
  */
 export function mustBeDecidable({ spec, self, online, writable }: WitnessSituation): void {

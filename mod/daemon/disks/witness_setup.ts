@@ -16,7 +16,7 @@ import { diskCall } from "./format.ts";
 
 /** What {@link prepareWitness} found at the location. */
 export interface PreparedWitness {
-  /** Uuid of the label that the location has now, or would get. */
+  /** UUID of the label that the location has now, or would get. */
   readonly uuid: string;
   readonly isNew: boolean;
   /** How long one write to the location took; null if nothing was written. */

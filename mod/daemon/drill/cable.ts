@@ -21,7 +21,10 @@ import type {
 
 const CUT: DiskFailure = { failure: "io", detail: "A drill has cut this node off" };
 
-/** A connection that goes silent when the cable is cut, and is closed when it is restored. */
+/**
+ * A connection that goes silent when the simulated cable is cut, and is closed when the cable is
+ * restored.
+ */
 interface Line {
   isMute: boolean;
   end(): void;
@@ -51,7 +54,7 @@ export class NodeCable {
     for (const line of [...this.#lines]) if (line.isMute) line.end();
   }
 
-  /** Routes the traffic of these ports through the cable. */
+  /** Wraps the node's network and disk interfaces, so that a drill can block their traffic. */
   around<T extends Pick<Ports, "clock" | "udp" | "tcp" | "disk">>(ports: T): T {
     const { clock } = ports;
     const [udp, tcp] = [this.#udp(ports.udp), this.#tcp(ports.tcp, clock)];
@@ -140,7 +143,7 @@ export class NodeCable {
         const value: unknown = Reflect.get(target, name, target);
         if (typeof value !== "function") return value;
         return (...args: unknown[]) => {
-          // The last argument of every call but `close` receives the result.
+          // Every method except `close` takes a result callback as its last argument.
           const done = args.at(-1);
           if (!this.#isCut || typeof done !== "function") return value.apply(target, args);
           soon(clock, () => done(CUT));

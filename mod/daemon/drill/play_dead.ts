@@ -1,7 +1,7 @@
 /**
  * Simulates a node failure while the host stays up: the node's services are killed immediately, and
- * the daemon goes silent. The other nodes get no hint that it is a drill, and wait for their usual
- * proof.
+ * the daemon goes silent. The other nodes get no hint that it is a drill, and wait for the usual
+ * proof that the node is dead.
  *
  * @module
  */
@@ -13,14 +13,14 @@ import type { Going } from "../lifecycle/stop.ts";
 
 /** Delay before retrying a kill that left some processes running. */
 const AGAIN_MS = 1000;
-/** How often a dead node checks whether an administrator is stopping its daemon. */
+/** How often a node that is playing dead checks whether an administrator is stopping its daemon. */
 const LOOK_MS = 500;
 
 /** Remembers the watchdog that a node has armed. */
 export class ArmedWatchdog {
   #armed: Watchdog | null = null;
 
-  /** Returns a port that does the same as `port`. */
+  /** Wraps `port` so that the watchdog is remembered when it is armed. */
   around(port: WatchdogPort): WatchdogPort {
     return {
       open: (timeoutMs, done) =>
@@ -49,7 +49,8 @@ export function endServices(
   done: () => void,
   againMs: Millis = AGAIN_MS,
 ): void {
-  // From now on the keeper kills whatever a start in progress still creates.
+  // End the lease now, so that the keeper also kills any process that an unfinished start creates
+  // later.
   process.guardUntil(clock.now());
   const again = clock.timer(kill);
   function kill(): void {

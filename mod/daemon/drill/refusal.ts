@@ -1,4 +1,4 @@
-/** Decides whether a node carries out the order for a drill. Pure. @module */
+/** Decides whether a node accepts a drill order. Pure. @module */
 import type { Drill } from "../../base/cluster/drill.ts";
 import type { Overview } from "../../node/view.ts";
 
@@ -9,25 +9,26 @@ import type { Overview } from "../../node/view.ts";
 const AGE_MS = 60_000;
 const THERE: readonly string[] = ["online", "maintenance"];
 
-/** What a node knows when it reads an order. */
+/** What a node knows when it reads a drill order. */
 export interface Circumstances {
   readonly overview: Pick<Overview, "quorate" | "ha" | "nodes">;
   /** Milliseconds since 1970. */
   readonly now: number;
   /** True if this node is in a drill. */
   readonly isBusy: boolean;
-  /** Why nothing would restart this node after a reset; null if something would. */
+  /** Why this node would not be restarted after a reset; null if it would be. */
   readonly stays: string | null;
 }
 
 /**
- * Returns why this node refuses the order; null if it accepts it. The command has checked
- * more than this, but the cluster may have changed since, and anybody can write to the file.
+ * Returns why this node refuses the order; null if it accepts it. `pentad drill` has already made
+ * more thorough checks, but the cluster may have changed since, and the order could also have been
+ * written to the file directly.
  */
 export function refusalOf(drill: Drill, now: Circumstances): string | null {
   const { quorate, ha, nodes } = now.overview;
   if (Math.abs(now.now - drill.at) > AGE_MS) {
-    return "the order is older than a minute, or the clocks of the nodes differ";
+    return "the order is more than a minute old, or the nodes' clocks differ";
   }
   if (now.isBusy) return "another drill is under way on this node";
   if (!quorate) return "this node has no quorum";

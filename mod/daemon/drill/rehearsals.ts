@@ -22,9 +22,14 @@ import type { Recorder } from "../recorder/event_log.ts";
 const LOOK_MS = 60_000;
 /** Delay before the next rehearsal if the previous one could not store its result. */
 const AGAIN_MS = 3_600_000;
-/** Time limit for the command; far more than it needs to simulate even a large cluster. */
+/**
+ * Time limit for the rehearsal command; far more than it needs to simulate even a large cluster.
+ */
 const LIMIT_MS = 600_000;
-/** Results older than this are not logged: they were read late, or come from a restored file. */
+/**
+ * Results older than this are not logged: this node has only just caught up with them, or the
+ * results file was restored from an older version.
+ */
 const NEWS_MS = 600_000;
 
 /** What {@link Rehearsals} needs from the daemon. */
@@ -54,7 +59,8 @@ export class Rehearsals {
   /** Must be called every few seconds. */
   look(): void {
     const now = this.#parts.now();
-    // If the clock was set back, this node would otherwise wait that much longer.
+    // Wait until the next check is due, unless that is implausibly far away because the clock was
+    // set back.
     if (now < this.#lookAt && this.#lookAt - now <= AGAIN_MS) return;
     this.#lookAt = now + LOOK_MS;
     const runtime = this.#parts.running()?.runtime;
@@ -65,7 +71,7 @@ export class Rehearsals {
     void this.#rehearse();
   }
 
-  /** Receives every fact of the runtime. */
+  /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     if (fact.fact !== "config.applied" || fact.whole) return;
     const change = fact.changes.find(({ path }) => path === SCHEDULE_FILE);
@@ -81,7 +87,7 @@ export class Rehearsals {
 
   async #rehearse(): Promise<void> {
     const why = await this.#parts.rehearse();
-    if (why !== null) this.#say(`the rehearsal of a takeover failed: ${why}`);
+    if (why !== null) this.#say(`the takeover rehearsal failed: ${why}`);
   }
 
   #say(text: string): void {
@@ -89,7 +95,7 @@ export class Rehearsals {
   }
 }
 
-/** True if this node carries out the next rehearsal. */
+/** True if it is this node's job to run the next rehearsal. */
 function isMine(
   { spec, self, board, node }: Pick<NodeRuntime, "spec" | "self" | "board" | "node">,
   { last }: DrillSchedule,
@@ -114,7 +120,8 @@ export async function runRehearsal(
     }).spawn();
     endFirst(child.pid);
     const { code, stderr } = await child.output();
-    // If it found that a takeover would not have worked, it has stored that as well.
+    // `degraded` is not a failure of the command: it found that a takeover would not have worked,
+    // and has stored that result.
     if (code === EXIT.ok || code === EXIT.degraded) return null;
     return new TextDecoder().decode(stderr).trim().slice(0, 300);
   } catch (error) {

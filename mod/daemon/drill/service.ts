@@ -1,7 +1,8 @@
 /**
- * A node's part in drills. It reads an order in the tree, answers there, and then dies, hangs or goes
- * silent as in a real failure. Recovery is triggered by a timer on this node or by the reboot of
- * its host, so it depends on neither the network nor the client that gave the order.
+ * A node's part in drills. It reads a drill order from the configuration tree, writes its answer
+ * there, and then dies, hangs or goes silent as in a real failure. Recovery is triggered by a timer
+ * on this node or by the reboot of its host, so it depends on neither the network nor the client
+ * that gave the order.
  *
  * @module
  */
@@ -37,11 +38,14 @@ export interface DrillParts {
   readonly recorder: Pick<Recorder, "write">;
   /** Kills the services of this node, and restarts the node after this time. */
   readonly playDead: (ms: number) => void;
-  /** Resets the host immediately; throws if that is impossible. Tests pass in their own. */
+  /**
+   * Resets the host immediately; throws if that is impossible. Tests supply their own
+   * implementation.
+   */
   readonly resetHost?: () => void;
 }
 
-/** Carries out the drills that concern this node, and reports those of the others. */
+/** Carries out the drills that concern this node, and reports those that concern other nodes. */
 export class Drills {
   readonly cable = new NodeCable();
   readonly watchdog = new ArmedWatchdog();
@@ -57,7 +61,7 @@ export class Drills {
     return { ...this.cable.around(ports), watchdog: this.watchdog.around(ports.watchdog) };
   }
 
-  /** Receives every fact of the runtime. */
+  /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     // Ignore orders that are read at startup or from a snapshot: they are stale.
     if (fact.fact !== "config.applied" || fact.whole) return;
@@ -73,13 +77,15 @@ export class Drills {
     }
     if (drill?.state !== "ordered") return;
     const runtime = this.#parts.running()?.runtime;
-    // An order for an earlier incarnation has been carried out.
+    // Answer only orders for this incarnation: one for an earlier incarnation has already been
+    // carried out.
     if (runtime?.boot === drill.boot) void this.#answer(drill, version).catch(() => {});
   }
 
   /**
-   * Answers an order. The answer replaces exactly this order, and a majority must store it, so an
-   * order that was withdrawn, or that this node reads late, has no effect.
+   * Answers a drill order by overwriting it. The write succeeds only if the order is unchanged and
+   * a majority stores the answer, so an order that was withdrawn, or that this node reads late, has
+   * no effect.
    */
   async #answer(drill: Drill, version: number): Promise<void> {
     const { settings, overview, running } = this.#parts;
@@ -95,11 +101,14 @@ export class Drills {
     const outcome = await running()?.member.change({
       expect: [{ path: DRILL_FILE, version }],
       operations: writeWhole(DRILL_FILE, printDrill(answer), true),
-      ...{ author: "root", reason: why === null ? "the drill begins" : "the drill is refused" },
+      ...{
+        author: "root",
+        reason: why === null ? "the drill is starting" : "the drill was refused",
+      },
     });
     if (outcome?.ok !== true || why !== null) return;
     setTimeout(() => {
-      // Another node may have failed meanwhile.
+      // Check again, because another node may have failed in the meantime.
       const late = refusal();
       if (late === null) this.#begin(answer);
       else this.#say(`the drill is called off: ${late}`, "ha.drill-over");

@@ -41,7 +41,7 @@ import { FORMER_FILE } from "../backup/former_members.ts";
 import type { HistoryRecord, StoredRow } from "../../host/ports.ts";
 import type { Operation } from "../../streams.ts";
 
-/** The part of a query that selects all records of the history, the newest first. */
+/** Query parameters that select all history records, newest first. */
 export const NEWEST_FIRST = {
   ...{ below: Number.MAX_SAFE_INTEGER, from: 0, limit: -1, undo: false },
 } as const;
@@ -73,7 +73,7 @@ export function isWithheld(path: string): boolean {
   return [KEY_FILE, FENCE_FILE, WITNESS_FILE, FORMER_FILE, NOTIFICATIONS_FILE].includes(path);
 }
 
-/** Returns one page of the history, the newest transactions first. */
+/** Returns one page of the history, newest transactions first. */
 export function historyList(
   view: DatabaseView,
   { limit, path, after }: HistoryPageRequest,
@@ -191,7 +191,9 @@ export function rowsAt(
   return tree;
 }
 
-/** Returns a transaction of the history. If the history does not contain it, throws the reason. */
+/**
+ * Returns a transaction from the history. If it is not there, throws an error that explains why.
+ */
 export function mustHave(view: DatabaseView, txn: number): HistoryRecord {
   const record = view.record(txn);
   if (record !== null) return record;

@@ -1,4 +1,4 @@
-/** Plans how to undo a transaction, from a database file. @module */
+/** Plans how to undo a transaction, based on a database file. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 import {
   diffBetween,
@@ -21,8 +21,8 @@ export type UndoPlan =
   | { readonly plan: "done"; readonly index: number; readonly diffs: FileDiffs };
 
 /**
- * Plans how to undo a transaction in the tree of a database file. The plan expects the current
- * versions of the files, so it is valid only until one of them changes.
+ * Plans how to undo a transaction in the configuration tree that a database file holds. The plan
+ * expects the current versions of the files, so it is valid only until one of them changes.
  */
 export function planUndo(view: DatabaseView, txn: number, request: string): UndoPlan {
   const record = mustHave(view, txn);

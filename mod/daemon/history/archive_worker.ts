@@ -72,8 +72,8 @@ function answer(asked: ArchiveRequest): unknown {
     case "restore":
       return restoreBackup(asked.what);
     case "export":
-      // Keep the database open until the Worker is terminated, because the later chunks are read
-      // from it.
+      // Keep the database open until the Worker is terminated, because the remaining chunks of the
+      // export are read from it.
       pieces = exportPieces(open(asked.what.database), asked.what.at);
       return nextPiece();
     case "next":

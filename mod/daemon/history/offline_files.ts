@@ -25,7 +25,8 @@ export interface OpenFiles {
   /** Reasons why the files may lack the newest changes that the node wrote. */
   readonly faults: readonly string[];
   /**
-   * Verifies all data, including SQLite's write-ahead log and the seal file next to the database.
+   * Verifies all data, including SQLite's write-ahead log and the seal file, which records how far
+   * the database had got.
    */
   verify(): VerifyReport;
   /** Closes the database, and deletes the copy of it if one was made. */
@@ -43,7 +44,8 @@ export function openFiles(path: string): OpenFiles {
     const database = Deno.statSync(whole).isDirectory ? `${whole}/${DATABASE_NAME}` : whole;
     Deno.statSync(database);
     const wal = `${database}-wal`;
-    // Read the seal file before the database, because a running daemon writes it after its commits.
+    // The seal file records how far the database had got, and a running daemon updates it after its
+    // commits. Read it first, or the database could appear to have been rolled back.
     const seal = readSeal(database);
     if (isThere(wal)) directory = copyOf(database, wal);
     const place = directory === null ? database : `${directory}/${DATABASE_NAME}`;
@@ -76,7 +78,10 @@ export function openFiles(path: string): OpenFiles {
   }
 }
 
-/** Adds errors in the files next to the database, which no table of the database shows. */
+/**
+ * Extends a verification report with the errors in the database's companion files, which checking
+ * its tables would not reveal.
+ */
 function withFiles(report: VerifyReport, faults: readonly string[]): VerifyReport {
   const damaged = faults.map((why): DamagedPart => ({ part: "file", at: null, why }));
   return {

@@ -1,6 +1,6 @@
 /**
- * Presents the files of a stopped node as a node: reading works, everything else is refused. With
- * `pentad --data DIR`, the command line sends its requests here instead of to a daemon.
+ * Serves the node API from the files of a stopped node: reading works, everything else is refused.
+ * With `pentad --data DIR`, the command line sends its requests here instead of to a daemon.
  *
  * @module
  */
@@ -134,7 +134,8 @@ export class OfflineNode implements RunningNode {
   exportTree(at: Point): Promise<ReadableStream<Uint8Array>> {
     return answered(() => {
       const pieces = exportPieces(this.#view, at);
-      // Produce the first chunk here, so that any error is thrown before the response begins.
+      // Produce the first chunk of the export here, so that any error is thrown before the response
+      // begins.
       let next = pieces.next();
       return new ReadableStream<Uint8Array>({
         pull(controller) {

@@ -24,11 +24,11 @@ export type HistorySource = (
   done: (page: HistoryPage | { readonly failure: string }) => void,
 ) => void;
 
-/** Upper bound for transactions in one page of changes. */
+/** Maximum number of transactions in one page of changes. */
 const CHANGES_MAX = 128;
 
 /**
- * Returns up to `limit` transactions, the newest first; with `path`, only those that concern it or
+ * Returns up to `limit` transactions, newest first; with `path`, only those that concern it or
  * anything below it.
  */
 export async function readHistory(
@@ -71,8 +71,8 @@ export async function readChanges(
   const last = Math.max(records.at(-1)?.index ?? index, damaged.at(-1)?.index ?? index);
   return {
     events: records.flatMap((record) => changeEvent(record) ?? []),
-    // If there are no more records, the entries that were applied after the last one are not
-    // transactions.
+    // On the last page, advance to the applied index: any log entries after the last history record
+    // are internal entries, not transactions.
     upTo: more ? last : Math.max(last, applied),
     more,
     // Damaged transactions cannot be reported, so a watcher must reload the tree, as if they were
@@ -81,7 +81,7 @@ export async function readChanges(
   };
 }
 
-/** Returns the records of a page, together with entries for the damaged ones, the newest first. */
+/** Returns the records of a page, together with entries for the damaged ones, newest first. */
 function linesOf({ records, damaged = [] }: HistoryPage): (HistoryRecord | HistoryEntry)[] {
   const lines = damaged.map(({ index, why }) => damagedEntry(index, why));
   const at = (each: HistoryRecord | HistoryEntry) => "index" in each ? each.index : each.txn_id;
@@ -98,8 +98,8 @@ export async function nextPage(source: HistorySource, ask: HistoryRequest): Prom
 }
 
 /**
- * Converts a record to the event that watchers of the tree receive; null if the transaction changed
- * nothing.
+ * Converts a history record to the event that watchers of the tree receive; null if the transaction
+ * changed nothing.
  */
 function changeEvent(record: HistoryRecord): ChangeEvent | null {
   const transaction = transactionOf(record);

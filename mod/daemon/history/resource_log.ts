@@ -27,7 +27,7 @@ const STEPS_MAX = 5000;
 const BYTES_MAX = 256 * 1024 * 1024;
 const FILES: readonly string[] = [STATUS_FILE, COMMANDS_FILE, RESOURCES_FILE];
 
-/** Returns the newest part of a resource's history, the oldest line first. */
+/** Returns the newest part of a resource's history, oldest line first. */
 export function resourceLog(
   view: DatabaseView,
   { id, limit }: ResourceLogRequest,

@@ -49,7 +49,7 @@ export class HistoryDesk {
     this.#parts = parts;
   }
 
-  /** Receives every fact of the runtime. */
+  /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     if (fact.fact === "config.applied") this.wake();
   }
@@ -88,8 +88,8 @@ export class HistoryDesk {
     const { pool, database, runtime } = this.#parts;
     const what = { database, ask, spec: runtime.spec };
     if (runtime.hasEnded) {
-      // The database of a stopped node is read from a copy, for which the disk may have no space.
-      // Then an empty history is returned; the status shows why the node has stopped.
+      // A stopped node's database must be copied before it is read, and the disk may be too full
+      // for that. In that case, return an empty history; the status shows why the node has stopped.
       const nothing = { id: ask.id, lines: [], more: false, since: this.applied() };
       return await pool.ask("log", { ...what, isClosed: true }).catch(() => nothing);
     }

@@ -49,7 +49,10 @@ export interface Questions {
     PastEvents,
   ];
   readonly timing: readonly [{ readonly state: string; readonly from: number }, ProvenTiming];
-  /** The input is the newest known record of the management board's log, or null. */
+  /**
+   * Reads the host's power history. The input is the id of the newest known entry in the management
+   * board's event log, or null.
+   */
   readonly power: readonly [number | null, PowerReading];
   readonly undo: readonly [
     { readonly database: string; readonly txn: number; readonly request: string },

@@ -88,7 +88,7 @@ export class ArchivePool {
       if (this.#line.length >= WAITING_MAX) {
         throw new ProblemError(
           "api.busy",
-          `${WAITING_MAX} requests for the history are already waiting`,
+          `${WAITING_MAX} history requests are already waiting`,
         );
       }
       await new Promise<void>((go) => this.#line.push(go));

@@ -10,7 +10,7 @@ export interface IncarnationNote {
   readonly kernel: string;
   /** Start of the run: milliseconds since 1970. */
   readonly since: number;
-  /** Ids of the resources that ran on this node. */
+  /** IDs of the resources that ran on this node. */
   readonly ran: readonly string[];
   /** True if the node was stopped in an orderly way. */
   readonly ended: boolean;
@@ -28,7 +28,7 @@ export interface Death {
   readonly ran: readonly string[];
 }
 
-/** The evidence of how a node went down. */
+/** The available evidence about how a node went down. */
 export interface Traces {
   /** Boot id of the kernel that is running now. */
   readonly kernel: string;
@@ -66,7 +66,8 @@ function causeOf(
       : UNKNOWN_END;
   }
   const bite = keeper.findIndex((line) => line.startsWith("bit daemon"));
-  // A daemon lets its watchdog expire while a process that it must kill is still running.
+  // The watchdog may have fired without a hang: a daemon deliberately lets it expire if a process
+  // that must be killed is still running.
   const left = keeper.slice(0, Math.max(0, bite)).findLast((line) =>
     /^(cannot end|undone)/.test(line)
   );
@@ -97,7 +98,7 @@ export function readNote(text: string): IncarnationNote | null {
   }
 }
 
-/** Describes where the resources of a node that died run now. */
+/** Describes where a failed node's resources are running now. */
 export function whereabouts(
   ran: readonly string[],
   self: string,

@@ -10,16 +10,16 @@ import type { PowerReading } from "../../host/linux/system/power_counters.ts";
 
 const NAME = "power.json";
 
-/** What was known at the last start. */
+/** The hardware readings that were saved at the daemon's last start. */
 export interface PowerNote {
   readonly form: 1;
   readonly cycles: Readonly<Record<string, number>>;
-  /** The newest record of the board's log; null if it is unknown. */
+  /** Id of the newest entry in the management board's event log; null if it is unknown. */
   readonly board: number | null;
 }
 
 /**
- * The cause of the outage that each management board event indicates, the most conclusive first.
+ * The cause of the outage that each management board event indicates, most conclusive first.
  */
 const BOARD_CAUSES = [
   ["overheated", "the host overheated and was switched off"],
@@ -31,7 +31,8 @@ const BOARD_CAUSES = [
 ] as const;
 
 /**
- * A management board logs the outage at most this long before the node was last known to be alive.
+ * Tolerance for management board events: one that was logged up to this long before the node was
+ * last known to be alive may still explain the outage.
  */
 const EARLY_SECONDS = 60;
 

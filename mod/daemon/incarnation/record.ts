@@ -33,7 +33,7 @@ const FOLLOW_MS = 300_000;
 
 /**
  * Queries the drives and the management board for this host's power history; null if there are
- * none. `since` is the newest known record of the board's log.
+ * none. `since` is the id of the newest known entry in the board's event log.
  */
 export type PowerReader = (since: number | null) => Promise<PowerReading | null>;
 
@@ -142,7 +142,8 @@ export class IncarnationRecord {
       this.#write();
     }
     this.#followKeeper();
-    // The node is up by now, and nothing waits for the answer.
+    // Query the hardware for the cause of the last outage only now that the node is up, and do so
+    // in the background.
     if (!this.#hasAskedPower) this.#askPower().catch(() => {});
     if (!this.#following || this.#death === null || board.view?.quorate !== true) return;
     const late = Date.now() - this.#note.since > FOLLOW_MS;
@@ -155,7 +156,10 @@ export class IncarnationRecord {
       const place = where.get(id)?.node ?? null;
       return place === null ? null : nameOf(spec, place);
     });
-    this.#say(`the resources that ran here when this node died are now: ${places}`, "node.died");
+    this.#say(
+      `the resources that were running here when this node died are now: ${places}`,
+      "node.died",
+    );
   }
 
   /**
@@ -187,7 +191,8 @@ export class IncarnationRecord {
     // The keeper starts a new log when the old one becomes too long.
     const fresh = lines.length < this.#keeperLines ? lines : lines.slice(this.#keeperLines);
     this.#keeperLines = lines.length;
-    // The daemon learns of this some seconds later, or after a restart.
+    // Include the keeper's own timestamps, because the daemon reads these lines only seconds later,
+    // or after a restart.
     for (const { at, text } of fresh) {
       this.#say(`the keeper, at ${new Date(at).toISOString()}: ${text}`, "node.keeper");
     }
@@ -217,8 +222,8 @@ export class IncarnationRecord {
   }
 
   /**
-   * Writes the record. Returns false if the disk is full or read-only, which other parts of the
-   * daemon report.
+   * Writes the record of the current run. Returns false if the disk is full or read-only, which
+   * other parts of the daemon report.
    */
   #write(): boolean {
     try {
@@ -235,7 +240,7 @@ export class IncarnationRecord {
     try {
       Deno.removeSync(this.#path);
     } catch {
-      // On a read-only disk, the record stays.
+      // The disk is read-only, so the file cannot be deleted.
     }
   }
 

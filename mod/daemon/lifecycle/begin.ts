@@ -37,7 +37,7 @@ export interface Beginning {
   readonly drills: Drills;
   readonly rehearsals: Rehearsals;
   readonly bootTests: BootTests;
-  /** Monitors the free disk space for the state directory. */
+  /** Monitors the free disk space in the state directory. */
   readonly space: FreeSpace;
   /** Directory for a recording of the node's inputs; null if they are not recorded. */
   readonly recordings: string | null;
@@ -46,8 +46,8 @@ export interface Beginning {
 }
 
 /**
- * Resolves once the node is ready. If it cannot start, this throws the reason and leaves nothing
- * running.
+ * Resolves once the node is ready. If it cannot start, this throws an error with the reason and
+ * leaves nothing running.
  */
 export async function beginNode(beginning: Beginning): Promise<Running> {
   const { identity, settings, selfCommand, pool, recorder, trouble, watch, space, onFatal } =
@@ -95,7 +95,8 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
       onConnected: (node) => trouble.onConnected((bytes) => runtime.tell(node, bytes)),
       onStep: (what, ms) => watch.note(what, ms),
       storeKeys: (keys, done) => done(keepKeys(settings.state, keys, recorder)),
-      // The database never answers while it is still being opened, so `running` is set by now.
+      // This is called only after the database has opened, which is asynchronous, so `running` has
+      // already been set.
       onReady: () => {
         ready = true;
         lastWords?.renew();
@@ -111,7 +112,7 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
     });
     running = begun = surround({ runtime, ports, identity, settings, pool, recorder, tests });
   }).catch(async (error) => {
-    // Anything left running would keep the process from exiting.
+    // Stop everything that was started, or it would keep the process from exiting.
     begun?.backups.stop();
     await ports.close();
     throw error;
@@ -128,7 +129,7 @@ function recorded(
   const tell = (text: string) =>
     recorder.write({ stream: "node", text, routine: false, code: null });
   const file = new RecordingFile(path, tell);
-  tell(`the inputs of this node are recorded in ${path}`);
+  tell(`recording this node's inputs in ${path}`);
   const { version } = manifest;
   return (options, now) =>
     new RecordedCore(options, now, { version, write: (line) => file.write(line) });

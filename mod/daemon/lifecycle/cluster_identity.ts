@@ -27,7 +27,7 @@ export class Belonging {
     }
   }
 
-  /** The cluster of this host; null if the host is not a member. */
+  /** The cluster that this host belongs to; null if the host is not a member. */
   get cluster(): StatusDocument["cluster"] {
     return this.#cluster;
   }

@@ -36,9 +36,9 @@ export function endings(
 /**
  * Waits until the disk has space again for a node that stopped because the disk was full, or that
  * could not start (`running` is null). Returns `begins` if the node can start now, and `goes` if it
- * was told to stop or to leave in the meantime. Returns `cut off` if a stop or a leave was already
- * in progress when the node failed, because it cannot complete. `failures` is how many starts have
- * failed in a row.
+ * was told to stop or to leave in the meantime. Returns `cut off` if the node was already stopping
+ * or leaving when it failed, because that operation can no longer complete. `failures` is how many
+ * starts have failed in a row.
  */
 export async function outlast(
   running: Pick<Running, "runtime"> | null,
@@ -51,8 +51,8 @@ export async function outlast(
     await new Promise<void>((resolve) => running.runtime.onStoodDown(resolve));
   }
   if (cutOff) return "cut off";
-  // The state directory may have space although something else is full, so that each start fails
-  // again. Therefore pause before each start, and back off after each failure.
+  // Even if the state directory has space, something else may be full, in which case every start
+  // fails again. Therefore pause before each start, and back off after each failure.
   let pauses = 2 ** Math.min(failures, DOUBLINGS_MAX);
   do {
     await pause(LOOK_MS);

@@ -27,7 +27,10 @@ const STATE_FORMAT = 1;
 /** What makes this host a member: its node id, the keys, and a cluster spec. */
 export interface Identity extends KeyRing {
   readonly node: NodeId;
-  /** The cluster spec at the time when this node was created; the log has newer ones. */
+  /**
+   * The cluster spec as it was when this node was created; later versions are in the replicated
+   * log.
+   */
   readonly spec: ClusterSpec;
   /**
    * The host on which the node was created. If this is absent, {@link writeIdentity} stores a
@@ -89,8 +92,8 @@ export function readIdentity(directory: string): Identity | null {
 }
 
 /**
- * Makes sure that only one host uses an identity: two hosts would share one vote, and each could
- * break the other's promises. Throws `node.other-machine` if the directory was created on another
+ * Makes sure that only one host uses an identity: two hosts would share one vote, and could cast it
+ * for two different candidates. Throws `node.other-machine` if the directory was created on another
  * host, unless an administrator accepts this host as its replacement. Adds details about this host
  * that the identity file did not contain yet.
  */
@@ -128,7 +131,7 @@ function isMachine(value: unknown): value is Machine {
 export function writeKeys(directory: string, { clusterKey, otherKey = null }: KeyRing): void {
   const identity = readIdentity(directory);
   if (identity === null) {
-    throw new ProblemError("join.not-a-member", `"${directory}" contains no membership`);
+    throw new ProblemError("join.not-a-member", `"${directory}" contains no member identity`);
   }
   writeIdentity(directory, { ...identity, clusterKey, otherKey });
 }
@@ -147,13 +150,13 @@ export function writeIdentity(directory: string, identity: Identity): void {
 }
 
 /**
- * The names of directories with former memberships. Each contains the time at which the membership
- * ended, in milliseconds since 1970.
+ * Matches the names of the directories that hold the data of former memberships. Each contains the
+ * time at which the membership ended, in milliseconds since 1970.
  */
 const FORMER = /^left-(?:before-)?(\d{13})$/;
 /** Common prefix of the names of all database files. */
 const DATABASE = "config.db";
-/** Maximum number of former memberships whose directories are kept. */
+/** Maximum number of directories to keep with data from this host's former cluster memberships. */
 const FORMER_MAX = 2;
 
 /**
@@ -213,7 +216,7 @@ function dropOld(directory: string): void {
     try {
       Deno.removeSync(path, { recursive: true });
     } catch {
-      // A directory that cannot be deleted does no harm except that it takes space.
+      // A directory that cannot be deleted does no harm, apart from taking up space.
     }
   }
 }

@@ -23,8 +23,8 @@ import { editFile, inText } from "../members/edit_tree_file.ts";
 
 /**
  * How long resources may take to move away; a resource that hangs while stopping has a timeout of
- * its own. The client waits for 60 s, so it still receives the names of the resources that did not
- * move.
+ * its own. This is shorter than the client's 60 s timeout, so that the client still receives the
+ * names of the resources that did not move.
  */
 const MOVE_LIMIT_MS = 50_000;
 /** Maximum number of resources that an error message names. */
@@ -68,7 +68,7 @@ export async function goInOrder(node: GoingNode, how: ShutdownHow): Promise<bool
   }
   if (runtime.node.config.view().leader !== runtime.self) return true;
   await membership.transferLead(null).catch((error) => {
-    // No other node can take over, so the leadership ends with this daemon.
+    // If no other node can become the leader, restart anyway.
     if (!(error instanceof ProblemError)) throw error;
   });
   return true;
@@ -81,8 +81,8 @@ interface GoingNode {
 }
 
 /**
- * Withdraws the HA commands of a failed leave. Returns what an administrator still has to do, or ""
- * if there is nothing to do.
+ * Withdraws the HA commands that a failed attempt to leave the cluster has issued. Returns what an
+ * administrator still has to do, or "" if there is nothing to do.
  */
 export type Stay = () => Promise<string>;
 
@@ -104,7 +104,10 @@ function mayJustGo({ node }: NodeRuntime, isOut: boolean): boolean {
   return removed || (isOut && !quorate);
 }
 
-/** Refuses an impossible leave before anything stops, then moves the resources away. */
+/**
+ * Checks that the node can leave the cluster before anything is stopped, then moves its resources
+ * away.
+ */
 export async function readyToLeave(
   runtime: NodeRuntime,
   member: NodeRequests,
@@ -138,8 +141,8 @@ export async function leaveCluster(
 }
 
 /**
- * Refuses a leave if there is no majority now, or none would remain, because no majority could then
- * remove this node.
+ * Refuses to leave the cluster unless it has a majority now and would still have one without this
+ * node. Otherwise the removal could not be committed.
  */
 function mustBeLetGo({ spec, self, node, board }: NodeRuntime): void {
   if (!node.config.view().quorate) {
@@ -156,8 +159,8 @@ function mustBeLetGo({ spec, self, node, board }: NodeRuntime): void {
 }
 
 /**
- * Waits until this node hears from a majority, for as long as a peer may be silent before it counts
- * as dead. A node that has just started has not heard from any peer yet.
+ * Waits until this node hears from a majority, but no longer than it takes for a silent peer to
+ * count as dead. A node that has just started has not heard from any peer yet.
  */
 async function firstHeard({ node, spec }: NodeRuntime): Promise<void> {
   const { deadMs, beatMs } = timingOf(spec.profile);
@@ -167,7 +170,7 @@ async function firstHeard({ node, spec }: NodeRuntime): Promise<void> {
   }
 }
 
-/** Appends the administrator's remaining steps to an error. */
+/** Appends to an error the steps that an administrator still has to take. */
 export function withRest(error: unknown, rest: string): unknown {
   if (rest === "" || !(error instanceof ProblemError)) return error;
   const { code, why } = error.problem;

@@ -24,7 +24,7 @@ import type { Recorder } from "../recorder/event_log.ts";
 import { SharedDisks } from "../disks/service.ts";
 import type { Identity } from "./identity.ts";
 
-/** Path of the FUSE device: fuse(4). */
+/** Path of the FUSE device; see fuse(4). */
 const FUSE_DEVICE = "/dev/fuse";
 
 /** A running member. */

@@ -1,14 +1,14 @@
 /**
- * Coordinates a stop and a leave, so that only one of them runs at a time. Both drain the node
- * first, and the runtime reports the end of a drain to one caller only, so the other caller would
- * wait forever. A stop therefore waits for a leave in progress, including the files that the leave
- * still writes.
+ * Coordinates stopping the daemon and leaving the cluster, so that only one of the two runs at a
+ * time. Both drain the node first, and the runtime reports the end of a drain to one caller only,
+ * so the other caller would wait forever. A stop therefore waits for a leave in progress, including
+ * the files that the leave still writes.
  *
  * @module
  */
 import { ProblemError } from "../../base/problem/problem.ts";
 
-/** Runs the stop and the leave of one daemon. */
+/** Stops one daemon or makes it leave the cluster, but never both at once. */
 export class Going {
   #leave: Promise<void> | null = null;
   #stop: Promise<void> | null = null;
@@ -18,7 +18,7 @@ export class Going {
     if (this.#stop !== null) throw new ProblemError("node.stopped", "this daemon is stopping");
   }
 
-  /** True while a leave or a stop is in progress. */
+  /** True while the daemon is leaving the cluster or stopping. */
   get isUnderWay(): boolean {
     return this.#leave !== null || this.#stop !== null;
   }
@@ -39,7 +39,8 @@ export class Going {
    */
   stop(how: () => Promise<void>, hurry: () => void): Promise<void> {
     if (this.#stop !== null) hurry();
-    // Wait for the leave, so that the client that asked for it still gets its outcome.
+    // If the node is leaving the cluster, let it finish first, so that the client that requested
+    // this still gets the outcome.
     this.#stop ??= Promise.resolve(this.#leave).catch(() => {}).then(how);
     return this.#stop;
   }

@@ -8,7 +8,7 @@
 import { formatMillis, type Millis } from "../../base/time.ts";
 import type { StallStatus } from "../../node/view.ts";
 
-/** Interval of the checks. */
+/** Interval between checks for a blocked thread. */
 export const LOOK_MS: Millis = 250;
 /** A task that takes less time than this is not considered a possible cause of a stall. */
 const NOTED_MS: Millis = 20;
@@ -18,7 +18,7 @@ const NOTED_MS: Millis = 20;
  */
 const TELL_MS: Millis = 60_000;
 
-/** What the watch reads, and where it reports. */
+/** The inputs of a {@link ThreadWatch}, and where it reports stalls. */
 export interface ThreadWatchOptions {
   /** Only stalls that last at least this long are reported. */
   readonly limitMs: () => Millis;
@@ -29,7 +29,7 @@ export interface ThreadWatchOptions {
   readonly waitedMs: () => Millis | null;
 }
 
-/** Detects stalls of one thread. */
+/** Detects when a thread stalls. */
 export class ThreadWatch {
   readonly #options: ThreadWatchOptions;
   #seenAt: Millis;
@@ -87,7 +87,7 @@ function causeOf(
 }
 
 /**
- * Returns how long the first thread of this process has waited for a CPU; null if unknown. The
+ * Returns how long the main thread of this process has waited for a CPU; null if unknown. The
  * kernel's sched-stats.rst describes `schedstat`, which contains this time.
  */
 export function waitedForProcessor(): Millis | null {

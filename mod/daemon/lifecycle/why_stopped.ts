@@ -30,8 +30,8 @@ export async function whyStopped(): Promise<ShutdownHow> {
 }
 
 /**
- * Returns the reason that a list of systemd's jobs implies. Each line of the list holds a job's
- * number, unit, type and state.
+ * Infers why the daemon is being stopped from systemd's job list. Each line of the list holds a
+ * job's number, unit, type and state.
  */
 export function causeIn(list: string): ShutdownHow {
   const jobs = list.split("\n").map((line) => line.trim().split(/\s+/));

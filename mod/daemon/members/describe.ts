@@ -83,7 +83,8 @@ function names(folder: string): string[] {
   try {
     return [...Deno.readDirSync(folder)].map(({ name }) => name);
   } catch {
-    // The directory is missing or unreadable, so there are no guests to merge.
+    // The directory is missing or unreadable, so the host has no guest definitions to bring into
+    // the cluster.
     return [];
   }
 }

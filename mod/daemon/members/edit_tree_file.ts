@@ -1,4 +1,9 @@
-/** Lets the node itself edit a file of the tree, based on the version that it read. @module */
+/**
+ * Lets the node itself edit a file in the configuration tree, without overwriting concurrent
+ * changes.
+ *
+ * @module
+ */
 import { writeWhole } from "../../api/transact.ts";
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -24,7 +29,7 @@ export interface FileEdit {
   readonly reason: string;
 }
 
-/** Edits a file of the tree. Throws a ProblemError if it cannot be written. */
+/** Edits a file in the configuration tree. Throws a ProblemError if it cannot be written. */
 export async function editFile(
   { runtime, member }: TreeParts,
   { path, edit, reason }: FileEdit,
@@ -39,7 +44,8 @@ export async function editFile(
     if (outcome.ok) return;
     const { code, why } = outcome.problem;
     if (code !== "config.version-mismatch" || tries >= TRIES_MAX) throw new ProblemError(code, why);
-    // The other writer's change may not have reached this node's tree yet.
+    // Another writer changed the file first. Wait until that change has reached this node before
+    // retrying.
     await member.barrier();
   }
 }
@@ -67,9 +73,10 @@ export async function replaceFile(
 }
 
 /**
- * Turns an edit of text into an edit of bytes. Users also write to these files, in any encoding. If
- * the bytes are not UTF-8, `edit` receives one character per byte, so that it can still find its
- * own lines while all other lines stay unchanged. For this reason, it may add only ASCII.
+ * Adapts a function that edits text so that it works on a file's bytes. Users also write to these
+ * files, in any encoding. If the bytes are not UTF-8, `edit` receives one character per byte, so
+ * that it can still find its own lines while all other lines stay unchanged. For this reason, it
+ * may add only ASCII.
  */
 export function inText(edit: (text: string) => string | null): FileEdit["edit"] {
   return (bytes) => {

@@ -11,7 +11,10 @@ import { linuxTcp } from "../../host/linux/net/tcp.ts";
 import { decodeAnswer, encodeHello, JOIN_VERSION, parseTicket, ticketKey } from "../../join/mod.ts";
 import type { Identity } from "../lifecycle/identity.ts";
 
-/** How long a member may take to answer, because it has to wait for a majority. */
+/**
+ * How long a member may take to answer a join request. The limit is generous because the member has
+ * to wait for a majority.
+ */
 const ANSWER_LIMIT_MS = 30_000;
 
 /** Asks the members that the ticket names, one after the other, to admit this host. */

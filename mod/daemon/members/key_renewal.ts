@@ -36,7 +36,7 @@ export function keepKeys(state: string, keys: KeyRing, recorder: Recorder): bool
     return true;
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    const text = `the cluster's keys cannot be written: ${why}`;
+    const text = `the cluster keys cannot be written: ${why}`;
     recorder.write({ stream: "join", text, routine: false, code: null });
     return false;
   }
@@ -57,7 +57,8 @@ export class KeyRenewal {
    * ready for it.
    */
   async step({ how }: RenewKeyRequest): Promise<RenewKeyAnswer> {
-    // Read the current list of members: one that has joined since must confirm, too.
+    // Get the latest member list: a member that joined after the renewal began must also confirm
+    // each stage.
     await this.#member.barrier();
     const note = readNote(this.#runtime.node.config.read(KEY_FILE));
     if (note === null || note.stage === "done") return await this.#idle(how);

@@ -71,7 +71,8 @@ export class Membership implements MembershipNode {
     // Meanwhile the manager may have placed a resource there. Once the node is removed, only an
     // administrator's confirmation could release that resource.
     await this.#member.changeSpec({ change: "remove", node }, async () => {
-      // Without a majority, the removal fails too, and reports the reason.
+      // Ignore a failure here: without a majority, the removal itself will fail and report the
+      // reason.
       await this.#member.barrier().catch(() => {});
       this.#mustBeIdle(name, node);
     });
@@ -101,7 +102,10 @@ export class Membership implements MembershipNode {
     });
   }
 
-  /** Throws unless all members are online and can shorten their leases at runtime. */
+  /**
+   * Throws unless all members are online and run a version that can switch to a timing profile with
+   * shorter leases at runtime.
+   */
   #mustAllFollow(): void {
     const { spec, board, node } = this.#runtime;
     for (const { node: id, isUpgraded } of node.heartbeat.view().peers) {

@@ -10,11 +10,14 @@ import type { Fact, Operation } from "../../streams.ts";
 import type { TreeParts } from "./edit_tree_file.ts";
 
 /**
- * Maximum number of attempts to create the directories for one name of the node. An attempt fails if
- * another member creates `nodes` at the same moment.
+ * Maximum number of attempts to create the directories, counted separately for each name that the
+ * node has. An attempt fails if another member creates `nodes` at the same moment.
  */
 const TRIES_MAX = 32;
-/** Facts after which this node may be able to write, or may have another name. */
+/**
+ * Runtime notifications after which this node may have become able to write, or may have been
+ * renamed.
+ */
 const NEWS: readonly Fact["fact"][] = ["config.position", "config.spec", "heartbeat.view"];
 
 /** Creates the directories of this node once it can write, and again if it is renamed. */
@@ -29,14 +32,14 @@ export class OwnFolders {
     this.#parts = parts;
   }
 
-  /** Receives every fact of the runtime. */
+  /** Called for every fact (notification) that the node's runtime emits. */
   onFact({ fact }: Fact): void {
     if (this.#busy || !NEWS.includes(fact)) return;
     const { spec, self, node } = this.#parts.runtime;
     const name = memberOf(spec, self)?.name;
     if (name === undefined || name === this.#done || !node.config.view().quorate) return;
     this.#busy = true;
-    // After a failure, retry when the next of these facts arrives.
+    // If this fails, it is retried at the next notification that is listed in `NEWS`.
     this.#make(name).catch(() => false).then((made) => {
       this.#busy = false;
       this.#tries++;

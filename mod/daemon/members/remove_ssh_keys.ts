@@ -1,6 +1,6 @@
 /**
  * Removes a host's SSH keys from the cluster before the host stops being a member, so that its root
- * can no longer log in to the other hosts.
+ * user can no longer log in to the other hosts.
  *
  * @module
  */
@@ -11,14 +11,14 @@ import { editFile, inText, type TreeParts } from "./edit_tree_file.ts";
 /**
  * Removes a member's SSH keys from the tree, and with them all keys of non-members: keys that an
  * interrupted rename left under an old name must not outlive the node. If removing the member then
- * fails, it stays a member whose root cannot log in to any other host, and a retry continues from
- * there. If the member were removed first, the key of a non-member could stay behind.
+ * fails, it stays a member whose root user cannot log in to any other host, and a retry continues
+ * from there. If the member were removed first, the key of a non-member could stay behind.
  */
 export async function forgetKeys(parts: TreeParts, node: NodeId): Promise<void> {
   const { members } = parts.runtime.spec;
   const going = members.find(({ id }) => id === node);
   if (going === undefined) return;
-  const reason = `${going.name} leaves the cluster`;
+  const reason = `${going.name} is leaving the cluster`;
   const staying = members.filter((each) => each !== going).map(({ name }) => name);
   const names = namesOf(going.name, [...going.links, going.peer]);
   await editFile(parts, {

@@ -105,7 +105,7 @@ interface Found {
   readonly kind: "file" | "directory";
 }
 
-/** Returns all entries below a directory of the tree, each directory before its content. */
+/** Returns all entries below a directory of the tree, each directory before its contents. */
 function below(member: NodeRequests, folder: string): readonly Found[] {
   const found: Found[] = [];
   const walk = (path: string): void => {
@@ -156,7 +156,7 @@ export async function readdressMember(
   );
   if (used !== undefined) throw refuse(`"${used.name}" already uses one of these addresses`);
   if (ask !== null && node === self) {
-    throw refuse("the addresses of this node come from its settings file");
+    throw refuse("this node's addresses come from its settings file");
   }
   if (ask?.acceptCutOff === false && board.members.get(node)?.state === "online") {
     const why =

@@ -12,7 +12,7 @@ import type { TicketState } from "../../base/cluster/ticket_state.ts";
 import { randomBytes } from "../../host/linux/system/random.ts";
 import type { NodeRequests } from "../requests.ts";
 
-/** Random bytes of a ticket: 16 for its id, 32 for its key. */
+/** Number of random bytes in a ticket: 16 for its id, 32 for its key. */
 const INVITE_BYTES = 48;
 
 /** Manages the tickets of a running member. */

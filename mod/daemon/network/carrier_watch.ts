@@ -6,7 +6,7 @@
  */
 import type { EventLine, InterfaceStatus } from "../../node/view.ts";
 
-/** Compares the interfaces of this node's links with those of the last call. */
+/** Reports changes in the carrier state of the interfaces that this node's heartbeat links use. */
 export class CarrierWatch {
   readonly #tell: (event: Pick<EventLine, "text" | "code">) => void;
   readonly #down = new Set<string>();

@@ -9,7 +9,7 @@ import type { Member } from "../../base/cluster/cluster.ts";
 import { measurePath, type PathSize } from "../../host/linux/net/path_size.ts";
 import type { NarrowPathStatus } from "../../node/view.ts";
 
-/** Minimum time between two measurements of all paths. */
+/** Minimum time between measurements of the paths. */
 const LOOK_MS = 600_000;
 
 /** The input of {@link PathWatch}. */
@@ -25,8 +25,8 @@ export interface PathWatchParts {
 }
 
 /**
- * Measures how large the packets on each path may be. A measurement starts when a caller asks for
- * the result and the last one is old; the caller gets the old result immediately.
+ * Measures the largest packet size that each network path can carry. A measurement starts when a
+ * caller asks for the result and the last one is old; the caller gets the old result immediately.
  */
 export class PathWatch {
   readonly #parts: PathWatchParts;

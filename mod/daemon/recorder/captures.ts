@@ -20,7 +20,7 @@ import type { PlainPacket } from "../../heartbeat/mod.ts";
 import type { NodeEffect, NodeEvent } from "../../node/mod.ts";
 import type { NodeRuntime, Tap } from "../../runtime/mod.ts";
 
-/** Maximum number of captures at the same time. */
+/** Maximum number of concurrent captures. */
 export const CAPTURES_MAX = 4;
 /** Maximum size and number of the messages queued for one reader; the oldest are dropped first. */
 const [QUEUED_BYTES_MAX, QUEUED_MAX] = [8 * 1024 * 1024, 16_384];
@@ -30,7 +30,7 @@ const READS_MAX = 1024;
 type End = Exchange["from"];
 const NOBODY: End = { name: "", address: "" };
 
-/** The captures of one node. */
+/** Manages the traffic captures on one node. */
 export class Captures implements Tap {
   readonly #runtime: NodeRuntime;
   readonly #disks: readonly string[];
@@ -43,7 +43,7 @@ export class Captures implements Tap {
     this.#disks = disks;
   }
 
-  /** Starts a capture: a stream of encoded exchanges. It ends when the reader cancels it. */
+  /** Starts a capture: a stream of encoded messages. It ends when the reader cancels it. */
   open(): ReadableStream<Uint8Array> {
     if (this.#readers.size >= CAPTURES_MAX) {
       throw new ProblemError("api.busy", `${CAPTURES_MAX} captures are already in progress`);
@@ -182,7 +182,7 @@ class Reader {
     this.#wake?.();
   }
 
-  /** Returns the next chunk of exchanges; null at the end of the capture. */
+  /** Returns the next chunk of captured messages; null at the end of the capture. */
   async next(): Promise<Uint8Array | null> {
     while (this.#queue.length === 0 && !this.#ended) {
       // deno-lint-ignore no-await-in-loop -- waits for the next exchange

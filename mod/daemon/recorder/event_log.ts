@@ -10,9 +10,9 @@ import type { EventLine } from "../../node/view.ts";
 import type { Saying } from "../../streams.ts";
 import type { EventRecord } from "./event_record.ts";
 
-/** Upper bound for stored events that are not routine. */
+/** Maximum number of stored non-routine events. */
 export const LINES_MAX = 8192;
-/** Upper bound for stored routine events. */
+/** Maximum number of stored routine events. */
 export const ROUTINE_MAX = 2048;
 
 /** An event as it is stored; its time and reason are formatted only when it is read. */
@@ -36,13 +36,13 @@ export class Recorder {
   /** Sequence number of the newest dropped event that was not a routine event. */
   #dropped = 0;
 
-  /** Important events also go to `record`, if there is one. */
+  /** Important events are also written to `record`, the persistent event log, if one is given. */
   constructor(node: () => string, record: Pick<EventRecord, "note"> | null = null) {
     this.#node = node;
     this.#record = record;
   }
 
-  /** Records a log line of a core. */
+  /** Records a log line from a core. */
   say(saying: Saying): void {
     const { stream, text, routine, because } = saying;
     this.#keep({ stream, text, routine, code: because?.code ?? null }, because);

@@ -1,7 +1,7 @@
 /**
- * Writes the important events to the event record, so that they survive a daemon restart or a
- * reboot. Nothing waits for these writes: events queue in memory, one write at a time is in
- * progress, and if the disk hangs, the oldest queued events are dropped.
+ * Writes the important events to the event record, a file in the state directory, so that they
+ * survive a daemon restart or a reboot. Nothing waits for these writes: events queue in memory, one
+ * write at a time is in progress, and if the disk hangs, the oldest queued events are dropped.
  *
  * @module
  */
@@ -11,11 +11,11 @@ import type { Overview, SampleLine } from "../../node/view.ts";
 import { encodeEvent, encodeSample, type Told } from "./recorded_event.ts";
 import { type Entry, type RingFile, RingWriter } from "./ring_writer.ts";
 
-/** Name of the record in the state directory. */
+/** File name of the event record in the state directory. */
 export const RECORD_FILE = "events.ring";
-/** Size of the record; enough for several months in a quiet cluster. */
+/** Maximum size of the event record; enough for several months in a quiet cluster. */
 const BYTES_MAX = 64 * 1024 * 1024;
-/** On a small disk, the record takes at most this fraction of the space. */
+/** On a small disk, the event record takes up at most this fraction of the space. */
 const DISK_SHARE = 1 / 64;
 const QUEUE_MAX = 4096;
 /** Events within this time are written together. */
@@ -34,7 +34,10 @@ export class EventRecord {
   #file: Deno.FsFile | null = null;
   #writing: Promise<void> | null = null;
   #timer: ReturnType<typeof setTimeout> | undefined;
-  /** True if the queue contains an event, which must survive a power cut; samples need not. */
+  /**
+   * True if the next write must be synced. Queued events must survive a power cut, but periodic
+   * samples of the node's state need not.
+   */
   #mustSync = false;
   #closed = false;
 
@@ -63,7 +66,7 @@ export class EventRecord {
     await this.#write();
   }
 
-  /** Writes what is left, unless the disk hangs, and closes the record. */
+  /** Writes the remaining events, unless the disk hangs, and closes the file. */
   async close(): Promise<void> {
     let late: ReturnType<typeof setTimeout> | undefined;
     const limit = new Promise<void>((resolve) => late = setTimeout(resolve, CLOSE_MS));

@@ -12,14 +12,14 @@ import { crc32 } from "../../base/codec/checksum.ts";
 export const SEGMENT_BYTES = 64 * 1024;
 /** Maximum size of the content of a frame. */
 export const CONTENT_BYTES_MAX = 8 * 1024;
-/** Size of a frame's header: u32 magic, CRC, length and zero; f64 number and time. */
+/** Size of a frame's header: u32 magic, CRC, length and zero; f64 sequence number and time. */
 export const HEADER_BYTES = 32;
-/** `PREC` in ASCII. */
+/** The magic number of a frame: `PREC` in ASCII. */
 const MAGIC = 0x43455250;
-/** The CRC covers everything that follows it. */
+/** Offset at which a frame's CRC field ends; the CRC covers everything from here on. */
 const CRC_END = 8;
 
-/** One entry of the record. */
+/** One entry in the event record. */
 export interface Frame {
   /** Increases by one from frame to frame. */
   readonly seq: number;

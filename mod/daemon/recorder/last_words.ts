@@ -1,8 +1,8 @@
 /**
- * A node's last words are its most recent trouble events, encrypted. The storage core writes them
- * to the shared disks or the witness when the lease is about to expire. This module also records
- * the last words of other nodes and, after a restart, the node's own: if its disk had failed, those
- * events are missing from its record.
+ * A node's last words are an encrypted copy of its most recent events that indicate a problem. The
+ * storage core writes them to the shared disks or the witness when the lease is about to expire.
+ * This module also records the last words of other nodes and, after a restart, the node's own: if
+ * its disk had failed, those events are missing from its record.
  *
  * @module
  */
@@ -18,11 +18,14 @@ import type { PastEvents, PastEventsRequest } from "../../api/node/running_node.
 import type { SharedTrouble } from "./shared_trouble.ts";
 
 const WORDS_BYTES_MAX = DISTRESS_BYTES_MAX - NONCE_BYTES - TAG_BYTES;
-/** Maximum number of this node's own events that its last words are compared with. */
+/**
+ * Maximum number of recorded events to search when checking which of this node's last words (its
+ * final events, saved on a shared disk) are already known.
+ */
 const OWN_EVENTS_MAX = 1000;
 const CLEAR = new Uint8Array(0);
 
-/** The keys for last words, the more likely one first. */
+/** Returns the keys that may decrypt a node's last words, the most likely one first. */
 function wordsKeys(ring: KeyRing): readonly Uint8Array[] {
   return keysOf(ring).map((key) => deriveKey(key, "pentad last words"));
 }
@@ -35,7 +38,7 @@ export interface LastWordsParts {
   readonly memberOf: (node: NodeId) => Member | undefined;
   readonly request: (request: Request) => void;
   readonly random: (length: number) => Uint8Array;
-  /** Reads the record of this node. */
+  /** Reads past events from this node's event record. */
   readonly past: (ask: PastEventsRequest) => Promise<PastEvents>;
 }
 
@@ -55,8 +58,8 @@ export class LastWords {
   }
 
   /**
-   * Must be called once the node is ready, and then after each new trouble event. Events that
-   * arrive together are passed to the storage core in one batch.
+   * Must be called once the node is ready, and then after each new event that indicates a problem.
+   * Events that arrive together are passed to the storage core in one batch.
    */
   renew(): void {
     if (this.#isDue) return;
@@ -88,7 +91,7 @@ export class LastWords {
       const known = events.filter(isOfMember);
       trouble.onLastWords({ member, words, place: fact.place, known });
     }, () => {
-      // The record cannot be read now; other parts of the daemon report that.
+      // The event record cannot be read at the moment; other parts of the daemon report that.
     });
   }
 }

@@ -25,7 +25,7 @@ export class NewestIncident {
     this.#isCurrent = false;
   }
 
-  /** Null if there was no incident. */
+  /** The latest incident; null if there has been none. */
   get status(): IncidentStatus | null {
     if (this.#isCurrent) return this.#status;
     this.#isCurrent = true;

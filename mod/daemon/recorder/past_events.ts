@@ -1,4 +1,4 @@
-/** Reads the record of a node, whether or not it is running. @module */
+/** Reads a node's recorded events, whether or not the node is running. @module */
 import type { PastEvents, PastEventsRequest } from "../../api/node/running_node.ts";
 import { type LatenessSample, type ProvenTiming, provenTiming } from "../../explain/mod.ts";
 import type { PastEvent } from "../../node/view.ts";
@@ -7,7 +7,7 @@ import type { Frame } from "./frames.ts";
 import { readEvent, readLateness } from "./recorded_event.ts";
 import { type FrameRange, framesOf } from "./ring_reader.ts";
 
-/** Returns the newest events in the requested range; none if there is no record yet. */
+/** Returns the newest events in the requested range; none if nothing has been recorded yet. */
 export function pastEvents(state: string, { limit, ...range }: PastEventsRequest): PastEvents {
   const events: PastEvent[] = [];
   for (const frame of recordedIn(state, range)) {
@@ -33,7 +33,7 @@ function* latenessIn(state: string, from: number): Generator<LatenessSample> {
   }
 }
 
-/** The frames in a range, the newest first. */
+/** Yields the event record's frames in a range, newest first. */
 function* recordedIn(state: string, range: FrameRange): Generator<Frame> {
   try {
     using file = Deno.openSync(`${state}/${RECORD_FILE}`);

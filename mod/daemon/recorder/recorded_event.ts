@@ -14,7 +14,10 @@ const FROM: readonly string[] = [...STREAMS, "node"];
 /** An event as the core or the daemon reported it. */
 export type Told = Pick<EventLine, "stream" | "text" | "code"> & {
   readonly because: Reason | null;
-  /** The member that reported it, and when it happened there; absent for this node's own events. */
+  /**
+   * The member that reported the event, and when it happened there; absent for this node's own
+   * events.
+   */
   readonly from?: {
     readonly node: string;
     readonly ms: number;
@@ -45,7 +48,7 @@ export function wholeText({ text, because }: Told): string {
   return withReason(text, because).slice(0, TEXT_MAX);
 }
 
-/** Encodes a sample: the values that could give early warning of trouble. */
+/** Encodes a sample of the node's state: the values that could give early warning of trouble. */
 export function encodeSample(
   { guard, nodes, config, quorate }: Overview,
   late?: SampleLine["late"],
@@ -62,7 +65,10 @@ export function encodeSample(
   return encodeText(JSON.stringify({ sample }));
 }
 
-/** Decodes a sample's data on late heartbeats; null if the frame has none. */
+/**
+ * Decodes the statistics on late heartbeats from a sample of the node's state; null if the frame
+ * has none.
+ */
 export function readLateness({ content }: Frame): SampleLine["late"] | null {
   const { late } = (objectIn(content).sample ?? {}) as { readonly late?: unknown };
   if (!Array.isArray(late)) return null;

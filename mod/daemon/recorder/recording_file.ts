@@ -9,7 +9,7 @@ import { encodeText } from "../../base/codec/bytes.ts";
 const FILE_BYTES_MAX = 1024 * 1024 * 1024;
 const QUEUED_BYTES_MAX = 64 * 1024 * 1024;
 
-/** One recording. */
+/** A file to which a node's inputs are being recorded. */
 export class RecordingFile {
   readonly #tell: (text: string) => void;
   readonly #file: Deno.FsFile;
@@ -25,7 +25,7 @@ export class RecordingFile {
    */
   constructor(path: string, tell: (text: string) => void) {
     this.#tell = tell;
-    // The inputs of a node include its keys.
+    // Only the owner may read the file, because a node's inputs include its keys.
     this.#file = Deno.openSync(path, { write: true, createNew: true, mode: 0o600 });
   }
 

@@ -11,11 +11,11 @@ import { type Frame, framesIn, HEADER_BYTES, headIn, SEGMENT_BYTES } from "./fra
 export interface FrameRange {
   readonly from: number;
   readonly to: number;
-  /** Only frames with a lower number. */
+  /** Only frames with a sequence number below this one are read. */
   readonly below: number;
 }
 
-/** Returns the frames of a file in this range, the newest first. */
+/** Returns the frames of a file in this range, newest first. */
 export function* framesOf(file: Deno.FsFile, range: FrameRange): Generator<Frame> {
   const heads = headsOf(file);
   for (const [at, head] of heads.entries()) {
@@ -33,7 +33,7 @@ export function* framesOf(file: Deno.FsFile, range: FrameRange): Generator<Frame
 /** How far a clock may be set back without hiding events from a search by time: an hour. */
 const CLOCK_MS = 3_600_000;
 
-/** The first frame of each segment, the newest first. */
+/** The first frame of each segment, newest first. */
 function headsOf(file: Deno.FsFile) {
   const { size } = file.statSync();
   const heads: { readonly at: number; readonly seq: number; readonly ms: number }[] = [];

@@ -1,7 +1,7 @@
 /**
  * Appends frames to the event record. The file grows piece by piece up to its maximum, and each
- * piece is filled with zeros first, so there is room for the next events even if the disk is full
- * by then. If the file cannot grow, the oldest events are overwritten.
+ * piece is filled with zeros first, so there is room for the next events even if the disk fills up
+ * in the meantime. If the file cannot grow, the oldest events are overwritten.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { SEGMENT_BYTES } from "./frames.ts";
 /** The file grows by this number of bytes at a time. */
 export const GROWTH_BYTES = 16 * SEGMENT_BYTES;
 
-/** The file as the writer uses it. Every method may wait for the disk. */
+/** The file as the writer uses it. Any method may have to wait for the disk. */
 export interface RingFile {
   size(): Promise<number>;
   read(at: number, length: number): Promise<Uint8Array>;
@@ -26,7 +26,7 @@ export interface Entry {
   readonly content: Uint8Array;
 }
 
-/** Tracks the end of the record, and appends frames there. */
+/** Tracks the end of the event record, and appends frames there. */
 export class RingWriter {
   readonly #file: RingFile;
   readonly #bytesMax: number;
@@ -53,7 +53,7 @@ export class RingWriter {
       const head = headIn(await file.read(at, HEADER_BYTES));
       if (head !== null) heads.push({ at, seq: head.seq });
     }
-    // The first frame of a segment may be torn, or damaged so that its number is too high.
+    // The first frame of a segment may be torn, or damaged so that its sequence number is too high.
     for (const { at } of heads.sort((a, b) => b.seq - a.seq)) {
       // deno-lint-ignore no-await-in-loop -- nearly always the first segment is the right one
       const { frames, end } = framesIn(await file.read(at, SEGMENT_BYTES));

@@ -1,6 +1,7 @@
 /**
- * Reports this node's trouble events to the other members, and records theirs. This lets every node
- * explain an incident whose cause was visible to only one node, such as a loose cable.
+ * Reports this node's trouble events (those that indicate a problem) to the other members, and
+ * records theirs. This lets every node explain an incident whose cause was visible to only one
+ * node, such as a loose cable.
  *
  * Each event is sent immediately. A member that is unreachable at the time receives the newest
  * events when it reconnects, and skips those that it already has.
@@ -28,7 +29,10 @@ const FLOOD_MS = 10_000;
 /** Older events are not sent to a member that reconnects: 24 hours. */
 const NEWS_MS = 24 * 60 * 60 * 1000;
 
-/** How many events the last words of a node contain. */
+/**
+ * Number of events in a node's last words, which it writes to the shared disk or witness when its
+ * lease is about to expire.
+ */
 const WORDS_MAX = 8;
 /**
  * An event counts as already recorded if one with the same code was recorded within this time of
@@ -36,7 +40,10 @@ const WORDS_MAX = 8;
  */
 const SAME_MS = 2000;
 
-/** The last words of a member, and where they were found. */
+/**
+ * A member's last words (the final events that it wrote to a shared disk or witness), and where
+ * they were found.
+ */
 export interface FoundWords {
   readonly member: Pick<Member, "id" | "name">;
   readonly words: Uint8Array;
@@ -51,7 +58,7 @@ export interface SharedTroubleParts {
   readonly run: string;
   /** Sends a message to all other members. */
   readonly tellAll: (bytes: Uint8Array) => void;
-  /** Records an event of another member. */
+  /** Records an event that another member reported. */
   readonly record: (told: Told) => void;
   /** The wall clock, in milliseconds since 1970. */
   readonly now: () => number;
@@ -61,14 +68,20 @@ export interface SharedTroubleParts {
 export class SharedTrouble {
   readonly #parts: SharedTroubleParts;
   #own: Trouble["events"] = [];
-  /** The newest trouble of any kind, for this node's last words. */
+  /**
+   * This node's most recent problem events of any kind. They become its last words, which it writes
+   * to the shared disk or witness before its lease expires.
+   */
   #newest: Trouble["events"] = [];
   #seq = 0;
   #onNews: () => void = () => {};
-  /** The newest event of each member that this node has recorded. */
+  /** For each member, the newest of its events that this node has recorded. */
   readonly #known = new Map<NodeId, { readonly run: string; readonly seq: number }>();
 
-  /** The newest event of each member in its last words. */
+  /**
+   * For each member, the newest event that this node has read from the member's last words on a
+   * shared disk or witness.
+   */
   readonly #words = new Map<NodeId, { readonly run: string; readonly seq: number }>();
 
   constructor(parts: SharedTroubleParts) {
@@ -81,7 +94,7 @@ export class SharedTrouble {
   }
 
   /**
-   * Adds an event of this node, and sends it to the other members unless they can observe it
+   * Adds a local event, and sends it to the other members unless they can observe it
    * themselves.
    */
   note(told: Told): void {
@@ -129,7 +142,10 @@ export class SharedTrouble {
     this.#known.set(id, { run, seq: newest });
   }
 
-  /** The newest trouble of this node, in at most `bytesMax` bytes; null if there was none. */
+  /**
+   * Encodes this node's most recent problem events in at most `bytesMax` bytes; null if there are
+   * none.
+   */
   newest(bytesMax: number): Uint8Array | null {
     for (let events = this.#newest; events.length > 0; events = events.slice(1)) {
       const bytes = this.#encode(events);
@@ -138,7 +154,10 @@ export class SharedTrouble {
     return null;
   }
 
-  /** The time span that these last words cover; null if they cannot be read. */
+  /**
+   * Returns the time span covered by the events in a node's last words; null if they cannot be
+   * read.
+   */
   spanOf(words: Uint8Array): { readonly from: number; readonly to: number } | null {
     const times = decodeTrouble(words)?.events.map(({ at }) => at) ?? [];
     if (times.length === 0) return null;
@@ -163,7 +182,8 @@ export class SharedTrouble {
       }
       const said = sentenceOf({ text, node: null });
       const values = Object.fromEntries(args.map(({ name, value }) => [name, value]));
-      // Their age is unknown, so fall back on that node's clock.
+      // It is not known how long ago these events were written, so use the timestamps from the
+      // other node's clock, within plausible limits.
       const ms = Math.round(Math.min(Math.max(at, now - NEWS_MS), now));
       this.#parts.record({
         ...{ stream, code, because: null, from: { node, ms, args: values } },

@@ -1,4 +1,4 @@
-/** Explains the codes `config.…`. @module */
+/** Explanations for the `config.*` codes. @module */
 import { type Explanations, NORMAL } from "./explanation.ts";
 
 const DISK = "check the disk that holds the state directory (dmesg, smartctl -a)";
@@ -15,13 +15,13 @@ export const CONFIG: Explanations = {
     "nothing; if it happens often, check for lost heartbeats with pentad heartbeat show",
   ],
   "config.no-majority": [
-    "the leader is cut off from most of the others and has stepped down; nothing can be changed " +
-    "through it",
+    "the leader is cut off from most other nodes and has stepped down; it no longer accepts " +
+    "changes",
     "that node has lost its network connection, or the other nodes are down",
     "bring the silent nodes back, or repair the network",
   ],
   "config.follows": [
-    "this node receives the configuration from the leader",
+    "this node is replicating the configuration from the leader",
     "a leader was elected",
     NORMAL,
   ],
@@ -36,19 +36,21 @@ export const CONFIG: Explanations = {
     "start the other node; if it is lost for good, run pentad config force-single",
   ],
   "config.diverged": [
-    "two nodes differ in data that must be identical; the bad replica stops voting and is replaced",
+    "data that must be identical differs between two nodes; the bad replica stops voting and " +
+    "is replaced",
     "bad memory, a failing disk, or a database that was changed by hand",
-    "wait until the copy is replaced, then check the memory and the disk of that node",
+    "wait until the bad replica has been replaced, then check that node's memory and disk",
   ],
   "config.odd": [
-    "the leader itself has a bad copy, so it steps down and fetches the data from the other nodes",
+    "the leader's own copy of the configuration is corrupt, so it steps down and fetches the " +
+    "data from the other nodes",
     "bad memory or a failing disk on that node",
-    "check the memory and the disk of that node",
+    "check that node's memory and disk",
   ],
   "config.told-odd": [
-    "a node's copy differs from the majority's and is being replaced",
+    "a node's copy of the configuration differs from the majority's and is being replaced",
     "bad memory or a failing disk on that node",
-    "check the memory and the disk of that node",
+    "check that node's memory and disk",
   ],
   "config.undecided": [
     "two copies differ, and there is no way to tell which is correct, so neither is overwritten",
@@ -66,8 +68,8 @@ export const CONFIG: Explanations = {
     `${DISK}; it may fail again`,
   ],
   "config.own-damage": [
-    "this node found an error in its own copy, so it replaces the copy with data from the " +
-    "other nodes",
+    "this node found an error in its own copy of the configuration, so it is replacing it with " +
+    "data from the other nodes",
     "bad memory or a failing disk",
     DISK,
   ],
@@ -78,23 +80,23 @@ export const CONFIG: Explanations = {
   ],
   "config.snapshot-installed": [
     "this node has received the whole configuration and is replicating changes again",
-    "it was off for a long time, or is new",
+    "this node was off for a long time, or is new",
     NORMAL,
   ],
   "config.rebuilds": [
-    "another node's copy was bad and is being replaced with this node's copy",
+    "another node's copy of the configuration was corrupt and is being replaced with this node's",
     "bad memory or a failing disk on that node",
-    "check the memory and the disk of that node",
+    "check that node's memory and disk",
   ],
   "config.rebuilt-by": [
-    "this node's copy was bad, and another node is replacing it",
+    "this node's copy of the configuration was corrupt, and another node is replacing it",
     "bad memory or a failing disk on this host",
     DISK,
   ],
   "config.bad-snapshot": [
-    "the configuration was damaged on arrival and was rejected; it will be sent again",
+    "the configuration arrived corrupted and was rejected; it will be sent again",
     "bad memory or a failing disk on the node that sent it",
-    "check the memory and the disk of that node",
+    "check that node's memory and disk",
   ],
   "config.recovering": [
     "this node lost data that it had acknowledged; it cannot vote until it has recovered all of it",
@@ -104,7 +106,7 @@ export const CONFIG: Explanations = {
   "config.recovered": [
     "the node has recovered all of its data and can vote again",
     "the other nodes have resent the lost data",
-    "find out how the data was lost with pentad events and dmesg",
+    "use pentad events and dmesg to find out how the data was lost",
   ],
   "config.unproven": [
     "the database may be out of date, so the node first compares it with the other replicas",
@@ -119,16 +121,16 @@ export const CONFIG: Explanations = {
   "config.lost": [
     "a node has lost changes that it had acknowledged, and must receive them again before it " +
     "may vote",
-    "its disk was restored from an older copy, or ignores flush requests",
+    "the node's disk was restored from an older copy, or ignores flush requests",
     "check how that disk caches writes, and whether the host was reverted to a snapshot",
   ],
   "config.narrow": [
-    "another node reaches more members than the leader does, and takes over as leader",
+    "another node can reach more members than the leader can, so it takes over as leader",
     "a bad cable or switch port between the leader and a member",
     "find the broken link with pentad heartbeat show",
   ],
   "config.hands-over": [
-    "another node becomes the leader; services are not affected",
+    "leadership is being transferred to another node; services are not affected",
     "this node is stopping, or another node is better connected",
     NORMAL,
   ],
@@ -139,7 +141,7 @@ export const CONFIG: Explanations = {
   ],
   "config.kept-lead": [
     "the node that was asked to become leader did not do so, and the old leader continues",
-    "that node is busy, or was cut off at that moment",
+    "that node is busy, or was cut off during the handover",
     "nothing; if it happens often, check the load on that node",
   ],
   "config.asked-to-lead": [
@@ -148,18 +150,18 @@ export const CONFIG: Explanations = {
     NORMAL,
   ],
   "config.learner-slow": [
-    "a new node receives changes more slowly than they are made, so it gets no vote yet",
+    "a new node is receiving changes more slowly than they are made, so it has no vote yet",
     "a slow disk or network, or an overloaded host",
-    "check the disk and the network of that node; it gets its vote once it keeps up",
+    "check that node's disk and network; it gets its vote once it can keep up",
   ],
   "config.removed": [
     "the node is no longer a member and does not count toward the quorum",
-    "an administrator removed it, or continued without it (pentad config force-single)",
+    "an administrator removed the node, or continued without it (pentad config force-single)",
     "before that host joins again, run pentad leave there",
   ],
   "config.said-removed": [
-    "this node has been removed from the cluster, so it will never reach a quorum",
-    "it was off or cut off when it was removed",
+    "this node has been removed from the cluster, so it will never have a quorum",
+    "this node was down or unreachable when it was removed",
     "on this node, run pentad leave; then it can join again",
   ],
   "config.forced": [
@@ -175,11 +177,12 @@ export const CONFIG: Explanations = {
   ],
   "config.write-lost": [
     "a program wrote to the mounted configuration, and the cluster rejected the write",
-    "the quorum was lost at that moment, or another client changed the file first",
+    "quorum was lost during the write, or another client changed the file first",
     "read the file again, and reapply the change if it is missing",
   ],
   "config.wal-refused": [
-    "a program keeps an SQLite database in the mounted configuration, in a mode that needs shared memory",
+    "a program is using an SQLite database in the mounted configuration in a mode that needs " +
+    "shared memory",
     "journal_mode=WAL",
     "set journal_mode=DELETE for it, or keep it on a local disk",
   ],
@@ -199,7 +202,7 @@ export const CONFIG: Explanations = {
     "run pentad status to see the directory and the cause",
   ],
   "config.degraded": [
-    "the configuration works, but a member is missing, or is catching up",
+    "configuration replication is working, but a member is missing or catching up",
     "a node that is down, or was down until a moment ago",
     "check each member's progress with pentad config member list",
   ],
@@ -215,16 +218,19 @@ export const CONFIG: Explanations = {
   ],
   "config.unknown-outcome": [
     "the write may or may not have taken effect; a node failed before it could report the result",
-    "the leader or the network failed at that moment",
+    "the leader or the network failed during the write",
   ],
   "config.version-mismatch": [
     "your change was based on an older version and would have overwritten a newer change; " +
     "nothing was written",
     "another client changed the data first",
   ],
-  "config.not-found": ["the configuration has no such entry", "a mistyped or removed path"],
+  "config.not-found": [
+    "the configuration has no such entry",
+    "the path is mistyped, or was removed",
+  ],
   "config.exists": [
-    "pentad does not overwrite it; nothing was changed",
+    "pentad does not overwrite the existing path; nothing was changed",
     "the command was run twice, or another client created the path first",
   ],
   "config.not-a-directory": [
@@ -233,22 +239,22 @@ export const CONFIG: Explanations = {
   ],
   "config.is-a-directory": ["the path refers to a directory, not a file", "a mistyped path"],
   "config.not-empty": ["nothing was removed", "the directory still contains files"],
-  "config.bad-path": ["the path can never exist in the configuration", "a mistyped path"],
+  "config.bad-path": ["the path is not valid in the configuration", "a mistyped path"],
   "config.too-large": [
     "all nodes keep the configuration in memory, so it can hold only small files; nothing " +
     "was written",
-    "a log, an image or a backup in the configuration",
+    "an attempt to store a log, an image or a backup in the configuration",
   ],
   "config.full": [
     "nothing was written; existing files remain readable",
-    "many or large files that belong elsewhere",
+    "large files, or too many files, that should be stored elsewhere",
   ],
   "config.guest-exists": [
-    "a VMID is unique in the whole cluster; nothing was written",
+    "a VMID must be unique across the cluster; nothing was written",
     "a guest with that VMID exists, perhaps on another node",
   ],
   "config.expired-request": [
-    "the request is so old that pentad no longer knows whether it was applied before",
+    "the request is so old that pentad no longer knows whether it has already been applied",
     "a script that retries a request hours later",
   ],
   "config.membership-busy": [
@@ -262,14 +268,14 @@ export const CONFIG: Explanations = {
   ],
   "config.learner-behind": [
     "a node can vote only once it has the complete configuration",
-    "it has only just joined, or its disk or network is slow",
+    "the node has only just joined, or its disk or network is slow",
   ],
   "config.last-voter": [
     "without a voter, nothing could ever be changed",
     "all other voters have left",
   ],
   "config.member-in-use": [
-    "its resources would keep running unmanaged; nothing was changed",
+    "the member's resources would keep running unmanaged; nothing was changed",
     "the node is still running resources, or is unreachable and may be running them",
   ],
   "config.rename-refused": [
@@ -278,7 +284,7 @@ export const CONFIG: Explanations = {
   ],
   "config.readdress-refused": [
     "the member keeps its addresses, because the other nodes would otherwise lose contact with it",
-    "it is not responding at the new addresses yet",
+    "the member is not responding at the new addresses yet",
   ],
   "config.cannot-transfer": [
     "the leader stays the same",
@@ -309,14 +315,17 @@ export const CONFIG: Explanations = {
     "there is no new backup; older ones are untouched",
     "a full disk, or a directory that other users can write to",
   ],
-  "config.backup-exists": ["pentad never overwrites a backup", "the name was used before"],
+  "config.backup-exists": [
+    "pentad never overwrites a backup",
+    "a backup with that name already exists",
+  ],
   "config.bad-backup": [
     "the file is damaged or is not a backup; nothing was restored",
     "an interrupted copy, or the wrong file",
   ],
   "config.not-alone": [
     "the same services could run twice, here and on the nodes of the former cluster",
-    "its members are still on, or have not been confirmed to be off",
+    "the former cluster's members are still running, or have not been confirmed to be off",
   ],
   "config.export-place": [
     "other users could read the secrets in the configuration, or change the files; nothing was written",
@@ -327,7 +336,7 @@ export const CONFIG: Explanations = {
     "a full disk, or a lost connection",
   ],
   "config.cannot-undo": [
-    "undoing it would also undo newer changes; nothing was changed",
+    "undoing this transaction would also undo newer changes; nothing was changed",
     "the same file has been changed again since then",
   ],
 };

@@ -1,29 +1,29 @@
-/** Explains the codes of scheduled copies. @module */
+/** Explanations for the codes related to scheduled copies. @module */
 import { type Explanations, NORMAL } from "./explanation.ts";
 
 export const COPIES: Explanations = {
   "storage.copy-fault": [
     "this node is not creating or receiving new snapshots; its existing data remains usable " +
     "(see pentad disk list)",
-    "a program is missing, the path is not a subvolume or thin volume, the file system is " +
-    "full or not mounted, or root " +
-    "cannot log in to the other node over SSH",
+    "a program is missing, the path is not a subvolume or thin volume, the file system is full " +
+    "or not mounted, or root cannot log in to the other node over SSH",
     "fix the reported problem; pentad retries every 30 seconds",
   ],
   "storage.copy-kept": [
-    "the node was the source when it failed, and another node took over from an older " +
+    "the node had the current data when it failed, and another node took over from an older " +
     "snapshot; the newer data is preserved read-only in the reported directory and is never used",
-    "a takeover within the permitted loss, or one that an administrator requested",
-    "copy what you need from there, then remove it with btrfs subvolume delete or lvremove",
+    "a takeover within the permitted data loss, or one that an administrator requested",
+    "copy what you need from the preserved data, then remove it with btrfs subvolume delete " +
+    "or lvremove",
   ],
   "storage.copy-refused": [
-    "the resource does not start on this node, because its copy is older than the permitted loss",
-    "the node with the current data is down, and the last snapshot received from it is older " +
-    "than the permitted loss",
+    "the resource will not start on this node, because using its copy would exceed the " +
+    "permitted data loss",
+    "the node with the current data is down, and the last snapshot received from it is too old",
     "bring that node back to avoid losing data, or accept the loss as described in docs/disks.md",
   ],
   "storage.copy-taken-over": [
-    "the resource continues with this node's copy, and this node is now the source",
+    "the resource continues with this node's copy, and this node now sends snapshots to the others",
     "the resource was moved, or its node is down; the event shows what was lost",
     NORMAL,
   ],

@@ -1,11 +1,12 @@
-/** Explains the codes of databases with one writer. @module */
+/** Explanations for the codes related to single-writer databases. @module */
 import { type Explanations, NORMAL } from "./explanation.ts";
 
 export const DATABASES: Explanations = {
-  "ha.no-database": ["nothing was changed", "a mistyped or removed database"],
+  "ha.no-database": ["nothing was changed", "the name is mistyped, or the database was removed"],
   "ha.database-unready": [
     "a node could not run its instance as a writer or a follower, so nothing was added",
-    "the server or its agent is not installed there, or its data is not a copy of the writer's",
+    "the database server or its agent is not installed on that node, or its data is not a " +
+    "copy of the writer's",
   ],
   "ha.database-unreplicated": [
     "nothing was added: after a node failure, the next node would have started with old data",
@@ -16,32 +17,31 @@ export const DATABASES: Explanations = {
     "both resources specify the same directory, or neither specifies one",
   ],
   "ha.database-used": [
-    "nothing was changed: without its record, the writer could not hand over cleanly",
-    "a resource of the database is still running, or its state is not known",
+    "nothing was changed: if the database's entry in ha/databases were removed, the writer " +
+    "could not hand over cleanly",
+    "one of the database's resources is still running, or its state is unknown",
   ],
   "storage.database-alone": [
-    "the database works; if the node named in the message fails, no writes are possible " +
+    "the database is working, but if the node named in the message fails, no writes are possible " +
     "until it returns",
-    "the other nodes are down, or have not yet received everything",
+    "the other nodes are down, or have not yet received all transactions",
     "bring those nodes back; they catch up automatically (check with pentad database list)",
   ],
   "storage.database-current": [
     "the nodes named in the message have every confirmed transaction, and each of them may " +
-    "become the " +
-    "writer",
+    "become the writer",
     "a follower has caught up, or has fallen behind",
     NORMAL,
   ],
   "storage.database-fault": [
     "the database continues without this node's instance, which is not replicating and " +
     "cannot take over",
-    "the server does not start, its package is missing, or it cannot reach the writer",
-    "fix the reported problem; pentad retries every 10 seconds, and pentad database list " +
-    "shows the " +
-    "result",
+    "the database server does not start, its package is missing, or it cannot reach the writer",
+    "fix the reported problem; pentad retries every 10 seconds, and pentad database list shows " +
+    "the result",
   ],
   "storage.database-refused": [
-    "this node's instance does not write, because confirmed transactions would be lost",
+    "this node's instance may not become the writer, because confirmed transactions would be lost",
     "the node with the newest data is down, or this instance was promoted manually",
     "bring that node back; if that is impossible, run pentad database use NAME --on NODE " +
     "--accept-loss",

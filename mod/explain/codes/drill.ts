@@ -1,4 +1,4 @@
-/** Explains the codes of drills. @module */
+/** Explanations for the codes related to drills. @module */
 import type { Explanations } from "./explanation.ts";
 
 export const DRILL: Explanations = {
@@ -13,19 +13,20 @@ export const DRILL: Explanations = {
     "if something went wrong, run pentad explain",
   ],
   "ha.boot-test": [
-    "another node booted its copy of the machine without a network; the machine itself was not touched",
+    "another node booted its copy of the virtual machine without a network; the original was " +
+    "not touched",
     "an administrator requested the test, or copies are tested nightly (see pentad drill boot)",
-    "if it did not start, test the copy again, then check the machine's own disk, which has " +
-    "the same contents",
+    "if the copy did not boot, test it again, then check the virtual machine's own disk, which " +
+    "has the same contents",
   ],
   "ha.rehearsal": [
     "the steps of a takeover were checked while everything kept running; no node or service " +
     "was affected",
     "rehearsals are scheduled (see pentad drill schedule show)",
-    "if it would not have worked, run pentad drill rehearse to see each step",
+    "if the takeover would have failed, run pentad drill rehearse to see each step",
   ],
   "ha.drill-unsafe": [
-    "a service would be lost, or the report would confuse the drill with other problems; " +
+    "a service would be lost, or other problems would distort the result of the drill; " +
     "nothing was done",
     "a node is down, HA is disarmed, or no other node may run a resource",
   ],

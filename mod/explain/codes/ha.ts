@@ -1,9 +1,9 @@
-/** Explains the codes `ha.…` of events and warnings. @module */
+/** Explanations for the `ha.*` codes of events and warnings. @module */
 import { type Explanations, NORMAL } from "./explanation.ts";
 
 const LOG =
   "run pentad ha log RESOURCE to see what failed, then fix it on the node or with pentad ha set";
-const RETURN = "bring that node back, or find out why it failed with pentad explain NODE";
+const RETURN = "bring that node back, or run pentad explain NODE to find out why it failed";
 
 export const HA: Explanations = {
   "ha.elected-dc": [
@@ -18,26 +18,26 @@ export const HA: Explanations = {
   ],
   "ha.guard-held": [
     "most nodes have heard from this node recently, so it may run resources",
-    "the network between the nodes works",
+    "the network between the nodes is working",
     NORMAL,
   ],
   "ha.guard-half": [
-    "nodes with half of the votes can hear this node; the rest are too few to take over, so " +
-    "it keeps its resources",
+    "nodes with half of the votes can hear this node; the other nodes are too few to take " +
+    "over, so it keeps its resources",
     "a network partition has split the cluster into two halves",
     "repair the network, or add a third vote, so that one half can take over",
   ],
   "ha.guard-lapsed": [
-    "this node killed its resources in time, because other nodes may start them elsewhere",
-    "it lost its network connection, the other nodes were down, or the host was stalled",
-    "check its links and its load with pentad heartbeat show and pentad explain",
+    "this node killed its resources when its lease expired, because other nodes may start " +
+    "them elsewhere",
+    "this node lost its network connection, the other nodes were down, or the host was stalled",
+    "check this node's links and load with pentad heartbeat show and pentad explain",
   ],
   "ha.guard-low": [
     "no majority has heard from this node for most of its lease; if the lease expires, its " +
-    "resources are " +
-    "killed",
+    "resources will be killed",
     "lost heartbeats, an overloaded host, or a slow disk",
-    "check its links and the load on the host with pentad heartbeat show and pentad events",
+    "check this node's links and load with pentad heartbeat show and pentad events",
   ],
   "ha.guard-storage-lost": [
     "another node may now be running this node's resources, so all of them were killed here",
@@ -51,7 +51,7 @@ export const HA: Explanations = {
     "add a --cleanup command",
   ],
   "ha.guard-suspended": [
-    "nothing is killed if this node loses contact, and nothing moves if it dies",
+    "this node's resources will not be killed if it loses contact, or moved if it fails",
     "HA was disarmed",
     "when you have finished, run pentad ha arm",
   ],
@@ -64,8 +64,8 @@ export const HA: Explanations = {
   "ha.squeezed": [
     "the resource starts on a node that has too little memory for it, because no node has enough",
     "nodes are missing, or the resources together need more memory than is available",
-    "bring missing nodes back, add memory, or stop something; if the resource needs less than " +
-    "declared, correct its size with pentad ha set ID --memory SIZE",
+    "bring missing nodes back, add memory, or stop other resources; if the resource needs less " +
+    "than declared, correct its size with pentad ha set ID --memory SIZE",
   ],
   "ha.power-low": [
     "all resources stop cleanly, and start again once a node has mains power or has restarted",
@@ -76,8 +76,8 @@ export const HA: Explanations = {
   "ha.rebalanced": [
     "the resource moves from a busy node to an idle one; both end up with less load than the " +
     "busy node had",
-    "crs in datacenter.cfg enables balancing, and one node was much busier than another for " +
-    "a long time",
+    "the crs option in datacenter.cfg enables balancing, and one node has been much busier than " +
+    "another for a long time",
     "nothing; to keep a resource where it is, run pentad ha set ID --auto-rebalance 0",
   ],
   "ha.sent": [
@@ -87,12 +87,12 @@ export const HA: Explanations = {
   ],
   "ha.returned": [
     "the resource starts on the node where it last ran",
-    "it was stopped and is being started again",
+    "the resource was stopped and is being started again",
     NORMAL,
   ],
   "ha.barred": [
     "the resource belongs on another node, but stays here, because it has failed there",
-    "a rule prefers a node on which it does not start",
+    "a rule prefers a node on which the resource fails to start",
     "fix the problem on that node, then run pentad ha relocate RESOURCE NODE",
   ],
   "ha.owned": [
@@ -102,12 +102,12 @@ export const HA: Explanations = {
   ],
   "ha.owner-asked": [
     "before a virtual machine moves, its node must confirm that the machine is not running there",
-    "a rule or maintenance requires another node",
+    "a rule or node maintenance requires the virtual machine to move",
     "nothing; if it takes too long, check whether that node is online",
   ],
   "ha.given": [
     "the definition of a stopped virtual machine now belongs to another node",
-    "a rule or maintenance requires another node",
+    "a rule or node maintenance requires the virtual machine to move",
     NORMAL,
   ],
   "ha.no-node": [
@@ -116,7 +116,7 @@ export const HA: Explanations = {
     "the event gives the reason for each node; bring one back, or change the rule",
   ],
   "ha.requested": [
-    "pentad starts or stops the resource until it reaches this state",
+    "pentad starts or stops the resource to bring it into this state",
     "pentad ha start or stop, or a change to ha/resources.cfg",
     NORMAL,
   ],
@@ -127,7 +127,7 @@ export const HA: Explanations = {
   ],
   "ha.misnamed-file": [
     "the contents of the file have no effect, because no program reads a file with that name",
-    "a typo in the name of the file, or the wrong directory",
+    "a typo in the file name, or the wrong directory",
     "move its contents into the file named in the message, then remove it",
   ],
   "ha.files-sound": [
@@ -145,12 +145,12 @@ export const HA: Explanations = {
   "ha.stop-failed": [
     "the resource may still be running, so it cannot start anywhere else",
     "a service that hangs, or a stop command that fails",
-    "stop it manually on that node; pentad ha log RESOURCE shows the command's output",
+    "stop the resource manually on that node; pentad ha log RESOURCE shows the command's output",
   ],
   "ha.stop-fenced": [
     "the only safe way to stop the resource was to kill everything on that node",
     "a service that hangs while stopping",
-    "find out why it hangs with pentad ha log RESOURCE, or give it more time to stop",
+    "run pentad ha log RESOURCE to find out why the service hangs, or give it more time to stop",
   ],
   "ha.monitor-failed": [
     "the resource exited unexpectedly or failed its check; it will be restarted",
@@ -159,22 +159,23 @@ export const HA: Explanations = {
   ],
   "ha.check-failed": [
     "a check of the resource failed, but not yet often enough for a restart",
-    "a busy service or host, or the beginning of a failure",
+    "a busy service or host, or an early sign of a failure",
     "nothing yet; if it happens often, raise --failure-threshold, or find out why the service is slow",
   ],
   "ha.restarted": [
-    "the resource failed and is restarted on the same node before any attempt to move it",
+    "the resource failed and is being restarted on the same node before any attempt to move it",
     "a crash, or a failed check",
     LOG,
   ],
   "ha.restarted-alone": [
-    "the resource failed and is restarted here, because there is no quorum to move it",
+    "the resource failed and is being restarted here, because there is no quorum to move it",
     "a crash or a failed check, while other nodes are missing",
     "bring the missing nodes back",
   ],
   "ha.outdated": [
-    "the resource keeps running as it was started; the new definition applies at its next start",
-    "its command, address, agent or unit was changed while it was running",
+    "the resource keeps running with its old definition; the new one takes effect the next " +
+    "time it starts",
+    "the resource's command, address, agent or unit was changed while it was running",
     "when an interruption is acceptable, run pentad ha stop RESOURCE, then pentad ha start " +
     "RESOURCE",
   ],
@@ -184,8 +185,8 @@ export const HA: Explanations = {
     "check the service on that node; pentad ha show RESOURCE shows the error",
   ],
   "ha.adopted": [
-    "pentad did not start the resource a second time, but monitors the running instance",
-    "it had been started by hand, or at boot",
+    "pentad did not start the resource a second time, but is monitoring the running instance",
+    "the resource had been started manually or at boot",
     "prevent it from starting automatically with systemctl disable UNIT",
   ],
   "ha.node-fail": [
@@ -196,15 +197,14 @@ export const HA: Explanations = {
     "confirm-dead NODE",
   ],
   "ha.fence-wait": [
-    "the node was silent for so long that nothing can still be running there, so its " +
-    "resources may start " +
-    "elsewhere",
-    "the node is down or cut off, and no fence device confirmed it sooner",
+    "the node was silent for so long that nothing can still be running there, so its resources " +
+    "may start elsewhere",
+    "the node is down or cut off, and no fence device confirmed its death sooner",
     "bring the node back; for takeovers within seconds, add a fence device with pentad node " +
     "fence-device add",
   ],
   "ha.fence-unarmed": [
-    "waiting proves nothing about this node, because no watchdog would have reset it",
+    "the node's silence does not prove that it is dead, because no watchdog would have reset it",
     "the host has no watchdog, or another program is using it",
     "if the node is off, run pentad node confirm-dead NODE; later, give it a watchdog (see " +
     "pentad check)",
@@ -215,7 +215,8 @@ export const HA: Explanations = {
     "nothing; if it takes too long, check the devices with pentad node fence-device show",
   ],
   "ha.fence-failed": [
-    "the device cannot prove that the node is off; other proofs still count, but take longer",
+    "the device cannot prove that the node is off; its death can still be proven in other " +
+    "ways, but they take longer",
     "the device has no power or network connection, or the password is wrong",
     "if the node is off, run pentad node confirm-dead NODE; then fix the device",
   ],
@@ -226,12 +227,12 @@ export const HA: Explanations = {
   ],
   "ha.fence-on": [
     "the node is being powered on again",
-    "it had been switched off by fencing",
+    "the node had been powered off by fencing",
     NORMAL,
   ],
   "ha.fence-found-off": [
     "the node had no power, so its resources could start elsewhere immediately",
-    "it was switched off manually, or the power failed",
+    "the node was powered off manually, or the power failed",
     RETURN,
   ],
   "ha.fence-device": [
@@ -242,12 +243,12 @@ export const HA: Explanations = {
   "ha.fence-device-well": ["the fence device can be relied on again", "it was fixed", NORMAL],
   "ha.clean-stop": [
     "the node has stopped everything, so its resources may start elsewhere immediately",
-    "it was stopped or is rebooting",
+    "the node was stopped or is rebooting",
     NORMAL,
   ],
   "ha.self-fenced": [
     "the node has killed its own resources, so they may start elsewhere immediately",
-    "it lost contact with the other nodes, or lost its registration on the disk",
+    "the node lost contact with the others, or lost its registration on the disk",
     "run pentad explain on that node to find out why",
   ],
   "ha.node-failed": [
@@ -257,7 +258,7 @@ export const HA: Explanations = {
   ],
   "ha.storage-proof": [
     "the node may still be alive, but cannot damage any data, so its resources may start elsewhere",
-    "it was silent, and another node removed it from the shared disks",
+    "the node was silent, and another node locked it out of the shared disks",
     RETURN,
   ],
   "ha.confirmed-dead": [
@@ -268,13 +269,13 @@ export const HA: Explanations = {
   "ha.takeover": [
     "a resource starts on another node, because its previous node has been proven dead",
     "a node has failed; the event shows which proof was used and how long each phase took",
-    "find out why it failed with pentad explain",
+    "run pentad explain to find out why the node failed",
   ],
   "ha.migrated": [
-    "the resource moves; unless it is a virtual machine, it is stopped and then restarted on " +
+    "the resource is moving; unless it is a virtual machine, it is stopped and then restarted on " +
     "the new node",
     "a failure, a rule, maintenance, or your own command; see the event for details",
-    "nothing, unless it has failed (see pentad ha log RESOURCE)",
+    "nothing, unless the resource has failed (see pentad ha log RESOURCE)",
   ],
   "ha.handed-over": [
     "a virtual machine moved to another node without being stopped",
@@ -288,11 +289,11 @@ export const HA: Explanations = {
   ],
   "ha.migration-refused": [
     "the virtual machine keeps running where it is",
-    "the other node is stopping, or lacks the program or the disk",
+    "the other node is stopping, or lacks the program or disk that the virtual machine needs",
     "fix the reported problem and try again",
   ],
   "ha.rule-moved": [
-    "a rule requires another node for this resource",
+    "a rule requires this resource to run on another node",
     "a rule was changed, or a node is back",
     "nothing; to review the rules, run pentad ha rules list",
   ],
@@ -309,10 +310,10 @@ export const HA: Explanations = {
   "ha.kept": [
     "the resource has nowhere else to go, so it keeps running despite maintenance mode",
     "a rule, or too few other nodes",
-    "stop it yourself before you switch that node off, or change the rule",
+    "stop the resource manually before you switch that node off, or change the rule",
   ],
   "ha.parting": [
-    "a node is shutting down cleanly, and first moves or stops its resources",
+    "a node is shutting down cleanly, and is moving or stopping its resources first",
     "a shutdown, a reboot or an upgrade",
     NORMAL,
   ],
@@ -328,11 +329,11 @@ export const HA: Explanations = {
     NORMAL,
   ],
   "ha.frozen": [
-    "the resource does not move, but waits for its own node",
+    "the resource is not being moved; it is waiting for its node to return",
     "the node's daemon or host is restarting, and a short outage is better than a move",
     "start that node; shutdown_policy in datacenter.cfg decides whether resources move instead",
   ],
-  "ha.thawed": ["the resource runs on its own node again", "that node is back", NORMAL],
+  "ha.thawed": ["the resource is running on its original node again", "that node is back", NORMAL],
   "ha.waits-for": [
     "a rule requires another resource to run first",
     "the other resource is starting or has failed",
@@ -355,12 +356,12 @@ export const HA: Explanations = {
   ],
   "ha.stops-after": [
     "a rule requires another resource to stop first",
-    "both are being stopped or moved",
+    "both resources are being stopped or moved",
     "nothing; if it takes too long, check the other resource with pentad ha list",
   ],
   "ha.order-refused": [
     "the resource stays where it is",
-    "a rule forbids that node, or it is down or in maintenance",
+    "a rule excludes the target node, or that node is down or in maintenance",
     "choose another node, or change the rule (see pentad ha rules list)",
   ],
   "ha.order-dropped": [
@@ -380,24 +381,29 @@ export const HA: Explanations = {
     "run pentad ha arm, then try again",
   ],
   "ha.disarm-refused": [
-    "HA stays armed, because a takeover is under way",
+    "HA stays armed because a takeover is under way",
     "a node or a resource is currently changing state",
     "wait until pentad status shows no more changes, then try again",
   ],
   "ha.arming": [
-    "pentad acts on failures again as soon as every node has confirmed its lease",
+    "pentad will respond to failures again as soon as every node has confirmed its lease",
     "an administrator ran pentad ha arm",
     "if it takes too long, run pentad status to see which node has not confirmed",
   ],
-  "ha.armed": ["pentad acts on failures again", "an administrator ran pentad ha arm", NORMAL],
+  "ha.armed": [
+    "pentad is responding to failures again",
+    "an administrator ran pentad ha arm",
+    NORMAL,
+  ],
   "ha.fence-disarmed": [
-    "waiting proves nothing about this node, because its watchdog was released while HA was disarmed",
+    "the node's silence does not prove that it is dead, because its watchdog was released " +
+    "while HA was disarmed",
     "the node failed while HA was disarmed",
     "if the node is off, run pentad node confirm-dead NODE",
   ],
   "ha.node-back": [
     "the node can run resources again",
-    "it was started, or its network works again",
+    "the node was started, or its network is working again",
     NORMAL,
   ],
   "ha.gave-up": [
@@ -406,19 +412,19 @@ export const HA: Explanations = {
     `${LOG}; to retry now, run pentad ha start RESOURCE`,
   ],
   "ha.retried": [
-    "a resource that had failed everywhere gets another chance",
-    "a node is back, its definition was changed, or a few minutes have passed",
+    "pentad is retrying a resource that had failed on every node",
+    "a node is back, the resource's definition was changed, or a few minutes have passed",
     NORMAL,
   ],
   "ha.invalid": [
-    "the resource would fail on every node, so pentad does not try",
+    "the resource would fail on every node, so pentad does not try to start it",
     "a missing program or unit, or a wrong parameter",
-    "correct its definition with pentad ha set RESOURCE",
+    "correct the resource's definition with pentad ha set RESOURCE",
   ],
   "ha.down": [
     "the resource will not be started while HA is disarmed",
-    "its node is down, or it exited unexpectedly",
-    "check that it is not running anywhere, then run pentad ha arm",
+    "the resource exited unexpectedly, or its node is down",
+    "check that the resource is not running anywhere, then run pentad ha arm",
   ],
   "ha.error": [
     "the resource is down everywhere; pentad retries every 5 minutes",
@@ -427,30 +433,34 @@ export const HA: Explanations = {
   ],
   "ha.fence": [
     "the resource is down, or is running on an unreachable node",
-    "its node has failed or is cut off",
+    "the resource's node has failed or is cut off",
     "wait for the time that pentad status shows; if the node is off, run pentad node " +
     "confirm-dead NODE",
   ],
   "ha.out": [
     "the resources of a removed node might still be running there",
     "pentad config force-single removed a node that may be alive",
-    "switch it off, then run pentad node confirm-dead NODE --yes",
+    "switch that node off, then run pentad node confirm-dead NODE --yes",
   ],
   "ha.recovery": [
     "the resource is down, because its node has failed and no other node may run it",
     "strict rules, maintenance, or too few nodes",
     "bring a node back, or change the rule; pentad ha show RESOURCE shows the reason",
   ],
-  "ha.restarts": ["the resource is temporarily down", "it crashed, or its check failed", LOG],
+  "ha.restarts": [
+    "the resource is temporarily down",
+    "the resource crashed, or its check failed",
+    LOG,
+  ],
   "ha.similar-names": [
-    "both resources run, and it is easy to apply a command to the wrong one",
+    "both resources are running, and it is easy to apply a command to the wrong one",
     "a resource was added to ha/resources.cfg a second time, with different capitalization",
     "if one is a mistake, run pentad ha remove RESOURCE; otherwise rename it",
   ],
   "ha.unchecked": [
     "the resource is running, but pentad may not notice if it stops working",
-    "the program for its check is missing on that node, or gives no result",
-    "correct its monitor with pentad ha set RESOURCE --monitor …",
+    "the resource's check program is missing on that node, or returns no result",
+    "correct the resource's monitor with pentad ha set RESOURCE --monitor …",
   ],
   "ha.waits": [
     "the resource is down, although it should be running",
@@ -458,13 +468,13 @@ export const HA: Explanations = {
     "run pentad ha show RESOURCE to see what it is waiting for",
   ],
   "ha.degraded": [
-    "some resource or node needs attention, or HA is disarmed",
-    "a failure, or a change that is not finished",
+    "a resource or node needs attention, or HA is disarmed",
+    "a failure, or a change that is still in progress",
     "run pentad status for details",
   ],
   "ha.failed": [
     "this node cannot run resources",
-    "its lease has expired, or a killed resource has not exited",
+    "this node's lease has expired, or a killed resource has not exited",
     "run pentad status to see the cause",
   ],
 };

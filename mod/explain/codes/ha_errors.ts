@@ -1,8 +1,11 @@
-/** Explains the codes `ha.…` of refused commands. @module */
+/** Explanations for the `ha.*` error codes of commands that were refused. @module */
 import type { Explanations } from "./explanation.ts";
 
 export const HA_ERRORS: Explanations = {
-  "ha.no-such-resource": ["nothing was changed", "a mistyped or removed resource"],
+  "ha.no-such-resource": [
+    "nothing was changed",
+    "the name is mistyped, or the resource was removed",
+  ],
   "ha.exists": [
     "the existing resource was not changed",
     "the command was run twice, or the old resource is still stopping",
@@ -21,27 +24,29 @@ export const HA_ERRORS: Explanations = {
   ],
   "ha.too-large": [
     "nothing was changed",
-    "no node has the requested memory or number of cores; the unit may be mistyped",
+    "no node has the requested memory or number of cores; the size unit may be mistyped",
   ],
-  "ha.no-such-rule": ["nothing was changed", "a mistyped or removed rule"],
+  "ha.no-such-rule": ["nothing was changed", "the name is mistyped, or the rule was removed"],
   "ha.rule-exists": ["the existing rule was not changed", "the command was run twice"],
   "ha.bad-group": [
-    "the group stays as it was",
+    "the group was not changed",
     "a member that does not exist, or that is in another group",
   ],
   "ha.group-runs": [
-    "the group stays: its rules are needed until its members have stopped in the correct order",
-    "a program removed the group through the API without stopping it",
+    "the group was not removed: its rules are needed until its members have stopped in the " +
+    "correct order",
+    "a program tried to remove the group through the API without stopping it first",
   ],
   "ha.bad-rule": ["the rule has no effect", "a missing option, or an unknown node or resource"],
   "ha.rule-conflict": [
-    "with both rules, some resource could not run on any node; nothing was changed",
+    "with both rules in force, a resource would be unable to run on any node; nothing was changed",
     "one rule keeps resources together and another keeps them apart",
   ],
   "ha.bad-simulation": ["nothing was simulated", "a typo in the file"],
   "ha.cannot-move": [
     "the resource stays where it is",
-    "it is not running, the node is down or in maintenance, or a rule forbids it",
+    "the resource is not running, the target node is down or in maintenance, or a rule " +
+    "forbids the move",
   ],
   "ha.not-settled": [
     "HA stays armed, so that nothing is left half done",
@@ -50,13 +55,16 @@ export const HA_ERRORS: Explanations = {
   "ha.too-many": ["nothing was added", "a script that adds resources and never removes them"],
   "ha.not-reached": [
     "the command was accepted, but the resource did not reach the wanted state",
-    "it fails to start or to stop, or no node may run it",
+    "the resource fails to start or stop, or no node may run it",
   ],
   "ha.not-dead": [
-    "a wrong confirmation could start services twice, so pentad does not accept this one",
+    "wrongly confirming a node's death could start services twice, so pentad refuses to do so here",
     "the node is still sending heartbeats, or its name now belongs to another node",
   ],
-  "ha.no-such-fence-device": ["nothing was changed", "a mistyped or removed device"],
+  "ha.no-such-fence-device": [
+    "nothing was changed",
+    "the name is mistyped, or the device was removed",
+  ],
   "ha.fence-device-exists": ["the existing device was not changed", "the command was run twice"],
   "ha.bad-fence-device": ["nothing was saved", "a missing or mistyped parameter"],
   "ha.fence-device-fails": [

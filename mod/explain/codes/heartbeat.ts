@@ -1,4 +1,4 @@
-/** Explains the codes `heartbeat.…`. @module */
+/** Explanations for the `heartbeat.*` codes. @module */
 import { type Explanations, NORMAL } from "./explanation.ts";
 
 const CABLE = "check the cable, the switch port and the firewall; pentad heartbeat show lists " +
@@ -7,26 +7,26 @@ const CABLE = "check the cable, the switch port and the firewall; pentad heartbe
 export const HEARTBEAT: Explanations = {
   "heartbeat.started": [
     "another node has started sending heartbeats, so its daemon is running again",
-    "its host or its daemon was started",
+    "the node's host or daemon was started",
     NORMAL,
   ],
   "heartbeat.heard": [
     "this node is receiving heartbeats from another node and considers it online",
-    "the node was started, or the network between the two works again",
+    "the node was started, or the network between the two nodes is working again",
     "nothing, unless some of the links are missing (see pentad heartbeat show)",
   ],
   "heartbeat.silent": [
     "a node is considered DOWN, because its heartbeats are missing on every link; it may " +
     "still be alive, " +
-    "so its resources start elsewhere only after proof that they have stopped there",
+    "so its resources start elsewhere only once there is proof that they have stopped on that node",
     "the host is off or was reset, its daemon has exited, or its network is down",
     "start the node, or repair its network; pentad status shows when its resources will be " +
     "taken over",
   ],
   "heartbeat.isolated": [
-    "a node is alive, because it still writes to the witness or a shared disk, but the network " +
-    "between it and this node is down",
-    "a switch, a cable or a firewall rule between the two nodes",
+    "a node is alive, because it is still writing to the witness or a shared disk, but the " +
+    "network between it and this node is down",
+    "a failed switch or cable, or a firewall rule between the two nodes",
     CABLE,
   ],
   "heartbeat.heard-elsewhere": [
@@ -37,12 +37,12 @@ export const HEARTBEAT: Explanations = {
   "heartbeat.unheard": [
     "a node is alive, but cut off from most of the others; it must stop its resources, and the " +
     "others take them over",
-    "a network failure at that node",
-    "check the cables and the switch of that node",
+    "a network failure on that node",
+    "check that node's cables and switch",
   ],
   "heartbeat.rebooted": [
     "a node's daemon has restarted and lost what it knew about the other nodes",
-    "its host or its daemon was restarted",
+    "the node's host or daemon was restarted",
     "nothing if this was intended; otherwise, run pentad explain reboot on that node",
   ],
   "heartbeat.rewound": [
@@ -52,22 +52,23 @@ export const HEARTBEAT: Explanations = {
     "restore a node only from a snapshot without memory, and make sure that no copy of it is running",
   ],
   "heartbeat.twin": [
-    "two hosts claim to be the same node; the others trust neither of them with resources",
+    "two hosts claim to be the same node; the other nodes assign no resources to either of them",
     "a virtual machine or a disk was copied, and both copies were started",
-    "switch off the copy, remove the state directory there, and let it join as a new node",
+    "switch off the cloned host, remove its state directory, and let it join as a new node",
   ],
   "heartbeat.twin-gone": [
     "only one of the two hosts that claimed to be the same node is left",
-    "the copy was switched off, or its daemon has exited",
+    "the cloned host was switched off, or its daemon has exited",
     "nothing, if the correct host is left",
   ],
   "heartbeat.link-up": [
-    "one of the links to a node works again, in both directions",
+    "one of the links to a node is working again in both directions",
     "a cable, a switch or a host is back",
     NORMAL,
   ],
   "heartbeat.link-down": [
-    "nothing arrives from a node over one of its links; if another link works, the node stays online",
+    "nothing is arriving from a node over one of its links; if another link works, the node " +
+    "stays online",
     "a failed cable, network card or switch, or the node itself is down",
     CABLE,
   ],
@@ -78,8 +79,9 @@ export const HEARTBEAT: Explanations = {
     "check the firewall on both nodes, and the addresses in the settings (pentad heartbeat show)",
   ],
   "heartbeat.lossy": [
-    "a link loses so many heartbeats that it may soon be considered down, although it still works",
-    "a bad cable or port, an overloaded switch, or a wrong MTU",
+    "a link is losing so many heartbeats that it may soon be considered down, although it " +
+    "still works",
+    "a bad cable or port, an overloaded switch, or an incorrect MTU",
     "check the cable, the switch and the MTU; ip -s link shows network card errors",
   ],
   "heartbeat.loss-ended": [
@@ -99,15 +101,15 @@ export const HEARTBEAT: Explanations = {
     NORMAL,
   ],
   "heartbeat.no-carrier": [
-    "the network card of this host has no connection, so the problem is here and not on the " +
+    "this host's network card has no connection, so the problem is here and not on the " +
     "other nodes",
     "an unplugged or broken cable, a switch without power, or a disabled interface",
     "check the cable and the switch port; ip link shows the state of the interface",
   ],
   "heartbeat.no-address": [
-    "this node cannot use one of its links, because no interface of the host has that address",
+    "this node cannot use one of its links, because no interface on the host has that address",
     "the address was changed, is assigned late at boot, or is mistyped in the settings",
-    'compare ip addr with "links" in the settings file',
+    'compare the output of ip addr with "links" in the settings file',
   ],
   "heartbeat.narrow-path": [
     "large packets to a node are lost while small ones such as heartbeats arrive, so SSH, " +
@@ -116,9 +118,10 @@ export const HEARTBEAT: Explanations = {
     "set the same MTU on both hosts and on every switch between them",
   ],
   "heartbeat.no-spare": [
-    "the cluster works, but stops as soon as one more node or the witness fails",
+    "the cluster is working, but will lose its quorum as soon as one more node or the " +
+    "witness fails",
     "a node or the witness is already missing",
-    "bring it back before you switch off anything else",
+    "bring back the missing node or witness before you switch off anything else",
   ],
   "heartbeat.pair": [
     "if one node fails, the other keeps running its own services but cannot take over",
@@ -132,17 +135,17 @@ export const HEARTBEAT: Explanations = {
   ],
   "heartbeat.degraded": [
     "some nodes or links are missing, or this node is rejecting incoming packets",
-    "a failed link, or a host with a wrong key or clock",
+    "a failed link, or a host with the wrong key or an incorrect clock",
     "check the links with pentad heartbeat show, and the log with pentad events --stream heartbeat",
   ],
   "heartbeat.failed": [
     "this node cannot send or receive any heartbeats",
-    "its addresses are missing, or another program is using its port",
-    "see pentad events --stream heartbeat, and compare the settings with ip addr",
+    "the node's addresses are missing from the host, or another program is using its port",
+    "see pentad events --stream heartbeat, and compare the settings with the output of ip addr",
   ],
   "heartbeat.bad-address": [
     "the address is mistyped, or this host cannot listen there",
-    "a missing port, or another program that already uses it",
+    "the port number is missing, or another program is already using the port",
   ],
   "heartbeat.profile-refused": [
     "the cluster keeps its timeouts, because a node might not apply the new ones",

@@ -1,14 +1,14 @@
-/** Explains the codes of `pentad import`. @module */
+/** Explanations for the codes that `pentad import` and `pentad shadow` print. @module */
 import type { Explanations } from "./explanation.ts";
 
 export const IMPORT: Explanations = {
   "import.unreadable": [
-    "a part of the configuration could have been lost, so none of it was used",
+    "part of the configuration might have been lost, so none of it was used",
     "a typo, an incomplete copy, or a file that was copied while it was being written",
   ],
   "import.unknown-format": [
     "nothing was read",
-    "the path of another file, or the output of a command such as crm configure show",
+    "the path of the wrong file, or the output of a command such as crm configure show",
   ],
   "import.exists": [
     "two definitions with the same name may differ, so pentad does not replace existing ones",

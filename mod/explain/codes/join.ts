@@ -1,4 +1,4 @@
-/** Explains the codes `join.…`. @module */
+/** Explanations for the `join.*` codes. @module */
 import { type Explanations, NORMAL } from "./explanation.ts";
 
 export const JOIN: Explanations = {
@@ -13,33 +13,33 @@ export const JOIN: Explanations = {
     NORMAL,
   ],
   "join.key": [
-    "the nodes encrypt their traffic with a new key",
+    "the nodes now encrypt their traffic with a new key",
     "an administrator ran pentad join renew-key",
     NORMAL,
   ],
   "join.key-strange": [
     "this node cannot decrypt messages from the other nodes, so they consider it down",
-    "it was off while the cluster key was renewed",
+    "this node was off when the cluster key was renewed",
     "on this node, run pentad leave, then let it join again",
   ],
   "join.denied": [
     "a host asked to join, and was refused; nothing was changed in the cluster",
-    "a used or expired ticket, a name that is already taken, or another version of pentad",
+    "a used or expired ticket, a name that is already taken, or a different version of pentad",
     "fix the reported problem and join again with a new ticket",
   ],
   "join.failed": [
     "this host is still not a member; the cluster is unchanged",
-    "the cluster refused it, or could not be reached",
+    "the cluster refused the host, or could not be reached",
     "fix the reported problem and join again",
   ],
   "join.learner": [
     "a new node is receiving the configuration and has no vote yet",
-    "it has just joined the cluster",
-    "nothing: it gets its vote as soon as it has caught up",
+    "the node has just joined the cluster",
+    "nothing: the node gets its vote as soon as it has caught up",
   ],
   "join.promoted": [
     "the new node now counts toward the quorum",
-    "it has received the whole configuration",
+    "the node has received the whole configuration",
     NORMAL,
   ],
   "join.degraded": [
@@ -49,7 +49,7 @@ export const JOIN: Explanations = {
   ],
   "join.bad-ticket": [
     "the cluster does not accept the ticket; nothing was changed on this node",
-    "it was used before, has expired, or part of it was lost when it was copied",
+    "the ticket has already been used, has expired, or was not copied completely",
   ],
   "join.refused": [
     "the members responded but did not accept this host",
@@ -57,7 +57,7 @@ export const JOIN: Explanations = {
   ],
   "join.already-member": [
     "a host belongs to one cluster at a time; nothing was changed",
-    "the state directory describes a member of a cluster",
+    "the state directory shows that this host is already a cluster member",
   ],
   "join.not-a-member": [
     "the daemon is running but does not belong to a cluster",
@@ -77,7 +77,7 @@ export const JOIN: Explanations = {
   ],
   "join.removed": [
     "the cluster continues without this node, which will never have a quorum again",
-    "it was removed while it was off or cut off",
+    "this node was removed while it was down or unreachable",
   ],
   "join.missing-program": [
     "joining over SSH needs the OpenSSH client on this host",
@@ -89,35 +89,35 @@ export const JOIN: Explanations = {
   ],
   "join.login": [
     "the other host responds but does not allow root to log in",
-    "no SSH key there, a wrong password, or PermitRootLogin no",
+    "no authorized SSH key on that host, a wrong password, or PermitRootLogin no",
   ],
   "join.no-way": [
-    "no SSH connection was possible; nothing was changed",
+    "no SSH connection could be established; nothing was changed",
     "a mistyped name, a firewall, or no sshd",
   ],
   "join.far-side": [
     "the login worked, but pentad on the other host did not respond as expected",
-    "the program or its daemon is missing or not running there",
+    "pentad is not installed on that host, or its daemon is not running",
   ],
   "join.key-in-use": [
     "some members already use the new key, so there is no way back",
-    "the renewal has gone too far to be cancelled",
+    "the key renewal has progressed too far to be cancelled",
   ],
   "join.key-waits": [
     "both keys stay valid until every member has the new one",
-    "a member is off or cut off",
+    "a member is down or unreachable",
   ],
   "join.no-ssh-key": [
     "the nodes of this cluster joined without SSH, so there is no key to renew",
-    "all of them joined with a ticket",
+    "all nodes joined with a ticket",
   ],
   "join.no-such-ticket": [
     "this node has no valid ticket with that id",
-    "it was used, has expired, or was created on another node",
+    "the ticket has been used, has expired, or was created on another node",
   ],
   "join.precondition": [
-    "the hosts were compared before anything was changed, and are not compatible",
-    "the same name or address on both, another version, or clocks that differ",
+    "a check before the join found that the two hosts are incompatible; nothing was changed",
+    "both hosts have the same name or address, or their versions or clocks differ",
   ],
   "join.deploy": [
     "the other host could not be set up completely",

@@ -19,7 +19,7 @@ import { NODE } from "./node.ts";
 import { OTHERS } from "./others.ts";
 import { STORAGE } from "./storage.ts";
 
-/** All explanations, by their codes. */
+/** All explanations, keyed by code. */
 export const EXPLANATIONS: Explanations = {
   ...{ ...HEARTBEAT, ...CONFIG, ...HA, ...HA_ERRORS },
   ...{ ...STORAGE, ...COPIES, ...DATABASES, ...JOIN, ...NODE, ...OTHERS, ...DRILL, ...IMPORT },

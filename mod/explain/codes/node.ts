@@ -1,9 +1,9 @@
-/** Explains the codes `node.…`. @module */
+/** Explanations for the `node.*` codes. @module */
 import type { Explanations } from "./explanation.ts";
 
 export const NODE: Explanations = {
   "node.clock": [
-    "no decision depends on the clocks, but times in events and logs do not match",
+    "pentad's decisions do not depend on the clocks, but times in events and logs do not match",
     "NTP is off on one of the hosts, or cannot reach its server",
     "enable NTP on both hosts with timedatectl set-ntp true",
   ],
@@ -19,7 +19,8 @@ export const NODE: Explanations = {
     "check the log with journalctl -u pentad -e",
   ],
   "node.keeper": [
-    "the keeper is a second process; it kills the resources in time if the daemon cannot",
+    "the keeper is a second process; it kills the resources when the lease expires, if the " +
+    "daemon cannot",
     "the daemon crashed or hung, or the host was overloaded or paused",
     "run pentad explain reboot to see what happened just before",
   ],
@@ -43,8 +44,8 @@ export const NODE: Explanations = {
     "leave more CPU time and memory free on the host, or use the standard profile",
   ],
   "node.stopped": [
-    "this node's daemon is not running, but it did not fail",
-    "an administrator stopped it, or the host is shutting down",
+    "this node's daemon was stopped cleanly and is not running",
+    "an administrator stopped the daemon, or the host is shutting down",
   ],
   "node.offline": [
     "with --data, pentad only reads files, and there is no daemon to carry out the command",
@@ -57,19 +58,19 @@ export const NODE: Explanations = {
   ],
   "node.starting": [
     "the daemon is opening its database and looking for the other nodes, which takes a few seconds",
-    "it was started a moment ago",
+    "the daemon has only just been started",
   ],
   "node.unreachable": [
     "no daemon is responding on this host; this node's resources may be down",
-    "the service is stopped or keeps failing, or it uses another socket",
+    "the service is stopped or keeps failing, or it uses a different socket",
   ],
   "node.denied": [
-    "only root and the owner's group may control the cluster",
+    "only root and the group that owns the daemon's socket may control the cluster",
     "the command was run as another user",
   ],
   "node.strange-answer": [
     "another program, or another version of pentad, is listening at that address",
-    "an upgrade in progress, or a wrong port",
+    "an upgrade in progress, or the wrong port",
   ],
   "node.state-damaged": [
     "the files that record this node's cluster membership cannot be read",
@@ -81,7 +82,7 @@ export const NODE: Explanations = {
   ],
   "node.other-machine": [
     "the daemon does not start, because the original host may still be running as the same node",
-    "a copied disk or virtual machine, or a new mainboard",
+    "a cloned disk or virtual machine, or a new motherboard",
   ],
   "node.twin": [
     "the other nodes cannot tell which of the two hosts is the real node, so they assign it " +
@@ -114,7 +115,10 @@ export const NODE: Explanations = {
     "take them over",
     "Linux makes a file system read-only after a disk error",
   ],
-  "node.unsupported-host": ["the program does not run here", "a 32-bit system, or another libc"],
+  "node.unsupported-host": [
+    "the program does not run here",
+    "a 32-bit system, or an unsupported libc",
+  ],
   "node.timeout": [
     "the command was accepted but did not finish within the time limit",
     "a busy cluster, or one without a leader",
@@ -122,6 +126,6 @@ export const NODE: Explanations = {
   "node.not-ok-to-stop": [
     "without that node, the cluster would lose its quorum, or resources would have no place to run; " +
     "nothing was stopped",
-    "another node is already down, or the rules leave no other node",
+    "another node is already down, or the rules allow the resources on no other node",
   ],
 };

@@ -1,5 +1,6 @@
 /**
- * Explains the codes of the command line, the API, and everything else that is not a stream.
+ * Explanations for the codes from the CLI, the API, and all other parts that do not belong to a
+ * stream.
  *
  * @module
  */
@@ -16,12 +17,15 @@ export const OTHERS: Explanations = {
   ],
   "api.read-only": [
     "the token that was sent grants read-only access",
-    "a monitoring token in a script that changes something",
+    "a script that makes changes is using the monitoring token",
   ],
-  "api.no-such-route": ["the API has nothing at that path", "a mistyped path, or another version"],
+  "api.no-such-route": [
+    "the API has nothing at that path",
+    "a mistyped path, or a different version of pentad",
+  ],
   "api.method-not-allowed": [
     "the path exists, but not for this method",
-    "GET in place of POST, for example",
+    "GET instead of POST, for example",
   ],
   "api.not-acceptable": [
     "the client requested a format that is not available for this response",
@@ -36,7 +40,7 @@ export const OTHERS: Explanations = {
     "another program is using the port, or the address does not exist on this host",
   ],
   "api.too-large": [
-    "the content was not read, and nothing was changed",
+    "the request body was not read, and nothing was changed",
     "a file that is too large",
   ],
   "api.precondition-required": [
@@ -63,7 +67,7 @@ export const OTHERS: Explanations = {
   "replay.unreadable": ["the file is not a recording, or is damaged", "the wrong file"],
   "replay.differs": [
     "this program makes different decisions than the version that created the recording",
-    "another version of pentad; otherwise a bug",
+    "a different version of pentad, or else a bug",
   ],
   "settings.invalid": [
     "the daemon does not start with settings that it does not understand",
@@ -78,8 +82,8 @@ export const OTHERS: Explanations = {
     "the command was run from the source code",
   ],
   "install.in-the-way": [
-    "pentad never overwrites what it did not write; nothing was changed",
-    "a file or service of another program has the same name",
+    "pentad never overwrites files that it did not create; nothing was changed",
+    "another program has a file or service with the same name",
   ],
   "install.not-root": ["nothing was changed", "the command was run as a normal user"],
   "install.no-packages": [
@@ -88,7 +92,7 @@ export const OTHERS: Explanations = {
   ],
   "install.disk-full": ["nothing was changed", "logs or old files on the system disk"],
   "install.read-only": [
-    "nothing more was changed",
+    "no further changes were made",
     "Linux makes a file system read-only after a disk error; some systems always mount /usr " +
     "read-only",
   ],
@@ -106,10 +110,10 @@ export const OTHERS: Explanations = {
   ],
   "install.not-started": [
     "the service exists but is not running",
-    "wrong settings, a busy port, or a missing library",
+    "incorrect settings, a port that is in use, or a missing library",
   ],
   "install.not-all": [
-    "some nodes have the new version, the others still have the old one; the two versions " +
+    "some nodes have the new version and the others still have the old one; the two versions " +
     "work together",
     "the next node cannot be stopped safely now, or is not responding",
   ],
@@ -120,7 +124,7 @@ export const OTHERS: Explanations = {
   "install.packaged": [
     "pentad was installed from a package, and changing it directly would conflict with the " +
     "package manager",
-    "apt, dnf or npm installed it",
+    "pentad was installed with apt, dnf or npm",
   ],
   "install.no-previous": [
     "only the version before the last upgrade is kept, and there is none",
@@ -140,8 +144,8 @@ export const OTHERS: Explanations = {
     "a wrong password or address, a firewall, or a mail server that is down",
   ],
   "demo.failed": [
-    "a check of the demo failed, or the demo could not continue; see the output for details; " +
-    "nothing is left behind",
+    "one of the demo's checks failed, or the demo could not continue; see the output for " +
+    "details; nothing was left behind",
     "a host that is so busy that heartbeats are late",
   ],
   "bug": [

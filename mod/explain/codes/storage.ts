@@ -1,4 +1,4 @@
-/** Explains the codes `storage.…` and `witness.…`. @module */
+/** Explanations for the `storage.*` and `witness.*` codes. @module */
 import { type Explanations, NORMAL } from "./explanation.ts";
 
 export const STORAGE: Explanations = {
@@ -12,7 +12,7 @@ export const STORAGE: Explanations = {
     "uses the disk",
     "a device or its controller has silently corrupted data, or something has written " +
     "to the device directly, bypassing DRBD",
-    "check the device of the other node (smartctl -a), and compare again with pentad disk " +
+    "check the device on the other node (smartctl -a), and compare again with pentad disk " +
     "verify NAME",
   ],
   "storage.copy-rejected": [
@@ -24,12 +24,12 @@ export const STORAGE: Explanations = {
   "storage.disk-waits": [
     "writes to the disk are blocked; nothing is lost, and nothing fails",
     "the other node is not responding, and this node is not part of a majority",
-    "bring the other node or another vote back; the writes then resume automatically",
+    "restore the quorum by bringing back the other node, the witness or another voter; the " +
+    "writes then resume automatically",
   ],
   "storage.writer-replaced": [
-    "writes on this node will never complete, because its copy is old; every acknowledged " +
-    "write is on the other " +
-    "node",
+    "writes on this node will never complete, because its copy is old; every acknowledged write " +
+    "is on the other node",
     "drbdadm primary was run on the other node while the two were cut off from each other",
     "stop everything that uses the disk on this node, or restart the node; the copies then " +
     "resynchronize automatically",
@@ -39,14 +39,12 @@ export const STORAGE: Explanations = {
     "overwritten",
     "an administrator promoted a node with drbdadm primary --force, or ran drbdadm resume-io",
     "save what you need from the copy that will be overwritten, then run this on its node: " +
-    "drbdadm secondary " +
-    "NAME; drbdadm connect --discard-my-data NAME; and this on the other node: drbdadm " +
-    "connect NAME",
+    "drbdadm secondary NAME; drbdadm connect --discard-my-data NAME; and this on the other node: " +
+    "drbdadm connect NAME",
   ],
   "storage.copy-old": [
-    "the disk continues with one copy; the other copy misses all writes from now on, so it " +
-    "is not " +
-    "used until it has been brought up to date",
+    "the disk continues with one copy; the other copy will miss all further writes, so it " +
+    "will not be used until it has been brought up to date",
     "the node with that copy is down or cut off, or its device has failed",
     "bring the node back; the copies resynchronize automatically (check with pentad disk list)",
   ],
@@ -54,7 +52,7 @@ export const STORAGE: Explanations = {
   "storage.no-disk": ["nothing was changed", "a typo, or the disk has been removed"],
   "storage.disk-used": [
     "nothing was changed: the resource would lose its data",
-    "the disk is still a resource of the cluster",
+    "the disk is still configured as a cluster resource",
   ],
   "storage.no-copy": [
     "one of the two nodes could not prepare its device, so the disk was not created",
@@ -71,14 +69,15 @@ export const STORAGE: Explanations = {
     "internal metadata",
   ],
   "storage.ready": [
-    "this node can use the disk, and the disk would refuse its writes after another node has removed it",
+    "this node can use the disk, and the disk would refuse its writes if another node " +
+    "removed its registration",
     "the daemon has started, or the disk is back",
     NORMAL,
   ],
   "storage.disk-lost": [
     "this node can no longer use a shared disk; its resources keep running, but the disk can " +
     "neither prove that a node is dead nor break a tie",
-    "a broken path to the storage, a restarted target, or a reservation by another program",
+    "a broken path to the storage, a restarted target, or a reservation held by another program",
     "check the paths (multipath -ll, dmesg); the node reopens the disk automatically",
   ],
   "storage.pulse-seen": [
@@ -88,31 +87,31 @@ export const STORAGE: Explanations = {
     NORMAL,
   ],
   "storage.pulse-silent": [
-    "a node no longer writes to the shared disk",
-    "the node is down, or has lost the disk",
+    "a node has stopped writing to the shared disk",
+    "the node is down, or has lost access to the disk",
     "run pentad storage show on that node to see whether it can reach the disk",
   ],
   "storage.head-start": [
-    "the nodes of a pair cannot reach each other; the node that holds more disk locks may " +
-    "claim the " +
-    "witness vote first, because it would have more resources to stop",
-    "the network between the two has failed, or the other node is down",
+    "the nodes of a pair cannot reach each other; the node whose resources depend more on shared " +
+    "disks may claim the witness vote first, because it would have more resources to stop",
+    "the network between the two nodes has failed, or the other node is down",
     "repair the network between the two nodes",
   ],
   "storage.claimed": [
-    "this node continues alone: it has the third vote, and the other node can no longer " +
+    "this node is continuing alone: it has the third vote, and the other node can no longer " +
     "write to the disk",
-    "the other node is down, or the network between the two has failed",
-    "bring the other node back, or repair the network; it registers again automatically",
+    "the other node is down, or the network between the two nodes has failed",
+    "bring the other node back, or repair the network; the node then registers on the disk " +
+    "again automatically",
   ],
   "storage.claimed-plain": [
-    "this node continues alone; it had to wait first, because this target cannot abort " +
-    "in-flight writes",
+    "this node is continuing alone; it had to wait first, because the storage target cannot " +
+    "abort in-flight writes",
     "the other node is down or cut off, and the target lacks PREEMPT AND ABORT",
     "bring the other node back; a target with PREEMPT AND ABORT makes the wait unnecessary",
   ],
   "storage.claim-alone": [
-    "this node continues alone, and did not need to remove any node from the disk",
+    "this node is continuing alone, and did not need to lock any node out of the disk",
     "the other node is down, and was not registered on the disk",
     "bring the other node back",
   ],
@@ -125,8 +124,7 @@ export const STORAGE: Explanations = {
     "this node can no longer write to the disk; if necessary, it kills all its resources, " +
     "because another node may now be running them",
     "the other node won the tie-break after a network partition, or another host or an " +
-    "administrator " +
-    "removed the registration",
+    "administrator removed the registration",
     "repair the network between the nodes; pentad storage reservations show lists the " +
     "registered hosts",
   ],
@@ -140,7 +138,8 @@ export const STORAGE: Explanations = {
     "this node is not registered on the disk yet, because another node might be running the " +
     "same resources as this node",
     "the registration was lost while resources were running",
-    "wait: it registers once the other nodes hear from it, or once nothing is running here",
+    "wait: this node will register once the other nodes hear from it, or once nothing is " +
+    "running here",
   ],
   "storage.witness-out": [
     "the witness currently has no vote: a pair is better off with two votes than with an " +
@@ -150,7 +149,7 @@ export const STORAGE: Explanations = {
   ],
   "storage.witness-in": [
     "the witness has its vote back, so one node can continue without the other again",
-    "both nodes have been able to reach it for half a minute",
+    "both nodes have been able to reach the witness for half a minute",
     NORMAL,
   ],
   "storage.witness-released": [
@@ -159,8 +158,8 @@ export const STORAGE: Explanations = {
     NORMAL,
   ],
   "storage.tested": [
-    "the disk refuses hosts that are not registered, so it can prove that a node can no " +
-    "longer write",
+    "the disk refuses hosts that are not registered, so pentad can use it to prove that a " +
+    "node can no longer write",
     "the disk is tested after each start, and every day",
     NORMAL,
   ],
@@ -173,23 +172,23 @@ export const STORAGE: Explanations = {
     "a removed node's last writes may still arrive, so a takeover that relies on the disk " +
     "takes longer",
     "the target does not support PREEMPT AND ABORT, or did not respond in time",
-    "no action is needed; a target that supports it makes takeovers faster",
+    "no action is needed; a target that supports PREEMPT AND ABORT makes takeovers faster",
   ],
   "storage.fenced": [
-    "the disk refuses all writes from that node, so resources that need only this proof may " +
+    "the disk refuses all writes from that node, so resources with recover_on=storage may " +
     "start elsewhere",
     "the node was silent, and another node removed its registration",
-    "bring the node back; it registers again automatically",
+    "bring the node back; it then registers on the disk again automatically",
   ],
   "storage.pill-left": [
-    "if the silent node is alive and still reading the disk, it will find a command to stop " +
-    "its resources",
+    "if the silent node is alive and still reading the disk, it will find a command there to " +
+    "stop its resources",
     "a node was silent, and the other nodes decided to take over its resources",
     "bring the node back, or repair its network",
   ],
   "storage.pill-read": [
     "the other nodes had given up on this node, so it killed all its resources",
-    "its heartbeats did not reach them, although it could still reach the disk",
+    "this node's heartbeats did not reach the other nodes, although it could still reach the disk",
     "check this node's network; it can run resources again once the other nodes hear from it",
   ],
   "storage.degraded": [
@@ -204,7 +203,7 @@ export const STORAGE: Explanations = {
   ],
   "storage.foreign-disk": [
     "pentad formats only empty disks, so that it never destroys data; the disk is unchanged",
-    "the disk has a file system, a partition table or the label of another program",
+    "the disk has a file system, a partition table or another program's label",
   ],
   "storage.wrong-cluster": [
     "the label on the disk names another cluster; the disk is unchanged",
@@ -215,10 +214,9 @@ export const STORAGE: Explanations = {
     "a mistyped path, a missing disk, or one that is too small",
   ],
   "storage.witness-unfit": [
-    "a witness must be reachable from every voter and able to lock out the loser of a " +
-    "tie-break; this one was " +
-    "not accepted, and nothing was changed",
-    "one of the nodes cannot reach it, or the disk cannot fence",
+    "a witness must be reachable from every voter and able to lock out the loser of a tie-break; " +
+    "this one was not accepted, and nothing was changed",
+    "one of the nodes cannot reach the witness, or the disk cannot fence",
   ],
   "storage.needs-consent": [
     "the command would let other hosts write to the disk, or would prevent them from " +
@@ -231,11 +229,11 @@ export const STORAGE: Explanations = {
   ],
   "storage.conflict": [
     "another host holds the reservation, or this host is not registered; nothing was changed",
-    "another cluster or program uses the disk, or this node was removed from it",
+    "another cluster or program uses the disk, or this node's registration was removed from it",
   ],
   "storage.unsupported": [
     "the storage does not support this command",
-    "a simple target, or a RAID controller that hides the reservations",
+    "a storage target with limited features, or a RAID controller that hides the reservations",
   ],
   "storage.hung": [
     "the disk received the command but has not responded; the command may still take effect",
@@ -243,23 +241,23 @@ export const STORAGE: Explanations = {
   ],
   "witness.bad-ticket": [
     "the ticket is incomplete or damaged; nothing was changed",
-    "part of it was lost when it was copied",
+    "the ticket was not copied completely",
   ],
   "witness.used-ticket": [
     "each ticket can be used only once, by one cluster",
-    "the ticket was used before, or is too old",
+    "the ticket has already been used, or has expired",
   ],
   "witness.unreachable": [
-    "no connection to the witness was possible",
+    "no connection to the witness could be established",
     "the witness server is not running, a firewall blocks it, or the address is wrong",
   ],
   "witness.on-member": [
-    "a witness on a member would fail together with it, which would make it useless",
-    "the command was run on a node of a cluster",
+    "a witness on a cluster member would be useless, because it would fail along with that member",
+    "the command was run on a cluster node",
   ],
   "witness.no-server": [
     "other clusters cannot use this host as their witness now",
-    "its port or its directory cannot be used",
+    "the witness server's port or directory cannot be used",
   ],
   "witness.no-such-volume": [
     "this witness has no volume with that name",

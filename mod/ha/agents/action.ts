@@ -38,8 +38,9 @@ export interface ExecAction {
   readonly monitor: readonly string[] | null;
   /**
    * A command that stops everything that another service (such as dockerd) started for `command`,
-   * and exits with 0 once all of it has stopped. In the record of a started resource, an empty
-   * array means that another service does the work, and that no command to stop that work is known.
+   * and exits with 0 once all of it has stopped. pentad saves this value when it starts the
+   * resource. There, an empty array means that another service does the work, but no command is
+   * known that stops it.
    */
   readonly cleanup?: readonly string[];
 }
@@ -83,7 +84,7 @@ export interface VmAction {
   readonly kind: "vm";
   readonly vmid: number;
   /**
-   * The virtual machine's definition, in the version that this node has applied, and the name of
+   * The virtual machine's definition, as this node currently knows it, and the name of
    * the node whose directory contains it; null if there is no definition.
    */
   readonly file: { readonly node: string; readonly text: string } | null;
@@ -119,7 +120,7 @@ export interface CtAction {
 }
 
 /**
- * Programs from which pentad takes over resources, by their names in /proc/PID/comm: they leave
+ * Programs that pentad can take over resources from, named as in /proc/PID/comm. They leave
  * their resources running if they are terminated in the right way. For a replicated disk, the
  * program is `drbdadm`, which an administrator or a script has used to promote one of the copies.
  */
@@ -192,8 +193,8 @@ export const KIND_PROPERTIES: Readonly<Record<Action["kind"], Readonly<Record<st
   };
 
 /**
- * Default timeouts of operations, by kind of resource; if null, the timeout that the resource agent
- * declares applies.
+ * Default operation timeouts for each kind of resource. Null means that the resource agent's own
+ * timeout applies.
  */
 export const KIND_TIMEOUTS: Readonly<
   Record<Action["kind"], Readonly<Record<"start" | "stop" | "monitor", Millis | null>>>
@@ -205,19 +206,22 @@ export const KIND_TIMEOUTS: Readonly<
   systemd: { start: 100_000, stop: 100_000, monitor: 20_000 },
   // A guest needs time to shut down and to write its data to disk.
   vm: { start: 60_000, stop: 120_000, monitor: 20_000 },
-  // DRBD may wait for a majority to respond.
+  // Before DRBD lets this node write, it may have to wait for a majority of the cluster to agree.
   disk: { start: 60_000, stop: 30_000, monitor: 20_000 },
-  // The engine's own grace period is 10 s, too.
+  // The stop timeout matches the default grace period of docker and podman, 10 s.
   container: { start: 60_000, stop: 10_000, monitor: 20_000 },
   ct: { start: 60_000, stop: 60_000, monitor: 20_000 },
 };
 
-/** Maximum length of an interface's name: IFNAMSIZ of linux/if.h, without the terminating zero. */
+/** Maximum length of an interface name: IFNAMSIZ from linux/if.h, less the terminating NUL. */
 const INTERFACE_MAX = 15;
 const PARAMETERS_MAX = 100;
 const CHECK_LEVEL_MAX = 100;
 
-/** Reads how to run the resource `kind: name` from its properties, or returns an error message. */
+/**
+ * Parses the properties of the resource `kind: name` into a description of how to run it, or
+ * returns an error message.
+ */
 export function readAction(
   { kind, name }: { readonly kind: string; readonly name: string },
   properties: ReadonlyMap<string, string>,

@@ -17,7 +17,10 @@ export interface StartSpec<Of extends Action = Action> {
   readonly action: Of;
   /** Time limit for the operation; if null, the one that the resource agent recommends. */
   readonly timeoutMs: Millis | null;
-  /** Set if this program ran the resource before; nothing is taken over while it still runs here. */
+  /**
+   * The cluster manager that ran the resource before pentad, if any. pentad does not take the
+   * resource over while that program is still running here.
+   */
   readonly former?: FormerManager;
   /** The checksum of the definition that the resource is started with; see `startSum`. */
   readonly sum?: string;
@@ -32,9 +35,9 @@ export interface Starting<Of extends Action = Action> extends StartSpec<Of> {
   readonly calledOff: () => boolean;
 }
 
-/** A resource to stop or monitor; `action` is as it was when the resource was started. */
+/** A resource to stop or monitor; `action` holds the settings that it was started with. */
 export interface StopSpec<Of extends Action = Action> extends StartSpec<Of> {
-  /** The resource's action according to its current definition. */
+  /** How the resource would be run according to its current definition. */
   readonly defined?: Action;
 }
 
@@ -55,36 +58,37 @@ export interface KindDriver<Of extends Action = Action> {
   monitor(spec: MonitorSpec<Of>, done: (health: ProcessHealth) => void): void;
   /**
    * Takes over a resource that was started outside pentad on this node. Fails with
-   * {@link NOT_FOUND} only if the resource is certainly not running: after any other failure, it is
-   * started on no other node. A virtual machine is only reported, and not taken over. Only the
-   * kinds that `unmanaged.ts` checks have this method.
+   * {@link NOT_FOUND} only if the resource is known not to be running. After any other failure it
+   * may be running here, so it is not started on any other node. A running virtual machine is
+   * reported but not taken over. Only the kinds that `unmanaged.ts` checks have this method.
    */
   find?(spec: Starting<Of>, done: Done): void;
 }
 
-/** Error message if a check has shown that a resource is not running here. */
+/** Error message for a resource that a check has shown not to be running here. */
 export const NOT_FOUND = "It is not running here";
 
 /**
- * The beginning of the error message if a resource is certainly not running here, and could not start
+ * Prefix of the error message for a resource that is known not to be running here and cannot start
  * here either. The reason follows.
  */
 export const UNABLE = "It is not running here, and cannot start here: ";
 
 /**
- * The beginning of the error message if a resource is certainly not running here, and may not be able to
- * start here: the missing files may be on a disk that moves to this node first. The reason follows.
+ * Prefix of the error message for a resource that is known not to be running here and needs files
+ * that this node lacks. It may still be able to start here, because those files may be on a disk
+ * that moves to this node first. The reason follows the prefix.
  */
 export const DOUBTFUL = "It is not running here, and perhaps cannot start here: ";
 
-/** Encodes the note in the record of a started resource: what was started, and how. */
+/** Encodes what was started and how, as a note that is saved until the resource has stopped. */
 export function printNote(spec: StartSpec): string {
   return JSON.stringify(spec);
 }
 
 /**
- * Parses the note in the record of a started resource; returns null if another version of pentad
- * wrote it in a different format.
+ * Parses the note that was saved when a resource was started; returns null if another version of
+ * pentad wrote it in a different format.
  */
 export function readNote(text: string): StartSpec | null {
   try {
@@ -97,14 +101,14 @@ export function readNote(text: string): StartSpec | null {
   }
 }
 
-/** Error message of a start that was cancelled because all resources of this node were killed. */
+/** Error message for a start that was cancelled because all resources of this node were killed. */
 export const CALLED_OFF = "Everything was killed after this start was requested";
 
 /**
- * Records how to remove a resource that is about to be started (see `ProcessPort.hold`). The checks
- * before this, such as those of an OCF agent, may take a long time. If all resources of this node
- * were killed in the meantime, the start is cancelled: the HA core no longer knows about it, so
- * nothing would ever stop the resource.
+ * Records how to clean up a resource that is about to be started (see `ProcessPort.hold`). The
+ * checks that precede this call, such as those of an OCF agent, may take a long time. If all
+ * resources of this node were killed in the meantime, the start is cancelled: the HA core no longer
+ * knows about it, so nothing would ever stop the resource.
  */
 export function holdFor(
   processes: ProcessPort,
@@ -120,7 +124,7 @@ export function holdFor(
 }
 
 /**
- * Records how to remove a resource that was started outside pentad and is already running.
+ * Records how to clean up a resource that was started outside pentad and is already running.
  */
 export function takeOver(
   processes: ProcessPort,
@@ -133,14 +137,14 @@ export function takeOver(
   });
 }
 
-/** Stops a resource by the cleanup steps in its record, which works for resources of every kind. */
+/** Stops a resource of any kind by running the cleanup steps that were recorded when it started. */
 export function undoHeld(processes: ProcessPort, id: ResourceId, done: Done): void {
   processes.undo(id, (why) => why === null ? endHeld(processes, id, done) : done(once(why)));
 }
 
 /**
- * Kills any remaining processes of a resource, and deletes its record. Called once the cleanup
- * steps in the record have succeeded.
+ * Kills any remaining processes of a resource, and deletes the cleanup steps that were recorded for
+ * it. Called once those steps have succeeded.
  */
 export function endHeld(processes: ProcessPort, id: ResourceId, done: Done): void {
   processes.stop(id, 0, (why) => {

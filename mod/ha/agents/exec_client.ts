@@ -16,15 +16,18 @@ import type { Action, ExecAction, OcfAction } from "./action.ts";
 export interface Supervised {
   readonly command: readonly string[];
   /**
-   * A command that stops the work of that service, and exits with 0 once all of it has stopped;
-   * null if no such command is known.
+   * A command that stops whatever another service (such as dockerd) started for the resource, and
+   * exits with 0 once all of it has stopped; null if no such command is known.
    */
   readonly cleanup: readonly string[] | null;
 }
 
 /** Container engines with docker's command line. */
 const ENGINES: ReadonlySet<string> = new Set(["docker", "podman", "nerdctl"]);
-/** Clients that start work only if one of {@link VERBS} is among their arguments. */
+/**
+ * Client programs that make their service start something only if one of {@link VERBS} is among
+ * their arguments.
+ */
 const WITH_VERBS: ReadonlySet<string> = new Set([
   ...ENGINES,
   ...["docker-compose", "podman-compose", "ctr", "crictl", "kubectl", "runc", "crun"],
@@ -37,7 +40,7 @@ const VERBS: ReadonlySet<string> = new Set([
 ]);
 const ALWAYS: ReadonlySet<string> = new Set(["at", "batch", "lxc-start", "lxc-execute"]);
 
-/** Programs that only run the command in their arguments. */
+/** Programs that merely run the command given in their arguments. */
 const WRAPPERS: ReadonlySet<string> = new Set([
   ...["chrt", "doas", "env", "exec", "flock", "ionice", "nice", "nohup", "runuser", "setpriv"],
   ...["setsid", "stdbuf", "sudo", "taskset", "time", "timeout", "!", "{", "do", "then", "else"],

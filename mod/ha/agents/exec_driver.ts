@@ -19,7 +19,7 @@ import {
   undoHeld,
 } from "./agent_driver.ts";
 
-/** The resource to stop; without `action` if nothing was recorded about its start. */
+/** The resource to stop; `action` is absent if nothing was recorded about its start. */
 type Ended = Pick<StopSpec, "id"> & Partial<Pick<StopSpec<ExecAction>, "action" | "defined">>;
 
 /** Time limit for a resource's cleanup command; the keeper allows less when the lease ends. */
@@ -34,14 +34,14 @@ const CLEANUP_MS: Millis = 30_000;
 export class ExecDriver implements KindDriver<ExecAction> {
   readonly #processes: ProcessPort;
   /**
-   * Resources whose client was killed, and that have no known command to stop what the client
-   * started.
+   * Resources whose client program (such as docker) was killed, and for which no command is known
+   * that stops what the client started.
    */
   readonly #orphaned = new Set<ResourceId>();
   readonly #stopping = new Set<ResourceId>();
   /**
-   * Resources whose commands contained no client of another service when they were started in this
-   * incarnation, whatever their definitions say now.
+   * Resources that this incarnation started with a command that does its own work, rather than
+   * delegating it to a service such as dockerd. Their definitions may have changed since.
    */
   readonly #plain = new Set<ResourceId>();
 
@@ -54,11 +54,11 @@ export class ExecDriver implements KindDriver<ExecAction> {
     const why = clientFault(action.command);
     if (why !== null) return done({ why, scope: "everywhere" });
     if (action.cleanup === undefined) return this.#begin(spec, done);
-    // If the cleanup command could not run later, this node would have to be reset, and lose all
-    // its resources.
+    // Check now that the cleanup command can run. If it could not when the resource stops, this
+    // node would have to be reset and would lose all its resources.
     this.#processes.fault(action.cleanup, (why) => {
       if (why === null) return this.#begin(spec, done);
-      done({ why: `its cleanup cannot run here: ${why}`, scope: "node" });
+      done({ why: `its cleanup command cannot run here: ${why}`, scope: "node" });
     });
   }
 
@@ -85,7 +85,8 @@ export class ExecDriver implements KindDriver<ExecAction> {
     this.#processes.stop(id, graceMs ?? GRACE_MS, (why, killed) => {
       this.#stopping.delete(id);
       if (why !== null) return done(once(why));
-      // Read the record only now, because a monitor operation may have written it during the stop.
+      // Read the recorded cleanup command only now, because a monitor operation may have recorded
+      // it during the stop.
       const action = this.#heldAction(id);
       if (action === null) return done(null);
       if (action.cleanup?.length !== 0) return undoHeld(this.#processes, id, done);
@@ -114,9 +115,9 @@ export class ExecDriver implements KindDriver<ExecAction> {
   }
 
   /**
-   * Records a running resource whose command contains a client of another service, although an
-   * older version of pentad started it like any other command. Its containers have no label, so
-   * only the cleanup command in the definition can stop them.
+   * Records how to clean up a running resource that an older version of pentad started as an
+   * ordinary command, although it is a client of another service, such as docker. Its containers
+   * have no label, so only the cleanup command in the definition can stop them.
    */
   #adopt(spec: MonitorSpec<ExecAction>, done: (health: ProcessHealth) => void): void {
     const { id } = spec;
@@ -161,7 +162,10 @@ export class ExecDriver implements KindDriver<ExecAction> {
   }
 }
 
-/** Builds the record of a resource that is stopped by its cleanup command. */
+/**
+ * Builds the information that is saved at the start of a resource that needs a cleanup command to
+ * stop it.
+ */
 function heldAs(
   { id, node, timeoutMs }: StartSpec,
   action: ExecAction & { readonly cleanup: readonly string[] },

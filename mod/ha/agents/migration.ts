@@ -23,7 +23,7 @@ export interface MigrationGround {
   readonly live: number;
   /** Name of the source node, whose directory still contains the virtual machine's definition. */
   readonly from: string;
-  /** The address of this node at which the new virtual machine waits for the memory. */
+  /** The local address at which the new virtual machine waits for the memory. */
   readonly host: string;
   /** This node's incarnation: the current run of its daemon. */
   readonly boot: string;

@@ -1,6 +1,6 @@
 /**
- * The interface to fence agents: what they read, and what their exit status means (FenceAgentAPI.md
- * of ClusterLabs).
+ * The interface to fence agents: what they read, and what their exit status means (see ClusterLabs'
+ * FenceAgentAPI.md).
  *
  * @module
  */
@@ -8,8 +8,8 @@ import type { FenceCall, OperationResult } from "../../host/ports.ts";
 import type { FenceDevice } from "./devices.ts";
 
 /**
- * An action that pentad requests from a fence agent. `reboot` is missing, because no query could
- * show that the host was off in between.
+ * An action that pentad requests from a fence agent. `reboot` is deliberately omitted: after a
+ * reboot, no status query could confirm that the host had really been off.
  */
 export type FenceAction = "off" | "on" | "status";
 

@@ -32,7 +32,7 @@ export const FENCE_SECTION = "fence";
 export const DEVICES_MAX = 256;
 /** The highest fencing level. Levels are tried in ascending order, starting at 1. */
 export const LEVEL_MAX = 9;
-/** Timeout of a fence agent in seconds, if the device's section sets none. */
+/** Default fence agent timeout in seconds, used if the device's section does not set one. */
 const TIMEOUT_S = 20;
 const TIMEOUT_S_MAX = 300;
 const PARAMETERS_MAX = 64;
@@ -45,7 +45,7 @@ export interface FenceDevice {
   /** Number of the member whose power the device switches; null if the file does not state it. */
   readonly member: number | null;
   readonly agent: string;
-  /** Devices of one level are switched together; if one fails, the next level is tried. */
+  /** Devices on the same level are switched together; if one fails, the next level is tried. */
   readonly level: number;
   readonly timeoutMs: Millis;
   readonly parameters: Readonly<Record<string, string>>;
@@ -76,8 +76,8 @@ export function readDevices(bytes: Uint8Array | null): FenceDevices {
   return { all: faults.length === 0 ? all : [], faults };
 }
 
-// Do not repeat the unreadable line: it may contain a password.
-const UNREAD = "the file cannot be read, and pentad uses no fence device until it is fixed";
+// Do not quote the unreadable line in the message: it may contain a password.
+const UNREAD = "the file cannot be read; no fence device will be used until it is fixed";
 
 function faultAt(line: number, why: string): FileFault {
   return { file: FENCE_FILE, line, why };
@@ -101,7 +101,7 @@ export function deviceOf(section: Section): FenceDevice | string {
   const odds = [...properties.keys()].filter((key) => !KEYS.has(key));
   if (odds.length > 0) return `"${name}" has an unknown property "${odds[0]}"`;
   const [node = "", agent = ""] = [properties.get("node"), properties.get("agent")];
-  if (!/^[A-Za-z0-9][A-Za-z0-9.-]{0,62}$/.test(node)) return `"${name}" has no valid node`;
+  if (!/^[A-Za-z0-9][A-Za-z0-9.-]{0,62}$/.test(node)) return `"${name}" does not name a valid node`;
   if (!/^fence_[A-Za-z0-9_]{1,58}$/.test(agent)) {
     return `the agent of "${name}" must have a name like fence_ipmilan`;
   }
@@ -112,7 +112,7 @@ export function deviceOf(section: Section): FenceDevice | string {
     return `the timeout of "${name}" is not a number from 1 to ${TIMEOUT_S_MAX}`;
   }
   const member = numberIn(properties.get("member"), { none: 0, max: 65_535 });
-  if (member === null) return `"member" of "${name}" is not a member number`;
+  if (member === null) return `the "member" property of "${name}" is not a member number`;
   const parameters = parametersIn(properties.get("params") ?? "");
   if (typeof parameters === "string") return `params of "${name}": ${parameters}`;
   const about = { name, node, member: member === 0 ? null : member, agent, level };

@@ -1,7 +1,7 @@
 /**
  * Power fencing: decides which silent nodes are switched off, and when that proves their death. A
- * fence device proves a node dead sooner but is never required: all other proofs continue
- * while the device is tried.
+ * fence device proves a node dead sooner but is never required: the other ways of proving its death
+ * are still pursued while the device is being tried.
  *
  * @module
  */
@@ -89,9 +89,9 @@ export class Fencing {
   }
 
   /**
-   * Called when a member's health has changed. If a node keeps running in an incarnation that had
-   * ended according to its fence devices, those devices do not control its power and are no longer
-   * trusted.
+   * Called when a member's health has changed. If a node is still running in the same incarnation
+   * after its fence devices reported it off, those devices cannot be controlling its power, so they
+   * are no longer trusted.
    */
   onMember({ node, state, boot }: MemberHealth): void {
     const ended = this.#ended.get(node);

@@ -1,8 +1,8 @@
 /**
  * Switches a silent node off, verifies that it is off, and switches it on again.
  *
- * An agent's report of success is not relied on: each device is queried afterwards. If a device of
- * one level does not report "off", the next level is tried. After the last level, the first one is
+ * An agent's report of success is not relied on: each device is queried afterwards. If any device
+ * on a level does not report "off", the next level is tried. After the last level, the first one is
  * tried again, as long as the node is silent and its resources wait to start elsewhere.
  *
  * @module
@@ -21,8 +21,8 @@ import type { Switches } from "./switches.ts";
  */
 const REST_MS: Millis = 10_000;
 /**
- * Pause before the first level of devices is tried again if no device has answered yet: a busy
- * management board has recovered by then.
+ * Pause before the first level of devices is tried again if no device has responded yet; long
+ * enough for a busy management board to recover.
  */
 const SOON_MS: Millis = 2000;
 /**
@@ -37,7 +37,7 @@ const ONS_MAX = 30;
  */
 export const DECEIVED_MS: Millis = 30_000;
 
-/** What is known about the silent node that is being fenced, evaluated again in each step. */
+/** What is known about the silent node that is being fenced, re-evaluated in each step. */
 export interface Target {
   /**
    * True if the silent node should be switched off: this node is the manager, and the silent node
@@ -58,14 +58,17 @@ export interface Target {
   readonly devices: readonly FenceDevice[];
 }
 
-/** One attempt to fence a node by switching its power off, until the power is on again. */
+/**
+ * One attempt to fence a node by switching its power off. The attempt lasts until the power is back
+ * on.
+ */
 export class Shot {
   readonly member: Member;
   /** True once the attempt is over and nothing is left to switch on. */
   done = false;
   /**
-   * At this time or later, the node had no power, so nothing that it ran before this time is still
-   * running; null if no such time is known.
+   * Start time of the query that found the node powered off, so nothing that the node started
+   * earlier can still be running; null if no query has found it off.
    */
   offAt: Instant | null = null;
   /** The devices that reported the node off. */
@@ -75,8 +78,8 @@ export class Shot {
   #hasShot = false;
   #wasOff = false;
   /**
-   * When the node's devices first reported "off" although other members hear from the node; null if
-   * they have not.
+   * When the node's devices first reported "off" even though members were still hearing from the
+   * node; null if that has not happened.
    */
   #firstOff: Instant | null = null;
   /** Devices that have switched the node's power on again. */
@@ -100,7 +103,7 @@ export class Shot {
     return this.#isBusy || this.#restUntil <= this.#context.now ? NEVER : this.#restUntil;
   }
 
-  /** Takes the next step of the attempt, unless one is in progress. */
+  /** Takes the next step in fencing the node, unless a step is already in progress. */
   tend(target: Target): void {
     const { now } = this.#context;
     if (this.#isBusy) return;
@@ -138,10 +141,10 @@ export class Shot {
   }
 
   /**
-   * Queries the devices of a level before they switch the node off. If the node has already lost
-   * power, nothing more is needed. The query also shows whether the devices work at all, and it is
-   * the last chance for a device to report "on": "off" is not trusted from a device that has never
-   * reported "on".
+   * Queries the devices on the current level before they switch the node off. If the node has
+   * already lost power, nothing more is needed. The query also shows whether the devices work at
+   * all, and it is the last chance for a device to report "on": "off" is not trusted from a device
+   * that has never reported "on".
    */
   #prepare({ levels }: Target): void {
     const devices = levels[this.#level % Math.max(1, levels.length)];
@@ -209,8 +212,8 @@ export class Shot {
     readonly levels: number;
   }): void {
     const { orders, answers } = how;
-    // Report an unresponsive device first: "on" is not a failure until the node has been switched
-    // off.
+    // Report an unresponsive device first: before the node has been switched off, "on" is the
+    // expected answer from the other devices.
     const answer = answers.find(({ state }) => state === "failed") ??
       answers.find(({ state }) => state === "on");
     const at = answer === undefined
@@ -243,7 +246,8 @@ export class Shot {
     const mayBeOff = this.#hasShot || this.#wasOff;
     if (!mayBeOff || isAttended || isOver) return void (this.done = true);
     if (this.#ons++ === 0) {
-      // If this attempt has not switched the power off, the node lost power for another reason.
+      // If this fencing attempt did not switch the power off, the node lost power for another
+      // reason.
       const code = this.#hasShot ? "ha.fence-on" : "ha.fence-found-off";
       const because = reason(code, { node: this.member.name });
       this.#context.say(`${this.member.name} is being switched on`, because);

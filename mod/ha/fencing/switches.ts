@@ -1,7 +1,7 @@
 /**
  * Tracks the state of the fence devices as seen from this node. This node queries each device every
  * few minutes, so that a wrong password is found long before the device is needed. Every node does
- * this, because any node may be the manager by then.
+ * this, because any node may be the manager when the device is needed.
  *
  * @module
  */
@@ -66,7 +66,10 @@ export class Switches {
   readonly #offSince = new Map<string, Instant>();
   /** Devices that were found to switch the power of another host. */
   readonly #deceived = new Set<string>();
-  /** Devices that missed one answer; only a second missed answer in a row counts as a failure. */
+  /**
+   * Devices that have failed to respond once; a device counts as failed only after two such
+   * failures in a row.
+   */
   readonly #missed = new Set<string>();
   /** Callbacks for the results of running fence agents. */
   readonly #runs = new Map<number, (result: OperationResult) => void>();
@@ -118,7 +121,7 @@ export class Switches {
   }
 
   /**
-   * Ignores a device until its definition is changed, because its node kept running although the
+   * Stops trusting a device until its definition changes. Called if a node kept running after the
    * device had reported it off.
    */
   disbelieve(device: FenceDevice): void {
@@ -182,8 +185,8 @@ export class Switches {
     const seen = state === "done" ? "on" : state;
     if (seen !== "off" || !lives) this.#offSince.delete(name);
     else if (!this.#offSince.has(name)) this.#offSince.set(name, now);
-    // The node may have just lost power and be about to fall silent. So "off" from a device
-    // contradicts its node's heartbeats only after a while.
+    // A node that has just lost power still counts as online for a moment. So a device that reports
+    // "off" for an online node is considered wrong only if it keeps doing so for a while.
     const offFor = now - (this.#offSince.get(name) ?? now);
     const contradicts = offFor >= 2 * timing.deadMs;
     const shownOn = seen === "on" || (before.shownOn && !contradicts);

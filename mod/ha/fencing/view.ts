@@ -43,8 +43,8 @@ export function viewOfDevice(
 }
 
 /**
- * Expected time for the fence devices to prove `node` dead once it is down. Null if no
- * level of devices works, so that only the other proofs are left.
+ * Expected time for the fence devices to prove `node` dead once it is down. Returns null if no
+ * level of devices is working, in which case the node's death must be proven in another way.
  */
 export function fenceProofMs(devices: readonly FenceDeviceView[], node: string): Millis | null {
   const own = devices.filter((each) => each.node === node);

@@ -3,7 +3,10 @@ import { type BootId, bootId, isResourceId, type NodeId, type ResourceId } from 
 import type { ClusterSpec } from "../../base/cluster/cluster.ts";
 
 export type Command =
-  /** Moves a resource. `cold`: by a stop and a start, even if the resource could migrate live. */
+  /**
+   * Moves a resource. If `cold` is set, the resource is stopped and restarted on the target even if
+   * it could migrate live.
+   */
   | {
     readonly order: "migrate";
     readonly id: ResourceId;
@@ -22,7 +25,7 @@ export type Command =
     readonly node: NodeId;
     readonly on: boolean;
     /**
-     * Set if resources that were moved away from the node do not return when its maintenance ends.
+     * If set, resources that were moved off the node do not return when it leaves maintenance.
      */
     readonly stay?: true;
   }

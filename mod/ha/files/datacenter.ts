@@ -36,7 +36,10 @@ export interface Rebalancing {
   readonly running: boolean;
   /** Minimum load difference between the busiest and the least busy node. */
   readonly threshold: number;
-  /** Number of ten-second rounds for which the threshold must be exceeded. */
+  /**
+   * Number of consecutive ten-second rounds in which the load difference must exceed the threshold
+   * before rebalancing starts.
+   */
   readonly hold: number;
   /** Minimum amount by which a move must reduce the load difference between two nodes. */
   readonly margin: number;
@@ -91,7 +94,8 @@ export function readDatacenter(text: string): Datacenter {
     const idle = idleLine(line, key);
     if (idle !== null) faults.push({ file: DATACENTER_FILE, line: at + 1, why: idle });
     const refuse = (what: string, word: string, known: readonly string[]) => {
-      const why = `${what} ${quoted(word)} is not one of ${known.join(", ")}; the default is used`;
+      const valid = known.length > 1 ? `one of ${known.join(", ")}` : known[0];
+      const why = `${what} ${quoted(word)} is not ${valid}; the default is used`;
       faults.push({ file: DATACENTER_FILE, line: at + 1, why });
     };
     if (key === "ha") {
@@ -113,12 +117,12 @@ export function readDatacenter(text: string): Datacenter {
       const word = propertyIn(value, "network");
       migrationNetwork = word === null ? null : parseNetwork(word);
       if (word !== null && migrationNetwork === null) {
-        refuse("migration network", word, ["networks such as 10.1.0.0/24"]);
+        refuse("migration network", word, ["a network such as 10.1.0.0/24"]);
       }
     } else if (key === WORKERS_KEY) {
       const workers = /^\d{1,4}$/.test(value) ? Number(value) : 0;
       if (workers > 0) maxWorkers = Math.min(WORKERS_MAX, workers);
-      else refuse("max_workers", value, [`the numbers from 1 to ${WORKERS_MAX}`]);
+      else refuse("max_workers", value, [`a number from 1 to ${WORKERS_MAX}`]);
     }
   }
   return { shutdownPolicy, scheduling, rebalancing, migrationNetwork, maxWorkers, faults };
@@ -139,14 +143,14 @@ function readRebalancing(
     return found ?? otherwise;
   };
   const isOn = { known: ["0", "1"], of: switchOf };
-  const percent = { known: ["the numbers from 0 to 100"], of: shareOf };
+  const percent = { known: ["a number from 0 to 100"], of: shareOf };
   const { onStart, running, threshold, hold, margin } = NO_REBALANCING;
   return {
     onStart: read("ha-rebalance-on-start", onStart, isOn),
     running: read("ha-auto-rebalance", running, isOn),
     threshold: read("ha-auto-rebalance-threshold", threshold, percent),
     hold: read("ha-auto-rebalance-hold-duration", hold, {
-      known: ["the round counts, such as 3"],
+      known: ["a number of rounds, such as 3"],
       of: (word) => /^\d{1,6}$/.test(word) ? Number(word) : null,
     }),
     margin: read("ha-auto-rebalance-margin", margin, percent),
@@ -154,8 +158,8 @@ function readRebalancing(
 }
 
 /**
- * Reads a percentage as a fraction from 0 to 1. The first versions of Proxmox VE with load
- * balancing wrote fractions such as `0.3`, which is never meant as 0.3 percent.
+ * Reads a percentage as a fraction from 0 to 1. A value below 1 is taken to be a fraction already:
+ * the first Proxmox VE versions with load balancing wrote `0.3` for 30 %.
  */
 function shareOf(word: string): number | null {
   const value = /^\d{1,3}(\.\d{1,6})?%?$/.test(word) ? parseFloat(word) : NaN;
@@ -164,7 +168,8 @@ function shareOf(word: string): number | null {
 }
 
 /**
- * Returns why a line has no effect for any program; null if it may have an effect, or is a comment.
+ * Returns a warning for a line that is malformed or misspelt, so that no program would act on it;
+ * null if it may have an effect, or is a comment.
  */
 function idleLine(line: string, key: string): string | null {
   const text = line.trim();

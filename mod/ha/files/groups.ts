@@ -29,11 +29,11 @@ const GROUPS_MAX = 1000;
 
 /** A group of nodes on which resources should run. */
 export interface Group {
-  /** Number of the line with the group's header, from 1. */
+  /** Line number of the group's header, starting at 1. */
   readonly at: number;
-  /** The priority of each node in the group, by the node's name. */
+  /** The priority of each node in the group, keyed by node name. */
   readonly nodes: ReadonlyMap<string, number>;
-  /** True if the group's resources may run on no other node. */
+  /** True if the group's resources may run only on the group's nodes. */
   readonly restricted: boolean;
   /**
    * True if the group's resources stay where they are when a node with a higher priority returns.
@@ -84,7 +84,10 @@ export function readGroups(file: string | FileText, record: string | null = null
   );
 }
 
-/** The resource definitions and the rules that result from the groups. */
+/**
+ * The resource definitions with their group settings applied, and the rules derived from the
+ * groups.
+ */
 export interface Grouped {
   readonly definitions: Definitions;
   readonly rules: readonly NodeRule[];

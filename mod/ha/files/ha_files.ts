@@ -60,7 +60,10 @@ export class HaFiles {
   /** The fence devices that switch the members' power. */
   fenceDevices: FenceDevices = NO_DEVICES;
   readonly machines = new Machines();
-  /** Maps each replicated disk's resource to the names of the nodes whose copies are current. */
+  /**
+   * For each replicated disk, keyed by resource ID, the names of the nodes that have a current
+   * copy.
+   */
   readonly currentCopies = new Map<string, readonly string[]>();
   readonly fenceTimes = new FenceTimes();
   readonly removed = new RemovedResources();
@@ -88,17 +91,17 @@ export class HaFiles {
   outUnread: readonly string[] = [];
   outVersion = 0;
   mode: Mode = "armed";
-  /** Version of `ha/disarmed`, which contains the mode; 0 if there is no such file. */
+  /** Version of `ha/disarmed`, which records whether HA is disarmed; 0 if there is no such file. */
   modeVersion = 0;
-  /** Version in which `ha/manager_status` was created; 0 if that is not known. */
+  /** The version that `ha/manager_status` had when it was created; 0 if that is not known. */
   #createdAt = 0;
   readonly #directories = new Set<string>();
   /** Files that are ignored because of their names, each with the path that was probably meant. */
   readonly #misnamed = new Map<string, string>();
 
   /**
-   * Applies the changes of a transaction. If `whole`, they are the full state, so a file that they
-   * do not name does not exist.
+   * Applies the changes of a transaction. If `whole` is true, the changes list the entire tree, so
+   * any file that is not listed does not exist.
    */
   apply({ changes, index, whole }: Applied, now: Instant): void {
     const before = this.definitions;
@@ -144,7 +147,10 @@ export class HaFiles {
     return Array.from(this.#misnamed, ([file, meant]) => ({ file, meant }));
   }
 
-  /** True if a version of `ha/manager_status` belongs to a file that has since been removed. */
+  /**
+   * True if `ha/manager_status` has been deleted since it had this version, even if it was
+   * recreated later.
+   */
   wasRemoved(version: number): boolean {
     return version > 0 && (this.statusVersion === 0 || version < this.#createdAt);
   }

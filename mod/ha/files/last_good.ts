@@ -45,7 +45,7 @@ export interface Format<Value> {
   /** Names of the properties that sections can have. */
   readonly keys: ReadonlySet<string>;
   readonly max: number;
-  /** The name of a section, which is unique in the file. */
+  /** Returns the name that uniquely identifies a section in the file. */
   nameOf(section: Pick<Section, "type" | "id">): string;
   /** How messages refer to the section with this name. */
   called(name: string): string;
@@ -70,13 +70,13 @@ export interface Format<Value> {
 
 /** The definitions in force from a file, and the errors in the file. */
 export interface Holding<Value> {
-  /** The definitions in force, by the name of the section, in the order of the file. */
+  /** The definitions in force, keyed by section name, in file order. */
   readonly values: ReadonlyMap<string, Value>;
   /** Names of sections that cannot be read, and that have no earlier definition. */
   readonly unreadable: ReadonlySet<string>;
   /**
-   * Names of sections that the file lacks, but that stay in force because one of its lines may have
-   * defined them.
+   * Names of sections that are missing from the file but stay in force, because the file is damaged
+   * and they may have been lost by accident.
    */
   readonly missing: ReadonlySet<string>;
   /**
@@ -94,23 +94,24 @@ export interface Holding<Value> {
   readonly record: string;
 }
 
-const EMPTY = "the file is missing or empty, as after a failed save; to restore it, run pentad " +
+const EMPTY =
+  "the file is missing or empty, perhaps because a save failed; to restore it, run pentad " +
   "config undo; if it should define nothing, add a comment line to it";
 
 const CUT =
-  "the file ends in the middle of a section, as after an interrupted save; to restore it, " +
-  "run pentad config undo; if it is complete, end its last line with a newline";
+  "the file ends in the middle of a section, perhaps because a save was interrupted; to " +
+  "restore it, run pentad config undo; if it is complete, end its last line with a newline";
 
 /**
- * Maximum size of a record in bytes, because a record is stored as an ordinary file in the
- * replicated tree.
+ * Maximum size in bytes of the recorded last good definitions, which are stored as an ordinary file
+ * in the replicated tree.
  */
 const RECORD_BYTES_MAX = 1024 * 1024;
 
 /**
  * Reads a file of sections, and returns the definitions in force. `record` contains those that were
- * in force before. It is null if nothing was ever recorded; a section with doubtful properties is
- * then in force as far as it is understood.
+ * in force before. It is null if nothing was ever recorded; a section with questionable properties
+ * is then in force with those properties that could be understood.
  */
 export function holdingOf<Value>(
   format: Format<Value>,
@@ -155,10 +156,11 @@ export function whyKept(
 }
 
 /**
- * Returns why a file must not be replaced by one in which only the sections in `left` are in force;
- * null if it may be replaced. While the file has an unreadable line that may have defined sections,
- * sections that it lacks stay in force. The new file would not contain that mistake, so these
- * sections would count as removed. Only the section `removed` may be lost.
+ * Checks that rewriting a damaged file does not drop definitions by accident. While a file is
+ * damaged, sections that are missing from it stay in force; once it is rewritten without the
+ * damage, they would count as removed. `left` returns the sections in force after the rewrite, and
+ * `removed` names the one that is being removed on purpose. Returns an error message if any other
+ * section would be lost, or else null.
  */
 export function whyLost(
   held: Pick<Holding<unknown>, "missing" | "faults">,
@@ -199,7 +201,9 @@ class Reader<Value> {
    * interrupted save, may also have removed other sections.
    */
   #spoilt: SectionFault | null = null;
-  /** The first header that may be the mistyped header of a missing section. */
+  /**
+   * The first header that looks mistyped, and so may belong to a section that seems to be missing.
+   */
   #mistyped: SectionFault | null = null;
 
   constructor(format: Format<Value>, record: string | null) {
@@ -212,7 +216,8 @@ class Reader<Value> {
     const called = this.#format.called(name);
     if (this.#sections.has(name) || this.#unreadable.has(name)) {
       this.#mistype(section);
-      // If two sections have the same header, the error in the first one names both lines.
+      // A duplicate header is not reported again here: the error for the first section already
+      // gives both line numbers.
       if (section.fault !== undefined) return;
       // A copied or renamed header must not replace a definition that was in force.
       const good = this.#known().get(name);
@@ -318,7 +323,8 @@ class Reader<Value> {
     const before = this.#known().get(name);
     if (before === undefined || this.#sections.get(name) !== last) return;
     const [text, whole] = [printRecord([last]).trimEnd(), printRecord([before]).trimEnd()];
-    // A user who deliberately removes the last properties leaves only complete lines.
+    // If the text ends at a line boundary, assume that the user removed the last properties on
+    // purpose.
     if (text === whole || !whole.startsWith(text) || whole[text.length] === "\n") return;
     this.#again(name, before, last.at);
     const what = `${this.#format.called(name)} keeps its last good definition`;
@@ -327,8 +333,8 @@ class Reader<Value> {
   }
 
   /**
-   * Returns the first property that may belong to a missing section. Every section that contains
-   * such a property keeps its last good definition.
+   * Returns the first property that may belong to a section whose header was deleted. Such
+   * properties end up in the section above, so that section keeps its last good definition.
    */
   #seamIn(sections: readonly Section[]): SectionFault | null {
     let first: SectionFault | null = null;
@@ -368,8 +374,8 @@ class Reader<Value> {
   }
 
   /**
-   * Returns what is in force if the file is too large: only the recorded definitions, and nothing
-   * of the file itself.
+   * Handles a file that is too large: its content is ignored, and the last good definitions stay in
+   * force.
    */
   onlyBefore({ sections }: SectionFile, why: string): Holding<Value> {
     for (const each of [this.#values, this.#sections, this.#unreadable, this.#missing]) {
@@ -429,7 +435,10 @@ class Reader<Value> {
     this.#faults.push({ file: this.#format.path, line, why: `${what}: ${clause}` });
   }
 
-  /** The names of the sections in the record, whose lines are headers or indented properties. */
+  /**
+   * Returns the section names in the recorded last good definitions. A full parse is not needed,
+   * because every recorded line is either a header or an indented property.
+   */
   #recorded(): string[] {
     return (this.#record ?? "").split("\n").flatMap((line) => {
       const [, type, id] = /^([^\s:]+): (.+)$/.exec(line) ?? [];
@@ -437,7 +446,7 @@ class Reader<Value> {
     });
   }
 
-  /** The valid sections in the record, which are parsed only when needed. */
+  /** Returns the recorded last good definitions, which are parsed on first use. */
   #known(): ReadonlyMap<string, Section> {
     if (this.#before !== null) return this.#before;
     const known = new Map<string, Section>();
@@ -451,8 +460,8 @@ class Reader<Value> {
 }
 
 /**
- * Returns the text of sections without their comments, because a changed comment alone must not
- * cause a new record.
+ * Returns the text of sections without their comments, so that editing a comment does not cause the
+ * last good definitions to be recorded again.
  */
 function printRecord(sections: Iterable<Section>): string {
   const plain = Array.from(sections, (section) => ({

@@ -1,6 +1,6 @@
 /**
  * `ha/manager_status`: what the manager decided, as one JSON document. It contains decisions, never
- * observations: the manager writes it when a decision changes, and every agent obeys it.
+ * observations: the manager writes it when a decision changes, and every node obeys it.
  *
  * @module
  */
@@ -24,11 +24,14 @@ export const STATUS_FILE = "ha/manager_status";
 /** Format version of `ha/manager_status`; a file with any other version is invalid. */
 const FORM = 1;
 /**
- * Maximum size of `ha/manager_status` in bytes, including reasons; files in the replicated tree are
- * limited to 1 MiB.
+ * Size of `ha/manager_status` in bytes above which the explanatory reasons in it are shortened or
+ * omitted; files in the replicated tree are limited to 1 MiB.
  */
 const REASONS_BYTES_MAX = 768 * 1024;
-/** Maximum length of a value in a shortened reason, in characters. */
+/**
+ * When reasons are shortened to save space, each of their arguments is truncated to this many
+ * characters.
+ */
 const WORD_MAX = 24;
 
 /**
@@ -51,8 +54,8 @@ export interface NodeEntry {
   readonly confirmed: boolean;
   readonly proof: DeathProof | null;
   /**
-   * Set while the node is shutting down, in its incarnation `boot`. `freeze`: its resources wait
-   * until the node is back. `migrate`: they move away first.
+   * Set while the node is shutting down; `boot` is the incarnation that is being shut down.
+   * `freeze`: its resources wait until the node is back. `migrate`: they move away first.
    */
   readonly shutdown: {
     readonly how: "freeze" | "migrate";
@@ -90,9 +93,9 @@ export interface ServiceEntry {
    */
   readonly home: NodeId | null;
   /**
-   * Number of the live migration that moves the resource, or has just moved it. Without a number,
-   * the resource moves by a stop and a start. Versions that do not know this field always move it
-   * that way.
+   * Number of the live migration that is moving the resource, or has just moved it. If absent, the
+   * resource is moved by stopping and restarting it. Older versions of pentad ignore this field and
+   * always do that.
    */
   readonly live?: number;
   /** Nodes on which the resource failed since it last ran successfully. */
@@ -154,7 +157,10 @@ export function* printInSlices(status: ManagerStatus): Sliced<Uint8Array> {
   return bytes ?? (yield* printBare(status));
 }
 
-/** Returns the document without any reasons, for when there is no room for them. */
+/**
+ * Encodes `ha/manager_status` without the explanatory reasons, for use when there is no room for
+ * them.
+ */
 export function* printBare(status: ManagerStatus): Sliced<Uint8Array> {
   const bytes = yield* printWith(status, () => null, Infinity);
   assert(bytes !== null, "Encoding without a size limit always succeeds");
@@ -181,7 +187,8 @@ function* printWith(
       if (count > 0 && count % SLICE_ITEMS === 0) yield;
       const before = count++ === 0 ? "" : ",\n";
       text += `${before}  ${JSON.stringify(String(key))}: ${printEntry(entry, words)}`;
-      // Each character takes at least one byte, so the document is too large.
+      // Each character takes at least one byte, so a text with more than `most` characters is
+      // already too large.
       if (text.length > most) return null;
     }
     text += `\n }${end}\n`;
@@ -228,8 +235,8 @@ function cut(why: Reason | null): Reason | null {
 }
 
 /**
- * True if both documents contain the same decisions. Their bytes are then equal, so the documents
- * need not be encoded to compare them.
+ * True if two versions of `ha/manager_status` contain the same decisions. This avoids encoding both
+ * just to compare their bytes.
  */
 export function isSameStatus(a: ManagerStatus, b: ManagerStatus): boolean {
   return isSameMap(a.nodes, b.nodes) && isSameMap(a.services, b.services);

@@ -33,8 +33,9 @@ const TYPED = /^([a-z_-]+)(\.(?:cfg|cgf|gfc|cfgs|conf|config|cnf|ini|txt|cfg\.tx
 export function meantPath(path: string): string | null {
   const [, directory, name = ""] = /^(ha\/)?([^/]+)$/.exec(path) ?? [];
   const [, stem = "", extension] = TYPED.exec(name.toLowerCase()) ?? [];
-  // Files without an extension are pentad's own, and most of those outside of ha/ belong to other
-  // programs, so a similar name means nothing there.
+  // Do not look for misspellings among files without an extension, which are pentad's own. Outside
+  // ha/, look only for misspellings of "datacenter", because most files there belong to other
+  // programs.
   const similar = extension === undefined
     ? []
     : directory === undefined

@@ -13,7 +13,7 @@ import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 
 export const DISARM_FILE = "ha/disarmed";
 
-/** The mode of the whole HA stack. */
+/** Whether HA is armed, disarmed or being armed again, cluster-wide. */
 export type Mode = "armed" | "disarmed" | "arming";
 
 /**

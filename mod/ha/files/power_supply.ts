@@ -3,8 +3,8 @@
  * form `NODE battery|low BOOT`; it is void once the node's daemon has a new incarnation, because
  * the host has then rebooted.
  *
- * If one battery is low and no running node has mains power, all resources stop in order: moving
- * them to a node that is about to lose power would only interrupt them again.
+ * If one battery is low and no running node has mains power, all resources are stopped cleanly:
+ * moving them to a node that is about to lose power would only interrupt them again.
  *
  * @module
  */
@@ -43,7 +43,10 @@ export interface PoweredMember {
   readonly boot: string | null;
 }
 
-/** Returns the text of the file with the new state of a node; `null`: it has mains power. */
+/**
+ * Returns the text of `ha/power` with a node's battery state updated. `battery` is null if the node
+ * has mains power.
+ */
 export function withPower(
   text: string,
   members: readonly Pick<PoweredMember, "name" | "boot">[],
@@ -62,7 +65,7 @@ export function withPower(
   return lines.map((line) => `${line.join(" ")}\n`).join("");
 }
 
-/** Returns the batteries of all nodes that have no mains power. */
+/** Returns the battery state of each node that has no mains power. */
 export function batteriesOf(
   notes: ReadonlyMap<string, BatteryNote>,
   members: readonly PoweredMember[],
@@ -74,8 +77,8 @@ export function batteriesOf(
 }
 
 /**
- * Returns the name of a node whose battery is low, if no running node has mains power, so that the
- * whole cluster is about to lose power; otherwise null.
+ * Detects that the whole cluster is about to lose power: no running node has mains power, and some
+ * node's battery is low. Returns the name of that node, or else null.
  */
 export function lastBattery(
   notes: ReadonlyMap<string, BatteryNote>,
@@ -86,7 +89,10 @@ export function lastBattery(
   return hasMains ? null : members.find(({ id }) => batteries.get(id) === "low")?.name ?? null;
 }
 
-/** Returns the definitions with every resource stopped for this reason, and otherwise unchanged. */
+/**
+ * Returns a copy of the definitions in which every resource that should run has the wanted state
+ * `stopped` instead; `because` supplies the reason.
+ */
 export function stoppedFor(
   definitions: Definitions,
   because: (resource: Resource) => Reason,

@@ -1,7 +1,8 @@
 /**
- * Decides when the manager records which definitions are in force (`last_good.ts`). A record is
- * written together with a decision if both fit into one transaction, so that the definitions behind
- * the decision survive a power cut of the whole cluster. But a record never delays a decision.
+ * Decides when the manager records which definitions are in force (`last_good.ts`). Such a record
+ * (for example `ha/resources.good`) is written together with `ha/manager_status` if both fit into
+ * one transaction, so that the definitions on which the manager based its decisions survive a
+ * cluster-wide power cut. If they do not both fit, the decisions are written first.
  *
  * @module
  */
@@ -12,8 +13,8 @@ import type { DueRecord } from "./section_files.ts";
 /** Maximum number of bytes that one transaction writes. */
 const WRITTEN_BYTES_MAX = 1024 * 1024;
 /**
- * After a refused transaction, decisions are written without records for this long, because the
- * tree may be full.
+ * After a transaction is refused, the manager stops recording last good definitions for this long,
+ * because the replicated tree may be full and its decisions take priority.
  */
 const PAUSE_MS: Millis = 10_000;
 
@@ -23,16 +24,16 @@ export class RecordTurns {
   #pausedUntil: Instant = EPOCH;
 
   /**
-   * True if a record did not fit into the transaction of the last decision. It is then written
-   * before the next decision.
+   * True if some last good definitions did not fit into the manager's last transaction. They are
+   * then written separately, before the manager makes its next plan.
    */
   get isOwed(): boolean {
     return this.#isOwed;
   }
 
   /**
-   * Returns the records to write together with a decision of `decided` bytes. If there is no
-   * decision (`decided` is 0), returns as many records as fit into a transaction.
+   * Returns the pending records of last good definitions that fit into one transaction alongside
+   * `decided` bytes of `ha/manager_status`. `decided` is 0 if that file is not being written.
    */
   next(due: readonly DueRecord[], decided: number, now: Instant): readonly DueRecord[] {
     this.#isOwed = false;
@@ -49,7 +50,10 @@ export class RecordTurns {
     return fit;
   }
 
-  /** Called when a transaction was refused, perhaps because of its records. */
+  /**
+   * Called when a transaction was refused, perhaps because there was no room for the last good
+   * definitions in it.
+   */
   refused(now: Instant): void {
     this.#isOwed = false;
     this.#pausedUntil = after(now, PAUSE_MS);

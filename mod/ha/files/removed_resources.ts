@@ -13,16 +13,16 @@ import { type Definitions, isUnread } from "./resources.ts";
 /** Keeps the former names of renamed resources for as long as the old resources may still run. */
 export class RemovedResources {
   /**
-   * For each removed resource, the actions that it had under its own name and any later names, as
-   * comparable strings.
+   * For each removed resource, what it ran under its own name and under any later names, as strings
+   * that can be compared.
    */
   readonly #actions = new Map<ResourceId, Set<string>>();
   /** Maps the new ID of a renamed resource to all of its former IDs. */
   readonly #former = new Map<ResourceId, readonly ResourceId[]>();
 
   /**
-   * Resources that were removed before this node read the files, so that their actions are not
-   * known.
+   * Resources that were removed before this node first read the definitions, so this node does not
+   * know what they ran.
    */
   unknown: readonly ResourceId[] = [];
 
@@ -31,8 +31,8 @@ export class RemovedResources {
     if (before === now) return;
     for (const [id, { action }] of before.resources) {
       if (now.resources.has(id)) continue;
-      // If this resource was waiting for a predecessor to stop, the next resource with the same
-      // action must also wait.
+      // The removed resource may itself have been renamed earlier. A new resource that runs the
+      // same thing must wait until nothing is running under any of these names.
       for (const each of [id, ...this.formerIds(id)]) {
         this.#actions.set(each, (this.#actions.get(each) ?? new Set()).add(textOf(action)));
       }

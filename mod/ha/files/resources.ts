@@ -31,29 +31,32 @@ export { RESOURCES_FILE };
 /** Maximum number of resources in a cluster. */
 export const RESOURCES_MAX = 10_000;
 /**
- * Maximum size of the decisions about all resources, in bytes. `ha/manager_status` is one file of
- * at most 1 MiB, which also contains the nodes.
+ * Maximum total size of the resource entries in `ha/manager_status`, in bytes. That file is limited
+ * to 1 MiB and must also hold the node entries.
  */
 export const DECISIONS_BYTES_MAX = 1_000_000;
 /**
- * Estimated size of a decision in bytes, without the resource's ID and the reason: 55 bytes at
- * rest, more while the resource moves.
+ * Estimated size in bytes of a resource's entry in `ha/manager_status`, excluding its ID and the
+ * reason: normally 55 bytes, and more while the resource is moving.
  */
 const DECISION_BYTES = 80;
-/** Maximum number of properties of a resource. */
+/** Maximum number of properties per resource. */
 const PROPERTIES_MAX = 100;
-/** Maximum number of ineffective properties that are reported individually. */
+/** Maximum number of individual warnings about properties that have no effect. */
 const IDLE_TOLD_MAX = 8;
-/** Maximum number of shared disks of a resource. */
+/** Maximum number of shared disks per resource. */
 const LUNS_MAX = 8;
 /**
- * Weight of each disk of a running resource in the tie-break between two nodes, by the resource's
- * kind; the default is 1.
+ * How much each disk used by a running resource counts in its node's favour in a tie-break, keyed
+ * by resource kind; the default is 1.
  */
 const DISK_LOCKS: Readonly<Record<string, number>> = { exec: 1 };
 const MONITOR_INTERVAL_S = 10;
 const REQUEST_STATES: readonly RequestState[] = ["started", "stopped", "disabled", "ignored"];
-/** Kinds of resources in Proxmox VE that pentad does not run. */
+/**
+ * Section types that users may mistakenly write for a Proxmox VE container; the correct type is
+ * `ct`.
+ */
 const CONTAINERS: readonly string[] = ["lxc", "openvz"];
 
 /** A resource: what it runs, and how it is protected. */
@@ -96,7 +99,8 @@ export interface Resource {
   readonly failureThreshold: number;
   /**
    * The shared disks that the resource uses, by the UUIDs of their labels. If empty, it may use any
-   * of them, and a storage proof must cover all.
+   * of them, so a takeover under `recover_on=storage` must wait until its node is locked out of all
+   * shared disks.
    */
   readonly luns: readonly string[];
   /**
@@ -119,7 +123,10 @@ export interface Resource {
 /** The definitions in force from `ha/resources.cfg`, and the errors in that file. */
 export interface Definitions {
   readonly resources: ReadonlyMap<ResourceId, Resource>;
-  /** This field and the following ones have the same meaning as in `Holding`. */
+  /**
+   * Resources whose sections cannot be read and that have no last good definition. For this field
+   * and the following ones, see `Holding`.
+   */
   readonly unreadable: ReadonlySet<string>;
   readonly missing: ReadonlySet<string>;
   readonly hides: boolean;
@@ -184,14 +191,17 @@ export function resourceFault(section: Section): string | null {
 }
 
 /**
- * True if a resource has no readable definition although it was not removed. It is then left as it
- * is, because a typo must not stop a running resource.
+ * True if a resource has no readable definition but is not known to have been removed. It is then
+ * left as it is, because a typo must not stop a running resource.
  */
 export function isUnread({ resources, unreadable, hides }: Definitions, id: ResourceId): boolean {
   return unreadable.has(id) || (hides && !resources.has(id));
 }
 
-/** Estimates the size of the decisions about these resources in bytes, without their reasons. */
+/**
+ * Estimates how many bytes the entries for these resources take in `ha/manager_status`, excluding
+ * reasons.
+ */
 export function decisionBytes(ids: Iterable<ResourceId>): number {
   let bytes = 0;
   for (const id of ids) bytes += id.length + DECISION_BYTES;
@@ -230,7 +240,7 @@ function readOne(section: Section, doubt: (why: string) => void): Resource | str
   for (const [key, value] of properties) {
     if (KEYS.has(key)) continue;
     const own = ownKeys(kind);
-    // A save that was cut off may leave the beginning of a name, and no value.
+    // An interrupted save may leave a truncated property name without a value.
     const begun = value === "" ? own.find((each) => each.startsWith(key)) : undefined;
     const meant = begun ?? nearest(key, own);
     if (meant !== null) doubt(`"${key}" is unknown; did you mean "${meant}"?`);
@@ -267,12 +277,13 @@ function readOne(section: Section, doubt: (why: string) => void): Resource | str
   }
   const adopt = properties.get("adopt");
   const former = FORMER_MANAGERS.find((each) => each === adopt);
-  // If the former manager is unknown, the resource could start while that manager still runs it.
+  // Refuse an `adopt` value that names an unknown cluster manager: pentad could not check that it
+  // has stopped, and might start the resource a second time.
   if (adopt !== undefined && former === undefined) {
     return `adopt "${adopt}" is not one of ${FORMER_MANAGERS.join(", ")}`;
   }
-  // After a storage proof, the former owner of the address may be alive and still have it, so a
-  // probe would fail.
+  // With `recover_on=storage`, the previous node is only locked out of the disks and may still hold
+  // the IP address, so do not probe for duplicate addresses.
   const action = read.kind === "ip" ? { ...read, probe: recoverOn === "death" } : read;
   return {
     ...{ id, action, wanted, recoverOn, onStopFailure, luns: [...new Set(luns)] },
@@ -316,13 +327,13 @@ function numbersOf(
   };
 }
 
-/** Parses the desired state of a resource; `enabled` is Proxmox VE's older word for `started`. */
+/** Parses the wanted state of a resource; `enabled` is Proxmox VE's older word for `started`. */
 function stateOf(text: string): RequestState | null {
   const word = text.toLowerCase();
   return REQUEST_STATES.find((each) => each === (word === "enabled" ? "started" : word)) ?? null;
 }
 
-/** Weight of the disks of a running resource in the tie-break between two nodes. */
+/** Returns how much a running resource's disks count in its node's favour in a tie-break. */
 export function locksOf(resource: Resource | undefined): number {
   return resource === undefined ? 1 : resource.diskLock * Math.max(1, resource.luns.length);
 }
@@ -333,8 +344,8 @@ export function spoken(id: ResourceId): string {
 }
 
 /**
- * The desired state of a resource, as a reason; `removed` if it is no longer
- * defined.
+ * Returns a reason that cites the resource's wanted state, or `removed` if the resource is no
+ * longer defined.
  */
 export function wantedNow(id: ResourceId, resource: Resource | undefined): Reason {
   return resource?.because ??

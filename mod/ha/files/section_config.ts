@@ -17,12 +17,12 @@
 
 import { finish, type Sliced } from "../../base/slices.ts";
 
-/** One line below a header: a property, or any other line, unchanged. */
+/** A line in a section's body: either a parsed property or any other line, kept verbatim. */
 export type Line =
   | { readonly key: string; readonly value: string }
   | { readonly raw: string };
 
-/** An error in a line: the line's number, from 1, and a message. */
+/** An error in a line: the line number, starting at 1, and a message. */
 export interface SectionFault {
   readonly line: number;
   readonly why: string;
@@ -33,7 +33,7 @@ export interface Section {
   readonly type: string;
   readonly id: string;
   readonly lines: readonly Line[];
-  /** Number of the header's line, from 1. */
+  /** Line number of the header, starting at 1. */
   readonly at: number;
   /** The first line of the section that cannot be read. */
   readonly fault?: SectionFault;
@@ -43,8 +43,9 @@ export interface Section {
    */
   readonly doubt?: SectionFault;
   /**
-   * The first property that may belong to a section whose header was deleted. It matters only if a
-   * section is missing, because many users put blank lines between properties.
+   * The first property that may belong to a section whose header was deleted. A blank line before a
+   * property is one sign of that. Many users put blank lines between properties anyway, so this is
+   * ignored unless a section is actually missing.
    */
   readonly seam?: SectionFault;
 }
@@ -69,7 +70,7 @@ export interface SectionFile {
   readonly isOpen: boolean;
 }
 
-/** What a reader knows about a file besides its text. */
+/** Additional information about a file that helps the parser. */
 export interface SectionHints {
   /**
    * Names of known properties. If `state` is one, `state: stopped` at the start of a line is a
@@ -87,7 +88,7 @@ export const STRAYS_MAX = 8;
 /** Maximum length of a text that is quoted in a message, in characters. */
 const QUOTED_MAX = 60;
 
-/** Number of lines that are parsed before a pause. */
+/** Number of lines that the parser processes before it yields to the event loop. */
 const SLICE_LINES = 1024;
 
 const TYPE = /^[A-Za-z][A-Za-z0-9-]*$/;
@@ -136,8 +137,8 @@ export function propertiesOf(section: Pick<Section, "lines">): ReadonlyMap<strin
 }
 
 /**
- * Returns the section with changed values; null removes a property. Existing keys keep their
- * positions, and new ones come last.
+ * Returns a copy of the section with the given properties changed; a null value removes a property.
+ * Existing keys keep their positions, and new ones come last.
  */
 export function withProperties(
   section: Section,
@@ -262,7 +263,7 @@ class SectionReader {
     this.#commented = false;
   }
 
-  /** Returns why the characters of a line are invalid; null if they are valid. */
+  /** Returns an error message if a line contains invalid characters; otherwise null. */
   #oddity(text: string): string | null {
     if (text.includes("\0")) return "the file contains NUL characters";
     // Comments are not interpreted, so invalid characters in them are harmless.
@@ -302,7 +303,7 @@ class SectionReader {
     const first = this.#seen.get(name);
     if (first === undefined) this.#seen.set(name, section);
     else {
-      const why = `"${name}" is defined twice, in lines ${first.at} and ${at}`;
+      const why = `"${name}" is defined twice, on lines ${first.at} and ${at}`;
       first.fault ??= { line: at, why };
       section.fault = { line: at, why };
     }
@@ -373,6 +374,6 @@ interface Found {
   readonly line: string;
   readonly text: string;
   readonly at: number;
-  /** Why the characters of the line are invalid; null if they are valid. */
+  /** An error message if the line contains invalid characters; otherwise null. */
   readonly odd: string | null;
 }

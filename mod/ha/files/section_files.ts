@@ -17,7 +17,10 @@ import { fileText } from "./text.ts";
 export interface DueRecord {
   readonly path: string;
   readonly text: string;
-  /** Version of the record that is already in the tree; 0 if there is none. */
+  /**
+   * Current version of the `.good` file that holds the recorded definitions; 0 if it does not
+   * exist.
+   */
   readonly version: number;
 }
 
@@ -34,7 +37,10 @@ export function recordOf(path: string): string {
   return path.replace(/\.cfg$/, ".good");
 }
 
-/** True for the path of a section file or of its record. */
+/**
+ * True for the path of a section file, such as `ha/resources.cfg`, or of the `.good` file that
+ * holds its last good definitions.
+ */
 export function isSectionPath(path: string): boolean {
   return SECTION_PATHS.includes(path);
 }
@@ -44,11 +50,14 @@ interface Known {
   file: FileText | null;
   /** The definitions that were in force before; null if nothing was ever recorded. */
   record: string | null;
-  /** Version of the record; 0 if there is none. */
+  /** Version of the `.good` file that holds the last good definitions; 0 if it does not exist. */
   version: number;
 }
 
-/** Reads the section files and their records, and provides the definitions in force. */
+/**
+ * Reads the section files and their recorded last good definitions, and provides the definitions in
+ * force.
+ */
 export class SectionFiles {
   #known = new Map<string, Known>();
   readonly #changed = new Set<string>();
@@ -86,17 +95,17 @@ export class SectionFiles {
     return this.#ruleFile.missing;
   }
 
-  /** The rules in force as text, without those that result from groups. */
+  /** The rules in force as text, excluding those derived from `ha/groups.cfg`. */
   get holdingRules(): string {
     return this.#ruleFile.record;
   }
 
-  /** The rules that result from groups. */
+  /** The rules derived from the groups in `ha/groups.cfg`. */
   get groupRules(): readonly NodeRule[] {
     return this.#groupRules;
   }
 
-  /** The errors in the groups. */
+  /** The errors in the Proxmox VE groups (`ha/groups.cfg`) and in references to them. */
   get groupFaults(): readonly FileFault[] {
     return this.#groupFaults;
   }
@@ -122,7 +131,8 @@ export class SectionFiles {
   }
 
   /**
-   * Sets the names of the members, because some rules apply to all nodes except those they name.
+   * Sets the list of member names, which is needed for rules that select all nodes except the ones
+   * they name.
    */
   setNodes(nodes: readonly string[]): void {
     if (nodes.join() === this.#nodes.join()) return;
@@ -136,7 +146,9 @@ export class SectionFiles {
     for (const path of FILES) this.#changed.add(path);
   }
 
-  /** Called when a section file or its record has changed; `bytes` is null if it was removed. */
+  /**
+   * Called when a section file or its `.good` file has changed; `bytes` is null if it was removed.
+   */
   note(path: string, bytes: Uint8Array | null, version: number): void {
     const file = RECORDS.get(path);
     const known = this.#known.get(file ?? path) ?? { file: null, record: null, version: 0 };
@@ -148,7 +160,8 @@ export class SectionFiles {
     }
     known.record = bytes === null ? null : fileText(bytes).text;
     known.version = bytes === null ? 0 : version;
-    // A file without errors is in force as written, whatever the record says.
+    // The last good definitions matter only for a file with errors, so only such a file has to be
+    // read again when they change.
     if (this.#faultsOf(file).length > 0) this.#changed.add(file);
   }
 

@@ -1,7 +1,7 @@
 /**
  * Virtual machine definitions in the replicated tree; Proxmox VE containers are handled the same
- * way. A virtual machine belongs to the node whose directory contains its file. A decision that
- * gives it to another node moves the file in the same transaction.
+ * way. A virtual machine belongs to the node whose directory contains its file. When the manager
+ * assigns it to another node, the file is moved in the same transaction.
  *
  * @module
  */
@@ -15,8 +15,8 @@ import type { ManagerStatus } from "./manager_status.ts";
 
 const FILE = /^nodes\/([^/]+)\/(qemu-server|lxc)\/([1-9]\d{2,8})\.conf$/;
 /**
- * Maximum number of definition files that one decision moves. Each takes two of the 1024
- * expectations that a transaction may have.
+ * Maximum number of definition files that the manager moves in one transaction. Each move needs two
+ * preconditions, and a transaction may have at most 1024.
  */
 export const MACHINE_MOVES_MAX = 256;
 const FOLDER = /^nodes(\/[^/]+(\/(qemu-server|lxc))?)?$/;
@@ -78,23 +78,25 @@ export class Machines {
     return this.#files.get(id) ?? null;
   }
 
-  /** Adds the virtual machine's definition, and the node that owns it, to a resource's action. */
+  /**
+   * Adds the virtual machine's definition, and the node that owns it, to the description of what a
+   * resource runs (`action`).
+   */
   complete(action: Action): Action {
     if (!isGuest(action)) return action;
     const file = this.of(`${action.kind}:${action.vmid}`);
     if (file === null) return action;
-    // Bytes that are not text cannot be a definition. This message is parsed instead, and reported
-    // as an invalid first line.
+    // If the file cannot be decoded, use an error message as its text. The parser then reports that
+    // message as an invalid first line.
     const text = decodeText(file.data) ?? "the file is not UTF-8";
     return { ...action, file: { node: file.node, text } };
   }
 
   /**
-   * Returns the operations that move definition files together with a decision: the files of
-   * virtual machines that the decision gives to another node. A file moves only from the node that
-   * had the virtual machine until now, or from one that has reported that the virtual machine does
-   * not run there. If any other node has the file, the virtual machine may be running there, so the
-   * file stays.
+   * Returns the operations that move the definition files of virtual machines that the manager is
+   * assigning to another node. A file moves only from the node that had the virtual machine until
+   * now, or from one that has reported that the virtual machine does not run there. If any other
+   * node has the file, the virtual machine may be running there, so the file stays.
    */
   moves(
     spec: ClusterSpec,

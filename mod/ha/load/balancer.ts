@@ -26,14 +26,17 @@ import { type BalancingMove, balancingMoves, imbalanceOf, type Unit } from "./ba
 import { NodeLoads } from "./node_loads.ts";
 import type { Usages } from "./usages.ts";
 
-/** Time between two comparisons of the nodes: a round of Proxmox VE's manager. */
+/**
+ * Interval between comparisons of the nodes' loads; the same as one round of Proxmox VE's HA
+ * manager.
+ */
 const ROUND_MS = 10_000;
 /** How long a new manager watches before its first move: it does not know the past load. */
 const WATCH_MS = 5 * 60_000;
 const HOUR_MS = 60 * 60_000;
 /** Fraction of all resources that may move within an hour, in addition to the first move. */
 const MOVED_MAX = 0.1;
-/** Number of moves that are checked against the rules, best first. */
+/** Maximum number of candidate moves that are checked against the rules, best first. */
 const TRIED_MAX = 32;
 
 type MoveCommand = Extract<Command, { readonly order: "migrate" }>;
@@ -45,7 +48,7 @@ export class Balancer {
   readonly #moved = new Map<ResourceId, Instant>();
   #next: Instant = EPOCH;
   #since: Instant | null = null;
-  /** Number of successive rounds in which the threshold was exceeded. */
+  /** Number of successive rounds in which the load imbalance exceeded the threshold. */
   #rounds = 0;
   #isBalancing = false;
 

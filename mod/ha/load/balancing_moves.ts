@@ -3,7 +3,7 @@ import type { NodeId, ResourceId } from "../../base/id.ts";
 import { busyShare, type NodeLoad } from "./node_loads.ts";
 import type { Size } from "./sizes.ts";
 
-/** Resources that can only move together, on the node where they run. */
+/** A set of resources that can only move together, and the node that they are running on. */
 export interface Unit {
   readonly ids: readonly ResourceId[];
   readonly node: NodeId;

@@ -42,7 +42,8 @@ export class NodeLoads {
   ): void {
     const [passed, known] = [now - this.#at, now - (this.#began ??= now)];
     this.#at = now;
-    // At first, all measurements count the same, so that the very first one does not count too much.
+    // Use a plain average until there are enough measurements, because an exponential average would
+    // give the first one too much weight.
     const weight = known <= 0 ? 1 : Math.max(passed / known, 1 - Math.exp(-passed / SMOOTHING_MS));
     const measured = new Set<ResourceId>();
     for (const { id: node } of spec.members) {
@@ -60,7 +61,7 @@ export class NodeLoads {
     }
   }
 
-  /** Returns a resource's usage: its measured CPU time, and the memory given by its size. */
+  /** Returns a resource's usage: its measured CPU time, and its memory size. */
   of(id: ResourceId, { sizes }: { readonly sizes?: Sizes | undefined }): Size {
     return { memory: sizes?.resource(id).memory ?? 0, cores: this.#resources.get(id) ?? 0 };
   }
@@ -87,7 +88,7 @@ export class NodeLoads {
   }
 }
 
-/** Moves an average towards a new value. The first value is taken as it is. */
+/** Moves an average towards a new value. The first value is used as the initial average. */
 function smooth<Key>(
   averages: Map<Key, number>,
   key: Key,

@@ -14,7 +14,7 @@ import { readMemory, readNumber } from "../agents/vm/config_values.ts";
 import type { Definitions } from "../files/resources.ts";
 import { type MachineFile, type Machines } from "../files/vm_definitions.ts";
 
-/** What a resource needs. Zero stands for an unknown size. */
+/** The memory and processor cores that a resource needs; zero means unknown. */
 export interface Size {
   /** In bytes. */
   readonly memory: number;
@@ -27,7 +27,10 @@ export interface NodeSize extends Size {
   readonly othersMemory: number;
 }
 
-/** The sizes that a plan takes into account. They do not change while the plan is made. */
+/**
+ * The sizes of nodes and resources that the manager uses for placement. They stay fixed while it
+ * computes a plan.
+ */
 export interface Sizes {
   /** Returns the size of a node; null if the node has not reported it. */
   node(node: NodeId): NodeSize | null;
@@ -38,7 +41,7 @@ export const NO_SIZE: Size = { memory: 0, cores: 0 };
 
 const MACHINE_SIZES = new WeakMap<MachineFile, Size>();
 
-/** Returns the size that the definition of a virtual machine gives it. */
+/** Returns the memory and cores configured in a virtual machine's definition. */
 function machineSize(file: MachineFile): Size {
   const known = MACHINE_SIZES.get(file);
   if (known !== undefined) return known;
@@ -62,7 +65,7 @@ function machineSize(file: MachineFile): Size {
 export interface SizeSources {
   readonly definitions: Definitions;
   readonly machines: Machines;
-  /** Returns what a node has measured; null if it has not reported that. */
+  /** Returns the capacity and usage that a node has measured; null if it has not reported them. */
   readonly host: (node: NodeId) => HostSizes | null;
   /** Returns what a resource used when it was last measured, on any node. */
   readonly measured: (id: ResourceId) => Size | undefined;
@@ -71,8 +74,9 @@ export interface SizeSources {
 }
 
 /**
- * Returns the sizes for one plan. Each is looked up once, because a measurement that arrives while
- * the plan is made must not change what was counted before.
+ * Returns the sizes of nodes and resources for one of the manager's plans. Each size is cached on
+ * first use, so that a measurement that arrives during planning cannot make the totals
+ * inconsistent.
  */
 export function sizesOf(sources: SizeSources): Sizes {
   const nodes = new Map<NodeId, NodeSize | null>();

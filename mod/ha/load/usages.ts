@@ -1,4 +1,4 @@
-/** The sizes that the nodes have measured, as far as this node knows them. @module */
+/** The capacity and usage measurements that this node has received from all nodes. @module */
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import type { HostSizes } from "../../host/ports.ts";
 import type { HaContext } from "../context.ts";
@@ -6,8 +6,8 @@ import type { Size } from "./sizes.ts";
 import { decodeUsage, encodeUsage } from "./usage_wire.ts";
 
 /**
- * Keeps the newest measurement of every node and resource. Measurements outlive the node, because a
- * resource's usage on a dead node shows where it will fit now.
+ * Keeps the newest measurement of every node and resource. Measurements are kept after a node dies,
+ * because they show which of the remaining nodes have room for its resources.
  */
 export class Usages {
   readonly #context: HaContext;
@@ -18,7 +18,10 @@ export class Usages {
     this.#context = context;
   }
 
-  /** Called when this node has measured its sizes, which it reports to every member. */
+  /**
+   * Called when this node has measured its capacity and its resources' usage. Reports the result to
+   * every member.
+   */
   onSample(sizes: HostSizes): void {
     const { self, spec } = this.#context;
     this.#note(self, sizes);
@@ -47,7 +50,7 @@ export class Usages {
     for (const id of this.#resources.keys()) if (!isDefined(id)) this.#resources.delete(id);
   }
 
-  /** True if some node has reported its size. */
+  /** True if any node has reported its capacity. */
   get some(): boolean {
     return this.#nodes.size > 0;
   }
@@ -56,7 +59,7 @@ export class Usages {
     return this.#resources.get(id);
   }
 
-  /** Returns what a node has measured; null if it has not reported that. */
+  /** Returns the capacity and usage that a node has measured; null if it has not reported them. */
   host(node: NodeId): HostSizes | null {
     return this.#nodes.get(node) ?? null;
   }

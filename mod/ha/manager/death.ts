@@ -57,8 +57,9 @@ export function isLost(health: MemberHealth | null): boolean {
 }
 
 /**
- * Returns the proof that this node's resources have stopped; null if there is none. The weaker
- * proof `storage` is only considered by {@link proofFor}.
+ * Returns the proof that a silent node's resources have stopped; null if there is none. The weaker
+ * `storage` proof (the node is locked out of the shared disks) is considered only by
+ * {@link proofFor}.
  */
 export function proofOf(evidence: Evidence, timing: Timing): DeathProof | null {
   const { health, fencedSince, armed, unguarded, words, confirmed, offAt } = evidence;
@@ -69,24 +70,25 @@ export function proofOf(evidence: Evidence, timing: Timing): DeathProof | null {
   // silence: it is enough that the power was off after the fence decision and after the last
   // heartbeat.
   if (offAt !== null && offAt >= fencedSince && offAt >= health.lastHeard) return "fence-agent";
-  // How long the node has been silent, as far as a majority confirms it.
+  // How long a majority of the voters is known to have heard nothing from the node.
   const silence = health.silentMs;
   // All other proofs require silence for the length of a lease: some member may have heard from the
   // node, perhaps in an incarnation that is unknown here, and that heartbeat lets the node run
-  // resources until its lease ends. By then, the node itself has stopped them.
+  // resources until its lease ends. Once the lease has expired, the node has stopped them itself.
   if (silence < timing.leaseMs + timing.slackMs) return null;
   // A majority must have confirmed the silence after the fence decision. Otherwise the node may
   // have regained its majority in the meantime, and started resources under older decisions.
   if (health.silentUntil < fencedSince) return null;
-  // If some member still hears from the node, a confirmation of its death is wrong, and its
-  // shutdown marker is out of date.
+  // If any member still hears from the node, it is alive, so ignore both an administrator's
+  // confirmation of its death and its shutdown marker.
   const lives = health.state === "unheard";
   if (confirmed && !lives) return "confirmed";
   // Nothing stops the resources of a node that may run them without a lease, so neither silence nor
   // a shutdown marker proves that they have stopped.
   if (unguarded) return null;
   // A shutdown marker counts only if it is from the incarnation that was last heard from. If the
-  // node was never heard from, the marker may be from an older one.
+  // node has never been heard from, its current incarnation is unknown, and the marker may be out
+  // of date.
   if (words !== null && !lives && words.boot === health.boot) {
     if (words.words === "clean-stop") return "clean-stop";
     // A node that fenced itself may start resources again in the same incarnation; a heartbeat
@@ -98,8 +100,8 @@ export function proofOf(evidence: Evidence, timing: Timing): DeathProof | null {
 }
 
 /**
- * Returns the proof that lets another node take over a resource with this `recover_on`; null if
- * there is none.
+ * Returns the proof that lets another node take over a resource from a silent node, given the
+ * resource's `recover_on` setting; null if there is none.
  */
 export function proofFor(
   evidence: Evidence,

@@ -54,7 +54,7 @@ export function frozenPlan(situation: Situation): Plan {
   for (const order of commands) {
     if (order.order === "arm" || order.order === "disarm") continue;
     const because = reason("ha.disarmed-refused", { order: printOrder(situation, order) });
-    said.push({ text: "a command is ignored", because });
+    said.push({ text: "command ignored", because });
   }
   return {
     ...{ mode: arm ? "arming" : "disarmed", out, said, takeovers: [], eject: new Map() },
@@ -64,7 +64,8 @@ export function frozenPlan(situation: Situation): Plan {
 }
 
 /**
- * The entry for a member that has no decision yet and may be running any resource.
+ * The initial `ha/manager_status` entry for a member that the manager knows nothing about, and that
+ * may be running any resource.
  */
 export const UNKNOWN: NodeEntry = {
   ...{ state: "online", maintenance: false, armed: false, confirmed: false, proof: null },
@@ -72,8 +73,9 @@ export const UNKNOWN: NodeEntry = {
 };
 
 /**
- * True if the node reports that it runs resources under its lease again. It has also applied the
- * current decisions, so no earlier decision can suspend that lease any more.
+ * True if the node reports that it is running resources under its lease again after HA was
+ * disarmed. The report must be based on the current `ha/manager_status`, so that no older version
+ * can make the node suspend its lease again.
  */
 export function isGuardedAgain(situation: Situation, node: NodeId): boolean {
   if (situation.mode === "disarmed") return false;
@@ -82,8 +84,8 @@ export function isGuardedAgain(situation: Situation, node: NodeId): boolean {
 }
 
 /**
- * Returns the mode of the HA stack that follows from the entries of all nodes: `armed` once every
- * node holds its lease or is dead.
+ * Returns the next cluster-wide HA mode: `arming` becomes `armed` once every node holds its lease
+ * or is dead.
  */
 export function modeAfter(mode: Mode, nodes: ReadonlyMap<NodeId, NodeEntry>): Mode {
   const waits = [...nodes.values()].some(({ unguarded, state }) => unguarded && state !== "dead");

@@ -23,9 +23,10 @@ const BLANK: ServiceEntry = {
 };
 
 /**
- * Adds resources that run without a decision of the manager to the draft of the plan. The plan then
- * decides on each of them in turn. Ignored resources are included: by the time they are managed
- * again, their node may be unreachable, and nothing else would show that they run there.
+ * Adds resources that are running but have no entry in `ha/manager_status` to the manager's draft
+ * plan, where they are then handled like any other. This includes resources whose wanted state is
+ * `ignored`: by the time they are managed again, their node may be unreachable, and there would be
+ * no other record that they are running there.
  */
 export function adopt(situation: Situation, draft: Draft): void {
   const { definitions, status } = situation;
@@ -37,7 +38,7 @@ export function adopt(situation: Situation, draft: Draft): void {
 }
 
 /**
- * Returns the first entry of a resource that the manager has not decided about yet: `started` on
+ * Returns the initial entry for a resource that is not in `ha/manager_status` yet: `started` on
  * the node that reports that the resource runs there, or else `stopped`. Returns null while a node
  * in an unknown state may be running the resource.
  */
@@ -46,7 +47,8 @@ export function found(situation: Situation, draft: Draft, id: ResourceId): Servi
   const former = situation.definitions.resources.get(id)?.former;
   for (const { id: node } of spec.members) {
     const report = situation.present(node);
-    // While a former manager may still run on another node, nothing is decided; see `strayOf`.
+    // A resource that is being adopted from another cluster manager must wait until that program
+    // has stopped on every node; `strayOf` checks this.
     if (former !== undefined) break;
     if (report === null || stateIn(report, id).state === "stopped") continue;
     if (draft.nodes.get(node)?.state !== "online") continue;
@@ -57,8 +59,8 @@ export function found(situation: Situation, draft: Draft, id: ResourceId): Servi
     status.nodes.has(node) || draft.nodes.has(node) || isLongSilent(situation, node);
   const known = spec.members.every(({ id: node }) => {
     const { unguarded = false, state } = draft.nodes.get(node) ?? {};
-    // A node that may run resources without a lease must report first: neither its silence nor a
-    // decision about it shows that it runs nothing.
+    // A node that may run resources without a lease must report first: unless it is proven dead,
+    // only its own report can show that it is not running the resource.
     if (unguarded && state !== "dead") return situation.present(node) !== null;
     return isKnown(node);
   });
@@ -69,22 +71,22 @@ export function found(situation: Situation, draft: Draft, id: ResourceId): Servi
 }
 
 /**
- * How long nodes may take to check whether a resource already runs there before the resource's
- * entry says which node has not answered.
+ * How long the manager waits for all nodes to report whether they are already running a resource
+ * before it shows users which node has not answered.
  */
 export const LOOK_WAIT_MS: Millis = 120_000;
 /**
- * Like {@link LOOK_WAIT_MS}, for a resource with a former manager; shorter, because an
- * administrator is waiting.
+ * Like {@link LOOK_WAIT_MS}, for a resource that is being adopted from another cluster manager;
+ * shorter, because an administrator is waiting.
  */
 const FORMER_WAIT_MS: Millis = 5000;
 
 /**
  * For a resource that is to be placed, returns the node on which it already runs because it was
- * started outside of pentad; null if there is none. While it is not known whether the resource runs
- * on some node, returns `unseen`, or after {@link LOOK_WAIT_MS} the reason, without a node. If the
- * resource has a former manager, every node must first have reported that the former manager has
- * stopped there.
+ * started outside of pentad; null if there is none. While some node has not reported whether it is
+ * running the resource, returns `unseen`; after {@link LOOK_WAIT_MS}, returns a reason that names
+ * that node instead. If the resource is being adopted from another cluster manager, every node must
+ * first report that this program has stopped there.
  */
 export function strayOf(
   situation: Situation,
@@ -105,7 +107,8 @@ export function strayOf(
       if (former === undefined) return there;
     }
     if (told !== undefined || role !== "voter") continue;
-    // A node without a lease cannot take over a resource, so it does not check whether it runs any.
+    // A node without a lease cannot take over a resource, so it does not check for running ones,
+    // and the manager does not wait for its answer.
     const looks = report === null
       ? draft.nodes.get(node)?.state !== "dead" && !isLongSilent(situation, node)
       : report.departure === "none" && !isLeaseless(situation, node);

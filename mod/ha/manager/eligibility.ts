@@ -15,8 +15,8 @@ import { stateIn, STOPPED, toldIn } from "../wire.ts";
 
 /**
  * Returns why a node cannot take resources now, as a phrase that follows the node's name; null if
- * it can. `kept`: the node had the resource until now and no other node may run it, so maintenance
- * does not exclude the node.
+ * it can. If `kept` is true, maintenance does not exclude the node, because it already has the
+ * resource and no other node may run it.
  */
 export function unfit(
   situation: Situation,
@@ -97,9 +97,9 @@ export interface Closed {
 
 /**
  * Returns a function that tells whether a strict rule excludes a node for a resource, and for all
- * resources that must stay together with it. `now`: a node is excluded as long as a conflicting
- * resource may still run there. `then`: a node is excluded only if a conflicting resource will run
- * there once all decisions are carried out.
+ * resources that must stay together with it. If `when` is `now`, a node is excluded as long as a
+ * conflicting resource may still be running there. If it is `then`, a node is excluded only if a
+ * conflicting resource will be there once all pending moves have completed.
  */
 export function closedTo(
   situation: Situation,

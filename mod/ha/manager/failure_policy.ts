@@ -20,14 +20,15 @@ import type { ServiceEntry } from "../files/manager_status.ts";
 /** After this long in `error`, a resource is tried again on every node. */
 export const ERROR_MS: Millis = 300_000;
 
-/** The next entry of a resource in the manager's decisions, with the reason. */
+/** A resource's next entry in `ha/manager_status`, with the reason for the change. */
 export interface Turn {
   readonly next: ServiceEntry;
   readonly because: Reason;
 }
 
 /**
- * Returns the next entry of a resource that failed on its node; `why` is what the node reported.
+ * Returns the next `ha/manager_status` entry for a resource that failed on its node; `why` is what
+ * the node reported.
  */
 export function afterFailure(
   situation: Situation,
@@ -42,7 +43,7 @@ export function afterFailure(
   const node = nameOf(situation.spec, old.node ?? situation.self);
   const before = old.tried.filter((each) => each !== old.node);
   const tried = old.node === null ? before : [...before, old.node];
-  let others = `max_relocate ${resource.maxRelocate} is reached`;
+  let others = `max_relocate ${resource.maxRelocate} has been reached`;
   if (tried.length <= resource.maxRelocate) {
     const choice = choose(situation, draft, { id, except: tried, idle: true });
     if (choice.node !== null) {
@@ -78,8 +79,8 @@ export function unblamed(old: ServiceEntry): ServiceEntry {
 }
 
 /**
- * Clears a resource's failures from a node's previous incarnation, or from before a node's
- * maintenance ended, because the resource may work there now.
+ * Forgets that a resource failed on a node if that node has since restarted or left maintenance,
+ * because the resource may work there now.
  */
 export function sinceMended(
   situation: Situation,
@@ -99,19 +100,19 @@ export function sinceMended(
 }
 
 /**
- * Returns the next entry of a resource whose definition is invalid on every node. That says nothing
- * about any single node, so no node is listed as tried.
+ * Returns the next `ha/manager_status` entry for a resource whose definition is invalid on every
+ * node. That says nothing about any single node, so no node is listed as tried.
  */
 export function afterInvalid(old: ServiceEntry): ServiceEntry {
   return { ...old, state: "error", tried: [] };
 }
 
 /**
- * Returns the next entry of a resource that should run but is in state `error`; null if nothing
- * changes yet. Once the node has reported that the resource no longer runs there, the manager
- * clears the entry's `node`, because that node may leave the cluster. Later the state becomes
- * `stopped`, so that the resource is placed again, or `relocate`, so that it moves to a node on
- * which it was not tried.
+ * Returns the next `ha/manager_status` entry for a resource that should run but is in state
+ * `error`; null if nothing changes yet. Once the node has reported that the resource no longer runs
+ * there, the manager clears the entry's `node`, because that node may leave the cluster. Later the
+ * state becomes `stopped`, so that the resource is placed again, or `relocate`, so that it moves to
+ * a node on which it was not tried.
  */
 export function triedAgain(
   situation: Situation,
@@ -147,9 +148,9 @@ export function triedAgain(
 }
 
 /**
- * Returns the entry for an automatic retry. It starts with nodes on which the resource was not
- * tried yet, because what is missing on one node may exist on another. Once all were tried, every
- * node is a candidate again.
+ * Returns a failed resource's status entry for an automatic retry. The retry prefers nodes on which
+ * the resource has not been tried yet, because what is missing on one node may exist on another.
+ * Once all nodes have been tried, every node is a candidate again.
  */
 function untriedFirst(
   situation: Situation,
@@ -162,8 +163,8 @@ function untriedFirst(
 }
 
 /**
- * Returns the entry of a resource that a user wants to retry: the resource is stopped, and tried
- * again once its node reports that nothing of it is left.
+ * Returns the status entry for a resource that a user wants to retry: the resource is stopped, and
+ * tried again once its node reports that it has stopped completely.
  */
 function ending(old: ServiceEntry, node: NodeId): ServiceEntry {
   return { ...unblamed(old), state: "request_stop", node, target: null };

@@ -1,10 +1,9 @@
 /**
- * Records when nodes were barred from starting resources, as far as this node knows.
+ * Records when this node learnt that the manager had barred each node from starting resources.
  *
- * A partitioned node that regains its majority first acts on older decisions. So its silence does
- * not prove that it runs nothing, unless the silence lasts beyond the commit of the decision to
- * fence the node. The time kept here is the earliest one that is known to be later than that
- * commit.
+ * A partitioned node that regains its majority may start resources before the decision to fence it
+ * is committed. So its silence proves that it runs nothing only if the silence lasts beyond that
+ * commit. The time kept here is the earliest one that is known to be later than that commit.
  *
  * @module
  */
@@ -20,8 +19,8 @@ export class FenceTimes {
   readonly #since = new Map<NodeId, Instant>();
 
   /**
-   * Records the status that is in force at `now`. `whole`: a full state was loaded, so there may
-   * have been other decisions in between.
+   * Records the manager's status as of `now`. `whole` is true if the entire tree was reloaded, in
+   * which case this node may have missed intermediate versions of the status.
    */
   note(status: ManagerStatus, now: Instant, whole: boolean): void {
     if (status === this.#status && !whole) return;

@@ -52,7 +52,7 @@ export class LeaselessNodes {
     else if (!this.#since.has(node)) this.#since.set(node, now);
   }
 
-  /** Forgets a member's reported lease status. Called for members that cannot hold one. */
+  /** Forgets a member's reported lease status. Called for members that cannot hold a lease. */
   forget(node: NodeId): void {
     this.#since.delete(node);
   }

@@ -97,20 +97,25 @@ export class Manager {
   readonly #leaseless = new LeaselessNodes();
   readonly #records = new RecordTurns();
   readonly #balancer = new Balancer();
-  /** When each resource began to wait until all nodes have checked whether it runs there. */
+  /**
+   * When each resource began waiting for all nodes to report whether they are already running it.
+   */
   #unseenSince: ReadonlyMap<ResourceId, Instant> = new Map();
   /** For each dead node, when the plan that declared it dead was made. */
   readonly #provenAt = new Map<NodeId, Instant>();
   #epoch = 0;
   #pending: PendingDecision | null = null;
-  /** A plan that is being made in slices: see {@link Manager.proceed}. */
+  /**
+   * The plan that is being computed over several turns of the event loop; see
+   * {@link Manager.proceed}.
+   */
   #planning: Sliced<void> | null = null;
   /** Log index that this node must have applied before it makes the next plan. */
   #settled = 0;
   #retryAt: Instant = EPOCH;
   /**
-   * True if the last decision was refused because the tree is full. The next one leaves out the
-   * reasons, so that the file becomes smaller.
+   * True if the manager's last transaction was refused because the replicated tree is full. The
+   * next one omits the explanatory reasons from `ha/manager_status` to make that file smaller.
    */
   #isTreeFull = false;
   #flights = 0;
@@ -145,8 +150,8 @@ export class Manager {
   }
 
   /**
-   * False while HA is disarmed, and until the node is a voter: in both cases it holds no lease
-   * anyway.
+   * True if the node is expected to hold a lease, which is not the case while HA is disarmed or
+   * before the node is a voter.
    */
   #needsLease(node: NodeId): boolean {
     const votes = memberOf(this.#context.spec, node)?.role === "voter";
@@ -168,14 +173,18 @@ export class Manager {
     const other = this.isDc && leader !== null && leader !== this.#context.self;
     if (other && (leader === this.wider || this.#isStuck(knowledge, leader))) return this.resign();
     if (this.isDc) return this.#plan(knowledge);
-    // A restarted holder takes the lock again itself, wherever the Raft leader is now: the leader
-    // sees that the holder is alive, so no other node would take it.
+    // If this node held the manager lock before its daemon restarted, it retakes the lock even if
+    // it is not the Raft leader. The leader sees that the holder is alive, and so would never take
+    // the lock itself.
     const ours = this.#files.lock?.holder === this.#context.self;
     const leads = position?.leader === this.#context.self && position.writable;
     if (ours || (leads && this.#isLockFree(knowledge))) this.#takeLock();
   }
 
-  /** True if a plan is in progress and needs its next turn. */
+  /**
+   * True if the manager is partway through computing a plan and needs another turn of the event
+   * loop.
+   */
   get isPlanning(): boolean {
     return this.#planning !== null;
   }
@@ -205,8 +214,9 @@ export class Manager {
     this.#pending = null;
     this.#isTreeFull = !outcome.ok && outcome.problem.code === "config.full";
     if (!outcome.ok) {
-      // There is a newer decision. Until it is applied here, every further transaction would be
-      // refused too, and each refusal adds one more log entry that this replica lacks.
+      // A version mismatch means that this node has not applied a newer change yet. Wait until it
+      // has: any further transaction would be refused too, and would only add another log entry for
+      // this node to catch up on.
       if (outcome.problem.code === "config.version-mismatch") this.#settled = pending.index + 1;
       else this.#records.refused(this.#context.now);
       this.#retryAt = after(this.#context.now, this.#context.timing.beatMs);
@@ -260,8 +270,8 @@ export class Manager {
   }
 
   /**
-   * True if a member that this node hears from has lagged behind the decisions for `deadMs`, which
-   * means that the Raft leader does not reach it.
+   * True if a member that this node hears from has been using an outdated `ha/manager_status` for
+   * `deadMs`, which means that the Raft leader does not reach it.
    */
   #isStuck({ health, report, present }: Knowledge, leader: NodeId): boolean {
     const { spec, self, now, timing } = this.#context;
@@ -306,8 +316,8 @@ export class Manager {
     // only because its reasons were shortened when it was encoded.
     let bytes = isSameStatus(next.status, status) ? null : yield* print(next.status);
     const isSame = bytes === null || equalBytes(bytes, yield* print(status));
-    // A new mode always rewrites the status, so a node that reports the new status version knows
-    // the mode.
+    // Always rewrite `ha/manager_status` when HA is armed or disarmed, so that any node that
+    // reports the new version of that file is known to have seen the change.
     const turned = next.mode !== mode;
     if (turned) bytes ??= yield* print(next.status);
     if (this.#seen() !== seen || spec !== this.#context.spec) return;
@@ -319,8 +329,8 @@ export class Manager {
     if (isSame && !turned && lines.length === 0) return this.#record();
     const said = [...next.said, ...unread.flatMap(droppedLine)];
     const decided = isSame && !turned ? null : bytes;
-    // A record may have been removed in the meantime, so wait until now to check which records are
-    // due.
+    // Check only now which last good definitions need to be recorded, because a `.good` file may
+    // have been deleted while the plan was being computed.
     const { due } = this.#files.sections;
     const transaction = decisionOf(this.#clerk, this.#files, {
       epoch: this.#epoch,
@@ -343,15 +353,18 @@ export class Manager {
     return move === null ? situation : { ...situation, commands: [move] };
   }
 
-  /** Returns the versions of all files that a decision replaces. */
+  /**
+   * Returns the versions of all files that the manager's transaction will overwrite, so that a
+   * change during planning can be detected.
+   */
   #seen(): string {
     const { statusVersion, commandsVersion, modeVersion, outVersion } = this.#files;
     return [this.#epoch, statusVersion, commandsVersion, modeVersion, outVersion].join();
   }
 
   /**
-   * Returns everything that a plan depends on, as of now. `unseen` collects the resources that wait
-   * until all nodes have checked whether they run there.
+   * Returns everything that a plan depends on, as of now. `unseen` collects the resources that are
+   * waiting for all nodes to report whether they are already running them.
    */
   #situation(
     knowledge: Knowledge,
@@ -386,8 +399,8 @@ export class Manager {
   }
 
   /**
-   * Records the definitions in force from user-edited files, unless the tree already contains the
-   * records.
+   * Writes the definitions in force from user-edited files to their `.good` files, unless those are
+   * up to date.
    */
   #record(): void {
     const records = this.#records.next(this.#files.sections.due, 0, this.#context.now);
@@ -431,8 +444,9 @@ export class Manager {
         // heartbeat arrived.
         lastHeard: earliest(lastHeard, downAt),
         downAt,
-        // If the proof is older than this plan, the resource did not wait for the proof, but for a
-        // node that could take it.
+        // If an earlier plan already proved the node dead, use the time of that plan. The resource
+        // has since been waiting for a node that could take it, which does not count as fencing
+        // time.
         provenAt: isOld ? this.#provenAt.get(takeover.from) ?? since : since,
         claimedAt: now,
       });
@@ -456,7 +470,7 @@ function droppedLine(line: string, at: number): Plan["said"] {
     order: line.slice(0, LINE_MAX),
     why: "it is not a valid command, or names a node that is not a member",
   });
-  return [{ text: "a command is ignored", because }];
+  return [{ text: "command ignored", because }];
 }
 
 function seconds(ms: number): string {

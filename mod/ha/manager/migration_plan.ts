@@ -18,10 +18,10 @@ import type { Situation } from "./plan_input.ts";
 import type { ServiceEntry } from "../files/manager_status.ts";
 
 /**
- * Returns the entry of a resource that moves; with a migration number, it moves live. The number is
- * the version of the decisions that the plan started from, so no other migration of this virtual
- * machine ever has the same number. After a live migration failed recently, the resource moves live
- * only if a user asks for it.
+ * Returns the `ha/manager_status` entry that moves a resource. If the entry has a migration number,
+ * the resource migrates live. The number is the version of `ha/manager_status` that the plan
+ * started from, so no other migration of this virtual machine ever has the same number. If a live
+ * migration has failed recently, another is attempted only at a user's request.
  */
 export function sentOff(
   { news, statusVersion }: Situation,
@@ -36,7 +36,8 @@ export function sentOff(
   const { target, home, asked } = move;
   const machine = news(node)?.machines.find((each) => each.id === id);
   const may = machine !== undefined && (!machine.stayed || asked === "live");
-  // At version 0 there are no earlier decisions, so the number would not be unique.
+  // The version of `ha/manager_status` serves as the migration number. Version 0 means that the
+  // file does not exist, so it would not be a unique number.
   const live = may && runs && asked !== "cold" && statusVersion > 0;
   // Nodes on which the resource failed stay barred, except the target of this move.
   const entry = barring(cold(old), (each) => each !== target);
@@ -45,14 +46,17 @@ export function sentOff(
 }
 
 /**
- * True if the resource's last live migration failed recently, so that it could only move by a stop
- * and a start. Only mandatory moves may stop a resource.
+ * True if the resource's last live migration failed recently, so that it could be moved only by
+ * stopping and restarting it. Only mandatory moves may stop a resource.
  */
 export function wouldStop({ news }: Situation, id: ResourceId, node: NodeId): boolean {
   return news(node)?.machines.find((each) => each.id === id)?.stayed === true;
 }
 
-/** The next entry of a virtual machine that is migrating live, with the reason. */
+/**
+ * The next `ha/manager_status` entry for a virtual machine that is migrating live, with the reason
+ * for the change.
+ */
 export interface Turn {
   readonly next: ServiceEntry;
   /** The reason for the change; null if nothing changes yet. */
@@ -62,8 +66,9 @@ export interface Turn {
 /**
  * Returns the next step of a live migration. Returns null if there is no migration, or if the
  * virtual machine must be started from scratch, because it is not running anywhere and no node has
- * its memory. `gone`: the source reported, for this decision, that nothing of the virtual machine
- * runs there. `room` tells whether this plan may move one more definition.
+ * its memory. `gone` is true if the source has applied the current status and reported that the
+ * virtual machine has stopped completely there. `room` returns whether this plan may move one more
+ * definition file.
  */
 export function turnOf(
   situation: Situation,
@@ -86,8 +91,8 @@ export function turnOf(
     const has = about(news(target)?.arrivals, migration) !== undefined;
     const owner = ownerOf(situation, id);
     const mine = owner !== null && "node" in owner && owner.node === node;
-    // A target node in maintenance may take the virtual machine, because the virtual machine moves
-    // on once it runs. A target node that is shutting down would stop it.
+    // A target node in maintenance may take the virtual machine, which will be moved again once it
+    // is running. A target node that is shutting down would stop it.
     const there = why === null || draft.nodes.get(target)?.maintenance === true;
     if (!handed || !has || !mine || !there) return null;
     if (!room()) return { next: entry, because: null };
@@ -107,15 +112,16 @@ export function turnOf(
   return { next: { ...cold(entry), state: "started", target: null }, because };
 }
 
-/** Returns the entry of a virtual machine that continues on the target node of its migration. */
+/** Returns the status entry that resumes a migrated virtual machine on the target node. */
 function handedTo(target: NodeId, old: ServiceEntry): ServiceEntry {
   const home = old.home === target ? null : old.home;
   return { ...old, state: "started", node: target, target: null, home };
 }
 
 /**
- * Drops the migration number from a decision that does not continue that migration: after any other
- * decision about the virtual machine, memory that a node received earlier is outdated.
+ * Removes the migration number from a virtual machine's new status entry unless the entry continues
+ * that live migration. After any other change, the memory that the target node has received is
+ * outdated and must not be used.
  */
 export function withoutPast(old: ServiceEntry, next: ServiceEntry): ServiceEntry {
   if (next.live === undefined || next.live !== old.live) return next;

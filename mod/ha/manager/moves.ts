@@ -27,8 +27,8 @@ export interface Move {
   readonly home: NodeId | null;
   readonly because: Reason;
   /**
-   * How a user requested the move: live where possible, or by a stop and a start; null if no user
-   * did.
+   * How a user requested the move: `live` to migrate live where possible, or `cold` to stop and
+   * restart the resource; null if no user requested it.
    */
   readonly asked: "live" | "cold" | null;
   /** True if the move is optional: a resource that would have to stop for it stays where it is. */
@@ -114,7 +114,7 @@ export function settled(
 }
 
 /**
- * Returns the entry of a resource that stays where it is: old failures are cleared, and if
+ * Returns the status entry for a resource that stays where it is: old failures are cleared, and if
  * maintenance should have moved the resource, the entry says why it did not.
  */
 export function stayed(
@@ -155,8 +155,8 @@ function forgiven(
   const beside = (each: NodeId) => group === null ? 0 : draft.gathered(group, each, id);
   const draws = (each: NodeId) =>
     each === old.home || rank(each) > rank(node) || beside(each) > beside(node) ||
-    // If a resource of the group failed on this node, the group moves to any node on which none
-    // failed.
+    // If a member of the resource's group has failed on this node, the whole group would move to
+    // any node on which no member has failed.
     (group !== null && draft.wasTried(id, node));
   const next = barring(old, (each) => each !== node && draws(each));
   const { barred = [] } = next;
@@ -172,8 +172,8 @@ function forgiven(
 }
 
 /**
- * Records in the decision why a resource fails to stop, once its node has reported the reason, so
- * that the reason survives any node failure.
+ * If a node reports that a resource is failing to stop, copies the reason into `ha/manager_status`,
+ * so that it survives any node failure.
  */
 export function unended(situation: Situation, id: ResourceId, old: ServiceEntry): ServiceEntry {
   const { node } = old;
@@ -267,8 +267,8 @@ export function wantedMove(situation: Situation, draft: Draft, placed: Placed): 
   const group = rules.group(id);
   if (group === null) return null;
   const { rows } = candidates(situation, draft, { id, except: tried });
-  // If one resource of the group failed on this node, the others leave too if they can, because the
-  // failed one cannot come back to them.
+  // If one member of the group has failed on this node, it cannot return here, so the other members
+  // leave as well if they can.
   const spoilt = draft.wasTried(id, node) && rows.some((row) => !draft.wasTried(id, row.node));
   const here = spoilt ? -1 : draft.gathered(group, node, id);
   const beside = preferredOf(situation, draft, { id, rows });
@@ -278,15 +278,15 @@ export function wantedMove(situation: Situation, draft: Draft, placed: Placed): 
   );
   if (best === undefined) return null;
   draft.place(best.node);
-  const why = "the other resources are there";
+  const why = "the rule's other resources are on that node";
   const because = reason("ha.rule-moved", { id, from, node: best.name, rule: group.by, why });
   return { target: best.node, home: placed.home, because, asked: null, soft: true };
 }
 
 /**
- * True if resources that must be kept apart are on this node, and a resource other than `placed`
- * has to leave. The one that leaves is the one that should move elsewhere anyway, else the one that
- * has only just started, else the one with the lower priority.
+ * True if `placed` shares its node with a resource that a rule requires to be on a different node,
+ * and that other resource is the one that has to move. The first choice is a resource that should
+ * move anyway, then one that has only just started, and finally the one with the lower priority.
  */
 function othersGiveWay(situation: Situation, draft: Draft, placed: Placed): boolean {
   const { spec, rules, definitions } = situation;

@@ -15,7 +15,7 @@ import { isGuardedAgain, UNKNOWN } from "./disarmed_plan.ts";
 import type { Situation } from "./plan_input.ts";
 import type { NodeEntry } from "../files/manager_status.ts";
 
-/** Returns the new entry for each node in the manager's decisions. */
+/** Returns the new `ha/manager_status` entry for each node. */
 export function planNodes(
   situation: Situation,
   say: (text: string, because: Reason) => void,
@@ -41,17 +41,19 @@ export function planNodes(
 }
 
 /**
- * Returns the next entry of a former member. No member hears from it, so only an administrator can
- * confirm that it is dead.
+ * Returns the next status entry for a former member. No member hears from it, so only an
+ * administrator can confirm that it is dead.
  */
 function formerEntry(situation: Situation, id: NodeId, old: NodeEntry): NodeEntry {
   const vouched = isVouchedFor(situation, id);
-  // A former member can never report that it holds its lease again.
+  // A former member can never report that it holds its lease again, so only a confirmation of its
+  // death shows that it is not running resources without one.
   const unguarded = old.unguarded && !vouched;
   if (old.state === "dead") return { ...old, unguarded, confirmed: old.confirmed || vouched };
   const confirmed = old.confirmed || vouched;
-  // A removed node that is cut off may still hold its lease, but members that know of the removal
-  // do not renew it.
+  // A removed node that is cut off may still hold its lease. Members stop renewing that lease once
+  // they know of the removal, so assume that the node is running until a full lease period has
+  // passed since then.
   const lives = situation.goneFor(id) < situation.timing.leaseMs + situation.timing.slackMs;
   if (old.state === "online" || !confirmed || lives) return { ...old, state: "fence", confirmed };
   return { ...old, state: "dead", confirmed, proof: "confirmed", unguarded };
@@ -189,7 +191,8 @@ export function proofReason(
   proof: DeathProof,
 ): Reason {
   const known = health(node);
-  // If no majority confirms the silence, there is no duration to report.
+  // `silentMs` is not finite unless a majority has confirmed that the node is silent; report 0 in
+  // that case.
   const silence = known?.silentMs ?? 0;
   const ms = Number.isFinite(silence) ? Math.round(silence) : 0;
   return reason(PROOF_REASON[proof], { node: nameOf(spec, node), ms });
@@ -209,8 +212,8 @@ function whyNode(situation: Situation, { id, name }: Member, entry: NodeEntry): 
   if (entry.unguarded) return reason("ha.fence-disarmed", { node: name });
   if (!entry.armed) return reason("ha.fence-unarmed", { node: name });
   const { deadMs, beatLossMax } = situation.timing;
-  // The node is down, so it was silent for at least `deadMs`, and longer only as far as a majority
-  // confirms that.
+  // The node is down, so it has been silent for at least `deadMs`. Report a longer time only if a
+  // majority has confirmed it.
   return reason("heartbeat.silent", {
     node: name,
     ms: Math.max(deadMs, silentMs),

@@ -42,7 +42,7 @@ export interface PlacementRequest {
   readonly idle?: boolean;
 }
 
-/** Maximum number of nodes that a reason lists. */
+/** Maximum number of nodes listed in the explanation of a placement. */
 const TOLD_MAX = 8;
 
 /** The nodes that can take a resource now, best first, and the nodes that strict rules exclude. */
@@ -87,12 +87,12 @@ export function candidates(
   });
   const without = new Set(tight.map(({ node }) => node));
   const rows = all.filter(({ node }) => !without.has(node));
-  // Nodes with an old copy are a last resort: the start there fails with a clear reason, unless the
-  // copy has caught up by then.
+  // Nodes with an old copy of the replicated disk are a last resort: unless the copy catches up in
+  // time, starting the resource there fails with a clear error message.
   const copies = situation.currentCopies?.get(id);
   const current = ifAny(rows, ({ name }) => copies?.includes(name) ?? true);
   return {
-    // A node that keeps losing its lease is better than none.
+    // Use a node that keeps losing its lease only if there is no other.
     rows: ifAny(current, ({ node }) => situation.unsteady?.(node) !== true),
     tight: tight.sort((a, b) => b.room.free - a.room.free),
     closed,
@@ -178,8 +178,8 @@ export function choose(situation: Situation, draft: Draft, ask: PlacementRequest
 }
 
 /**
- * Chooses a node although none has enough memory: one that the rules prefer, with the most free
- * memory. See `load/room.ts` for the reason.
+ * Chooses a node when none has enough memory: among the nodes that the rules prefer, the one with
+ * the most free memory. See `load/room.ts` for the reason.
  */
 function squeezed(
   situation: Situation,
@@ -268,7 +268,7 @@ export function noNode(
     ...tight.map(({ name, room }) => `${name} ${formatShortage(room)}`),
     ...situation.spec.members.flatMap(({ id: node, name }) => {
       const why = unfit(situation, draft, node) ?? unable(situation, id, node) ??
-        (except.includes(node) ? "was tried" : null);
+        (except.includes(node) ? "was already tried" : null);
       return why === null ? [] : [`${name} ${why}`];
     }),
   ];

@@ -1,5 +1,5 @@
 /**
- * Computes the manager's next decisions from the current ones, the desired state and the nodes'
+ * Computes the manager's next decisions from the current ones, the wanted states and the nodes'
  * reports. A pure function; `manager.ts` writes its result as one transaction that expects the
  * status it started from.
  *
@@ -108,7 +108,7 @@ class Planner {
     adopt(this.#situation, this.#draft);
     yield* inSlices(inOrder(ids, this.#situation), (id) => this.#service(id));
     const { nodes, services } = this.#draft;
-    for (const because of idleOrders(this.#situation)) this.say("a command is ignored", because);
+    for (const because of idleOrders(this.#situation)) this.say("command ignored", because);
     return {
       out: new Map([...out].filter(([id]) => !isVouchedFor(this.#situation, id))),
       status: { nodes, services: new Map(services) },
@@ -137,12 +137,12 @@ class Planner {
     const mended = sinceMended(this.#situation, this.#draft, status.services.get(id));
     const known = mended && settled(this.#situation, id, mended);
     if (known !== undefined) this.#draft.set(id, known);
-    // The file lacks this resource, and nothing was ever decided about it, so it was removed before
-    // the file became unreadable.
+    // This resource is missing from the damaged `ha/resources.cfg` and has no status entry either,
+    // so it must have been removed before the file was damaged. Do not bring it back.
     if (known === undefined && definitions.missing.has(id)) return;
     if (isUnread(definitions, id) || resource?.wanted === "ignored") {
-      // A live migration in progress is completed, because the virtual machine is not running on
-      // any node partway through it.
+      // Leave the resource alone, but finish any live migration in progress: stopping halfway could
+      // leave the virtual machine halted on both nodes.
       return known?.live === undefined ? undefined : this.#draft.set(id, this.#ended(id, known));
     }
     const old = known ?? this.#draft.get(id) ?? found(this.#situation, this.#draft, id);
@@ -166,7 +166,7 @@ class Planner {
     return this.#local(id, node).state === "running" ? cold(known) : known;
   }
 
-  /** Returns the next entry of a resource; null if it needs no entry any more. */
+  /** Returns the next status entry for a resource; null if it needs no entry any more. */
   #next(id: ResourceId, old: ServiceEntry, resource: Wanted): ServiceEntry | null {
     const run = resource?.wanted === "started";
     switch (old.state) {
@@ -200,8 +200,8 @@ class Planner {
   }
 
   /**
-   * Returns the next entry of a stopped resource that should not run. If it is a virtual machine,
-   * its definition may still move to another node.
+   * Returns the next status entry for a stopped resource that should not run. If it is a virtual
+   * machine, its definition may still move to another node.
    */
   #resting(id: ResourceId, old: ServiceEntry): ServiceEntry {
     const sent = sentWhileStopped(this.#situation, this.#draft, { id, old });
@@ -244,8 +244,8 @@ class Planner {
     if (parted !== null) return parted;
     const lacking = lacks(this.#situation, this.#draft, { id, runs: state !== "stopped" });
     if (lacking !== null) return this.#stopFor(id, old, lacking);
-    // The resource was killed when its node lost its lease, even if other killed resources are not
-    // gone yet. It starts elsewhere once the node reports that it no longer runs there.
+    // If the node has lost its lease, the resource was killed. It can start elsewhere as soon as
+    // the node reports it stopped, even if some of the node's other resources have not exited yet.
     if (state === "stopped" || state === "starting") {
       const away = this.#away(id, old, { node, name });
       if (away !== null) return away;
@@ -255,8 +255,8 @@ class Planner {
     if (order !== null && "refused" in order) {
       this.#said.push({ text: `${spoken(id)} stays`, because: order.refused });
     } else {
-      // A resource that is not healthy yet is moved only for maintenance, or while it waits for
-      // others.
+      // A resource that is not healthy yet is moved only for maintenance, or while it is waiting
+      // for other resources to start.
       const { maintenance, shutdown } = this.#draft.nodes.get(node) ?? {};
       const comes = old.live !== undefined && state !== "running";
       const must = maintenance === true || shutdown?.how === "migrate";
@@ -289,7 +289,7 @@ class Planner {
   }
 
   /**
-   * Moves a resource that its node stops because the node is shutting down. As in any other move,
+   * Moves a resource that is being stopped because the node is shutting down. As in any other move,
    * the resource starts elsewhere once its node reports that it no longer runs there, so it waits
    * neither for the node's other resources nor for a proof of death. Returns null if the node is
    * not shutting down, or no other node can take the resource.
@@ -328,7 +328,8 @@ class Planner {
     const except = [...old.tried, node];
     const choice = choose(this.#situation, this.#draft, { id, except, idle: !isUnsteady });
     if (choice.node === null) return null;
-    // Another unsteady node would send the resource back before it has started.
+    // Do not move to another node that keeps losing its lease: the resource would be moved back
+    // before it had started.
     const isBetter = this.#situation.unsteady?.(choice.node) !== true;
     if (!isBetter && !isLeaseless(this.#situation, node)) return null;
     const why = isUnsteady
@@ -384,8 +385,8 @@ class Planner {
   }
 
   /**
-   * Returns the next entry of a resource whose node shut down cleanly and is expected back. Only an
-   * administrator's confirmation that the node is dead lets the resource start elsewhere.
+   * Returns the next status entry for a resource whose node shut down cleanly and is expected back.
+   * Only an administrator's confirmation that the node is dead lets the resource start elsewhere.
    */
   #frozen(id: ResourceId, old: ServiceEntry, resource: Wanted): ServiceEntry | null {
     const { node } = old;
@@ -403,15 +404,16 @@ class Planner {
   }
 
   /**
-   * Returns the next entry of a resource whose node was proven dead, but which no other node could
-   * take.
+   * Returns the next status entry for a resource whose node was proven dead, but which no other
+   * node could take.
    */
   #recovering(id: ResourceId, old: ServiceEntry, resource: Wanted): ServiceEntry | null {
     const { node } = old;
-    // True if the node is back. After a storage proof, it may still run the resource.
+    // True if the node is back online. If it was only locked out of the shared disks, it may still
+    // be running the resource.
     const back = node !== null && this.#draft.isOnline(node);
     if (back && !isGone(this.#situation, id, node)) return old;
-    // The node may have come back since it was proven dead, so that proof is outdated.
+    // Get a fresh proof, because the node may have come back since it was first proven dead.
     const proof = back || node === null ? null : this.#proofs.of(node, resource);
     if (proof === null && !back && node !== null) return old;
     if (resource?.wanted !== "started") {
@@ -447,7 +449,8 @@ class Planner {
   }
 
   /**
-   * Gives the resource to a node. With a `proof`, that node takes it over from its current node.
+   * Assigns the resource to a node. If a `proof` of its current node's death is given, this is a
+   * takeover.
    */
   #place(
     id: ResourceId,
@@ -496,9 +499,9 @@ class Planner {
   }
 
   /**
-   * Returns the next entry of a virtual machine that has to start on the node that owns it, or has
-   * to wait. It may leave its owner only if it is known not to run there. Returns null if the
-   * resource may be placed on another node.
+   * Returns the next status entry for a virtual machine that has to start on the node that owns it,
+   * or has to wait. It may leave its owner only if it is known not to run there. Returns null if
+   * the resource may be placed on another node.
    */
   #owned(id: ResourceId, old: ServiceEntry, proof: DeathProof | null): ServiceEntry | null {
     const owner = this.#situation.out.size > 0 ? null : ownerOf(this.#situation, id);
@@ -516,7 +519,8 @@ class Planner {
       if (start.at === "free") return this.#moved++ < MACHINE_MOVES_MAX ? null : old;
       if (start.at === "nowhere") {
         const { target, because } = start;
-        // The target tells the owner to check whether the virtual machine runs there.
+        // Setting `target` in the status entry asks the node that owns the virtual machine to check
+        // whether it is running there.
         const asks = old.target === target ? old : { ...old, target };
         return this.#unplaced(id, asks, { proof, because });
       }
@@ -526,8 +530,8 @@ class Planner {
   }
 
   /**
-   * Returns the entry of a resource that no node may run now: the resource waits, and the entry
-   * records what it is waiting for.
+   * Returns the status entry for a resource that no node may run now: the resource waits, and the
+   * entry records what it is waiting for.
    */
   #unplaced(
     id: ResourceId,
@@ -537,14 +541,15 @@ class Planner {
     const state = proof !== null || old.state === "recovery" ? "recovery" : "stopped";
     const same = old.why !== null && formatReason(old.why) === formatReason(because);
     const next: ServiceEntry = { ...old, state, why: because };
-    // Only changes are logged. A large status has no room for reasons, so without this check every
-    // reason would be logged each time.
+    // Log the reason only if it has changed. A missing previous reason counts as unchanged: reasons
+    // are omitted when `ha/manager_status` is large, and would otherwise be logged again with every
+    // plan.
     const isKnown = this.#situation.status.services.has(id) && old.state === state;
     if (isKnown && (old.why === null || old.why.code === because.code)) return same ? old : next;
     return this.#say(id, next, because);
   }
 
-  /** Returns the entry of a resource that has stopped; null if it is no longer defined. */
+  /** Returns the status entry for a resource that has stopped; null if it is no longer defined. */
   #rest(id: ResourceId, old: ServiceEntry, resource: Wanted): ServiceEntry | null {
     const { spec, self } = this.#situation;
     if (resource === undefined) return null;

@@ -18,7 +18,7 @@ import type { MigrationNews } from "../migration_wire.ts";
 import type { ManagerStatus } from "../files/manager_status.ts";
 import type { Report } from "../wire.ts";
 
-/** Everything that a plan depends on. */
+/** All input that the manager needs to compute a plan. */
 export interface Situation {
   readonly self: NodeId;
   readonly spec: ClusterSpec;
@@ -35,7 +35,10 @@ export interface Situation {
   readonly rebalanceOnStart?: boolean;
   /** Missing if no node has reported its size. */
   readonly sizes?: Sizes;
-  /** Maps each replicated disk's resource to the names of the nodes whose copies are current. */
+  /**
+   * For each replicated disk, keyed by resource ID, the names of the nodes that have a current
+   * copy.
+   */
   readonly currentCopies?: ReadonlyMap<string, readonly string[]>;
   readonly mode: Mode;
   readonly commands: readonly Command[];
@@ -52,7 +55,7 @@ export interface Situation {
   vitals(node: NodeId): Vitals | null;
   /**
    * Returns the newest report of an online node, from its current incarnation; null if there is
-   * none, or if the node still obeys decisions that a user has removed.
+   * none, or if the report is based on an `ha/manager_status` that a user has since deleted.
    */
   present(node: NodeId): Report | null;
   /**
@@ -112,8 +115,8 @@ export interface Plan {
   readonly said: readonly { readonly text: string; readonly because: Reason }[];
   readonly takeovers: readonly Takeover[];
   /**
-   * The nodes to remove from shared disks for a storage proof, each with the UUIDs of the disks;
-   * null stands for all disks.
+   * The nodes to lock out of shared disks, to prove that they can no longer write there, each with
+   * the UUIDs of the disks; null stands for all disks.
    */
   readonly eject: ReadonlyMap<NodeId, readonly string[] | null>;
   /** Silent nodes that must be proven dead before some resource can start elsewhere. */
@@ -121,8 +124,8 @@ export interface Plan {
 }
 
 /**
- * Returns the same input, but queries every node once in advance and keeps the answers, because
- * nothing may change while a plan is made.
+ * Returns a copy of the planner's input in which the information about each node is read once, in
+ * advance, so that it cannot change while the plan is being computed.
  */
 export function remembered(situation: Situation): Situation {
   const asked = {
@@ -141,7 +144,7 @@ export function remembered(situation: Situation): Situation {
   return { ...situation, ...asked, ...(unsteady && { unsteady: once(unsteady) }) };
 }
 
-/** Caches the answer of a query for each node. */
+/** Memoizes a function that takes a node. */
 export function once<T>(ask: (node: NodeId) => T): (node: NodeId) => T {
   const answers = new Map<NodeId, T>();
   return (node) => {

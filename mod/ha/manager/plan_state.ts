@@ -1,5 +1,5 @@
 /**
- * A plan in progress: the entries of nodes and resources, and counts over them, so that each
+ * A plan in progress: the entries of nodes and resources, and running totals, so that each
  * placement takes the previous ones into account.
  *
  * @module
@@ -38,7 +38,7 @@ export class Draft {
    */
   readonly #comingCores = new Map<NodeId, number>();
   readonly #gathered = new Map<Gathering, Map<NodeId, number>>();
-  /** For each group, how many of its resources failed on each node. */
+  /** For each group, how many of its resources have failed on each node. */
   readonly #tried = new Map<Gathering, Map<NodeId, number>>();
 
   constructor(
@@ -93,8 +93,8 @@ export class Draft {
   }
 
   /**
-   * True if the resource or another one of its group failed on this node, and that failure was not
-   * cleared.
+   * True if the resource or another member of its group has failed on this node, and that failure
+   * has not been cleared.
    */
   wasTried(id: ResourceId, node: NodeId): boolean {
     const group = this.#book.group(id);

@@ -1,4 +1,9 @@
-/** The proofs that free a silent node's resources, and how to get them: see `death.ts`. @module */
+/**
+ * Finds or requests the proofs that allow a silent node's resources to be taken over; see
+ * `death.ts`.
+ *
+ * @module
+ */
 import type { NodeId } from "../../base/id.ts";
 import type { DeathProof } from "../../streams.ts";
 import { proofFor } from "./death.ts";
@@ -7,7 +12,7 @@ import type { Resource } from "../files/resources.ts";
 import type { Situation } from "./plan_input.ts";
 import type { NodeEntry } from "../files/manager_status.ts";
 
-/** The proofs that one plan uses or waits for. */
+/** Tracks the proofs of node death that one of the manager's plans uses or is waiting for. */
 export class Proofs {
   /** Nodes to remove from shared disks, for `Plan.eject`. */
   readonly eject = new Map<NodeId, readonly string[] | null>();
@@ -27,13 +32,13 @@ export class Proofs {
   }
 
   /**
-   * Returns the proof that frees a resource of a silent node. If there is none yet, returns null,
-   * and adds the node to `awaited` or `eject`, so that it is fenced.
+   * Returns the proof that allows a resource to be taken over from a silent node. If there is none
+   * yet, returns null, and adds the node to `awaited` or `eject`, so that it is fenced.
    */
   of(node: NodeId, resource: Resource | undefined): DeathProof | null {
     const entry = this.#nodes.get(node);
-    // Add the node even if this plan already has the proof, because the proof must still hold when
-    // the plan is committed.
+    // Keep the node in `awaited` even if its death is already proven, because the proof must still
+    // hold when the plan is committed.
     this.awaitDeath(node);
     if (entry?.state === "dead") return entry.proof ?? "wait";
     if (entry === undefined || resource?.recoverOn !== "storage") return null;

@@ -37,7 +37,7 @@ export interface Shown {
   readonly standby?: string;
 }
 
-/** The report that is assumed for a node that does not report. */
+/** The empty report that is used for a node that has not sent one. */
 const NOTHING: Pick<Report, "services"> = { services: [] };
 
 /** Tracks the user-facing state of the resources, and publishes every change. */
@@ -50,7 +50,7 @@ export class ResourceBoard {
    */
   readonly #steadyAt = new Map<ResourceId, Instant>();
   /**
-   * The last logged state of each resource that belongs to this node according to the decisions.
+   * The last logged state of each resource that the manager has assigned to this node.
    */
   readonly #said = new Map<ResourceId, ServiceState>();
   /** The text of each reason, so that it is formatted only once. */
@@ -89,7 +89,8 @@ export class ResourceBoard {
       readonly isNews: boolean;
     },
   ): void {
-    // This node's own report is rebuilt on each call, from everything that runs here.
+    // Cache the reports: `present` rebuilds this node's own report from all local resources on
+    // every call.
     const reportOf = once(present);
     for (const [id, entry] of pausing(files.status.services)) {
       // A failed resource is shown on the node where it failed last.
@@ -174,8 +175,9 @@ export class ResourceBoard {
   }
 
   /**
-   * Returns the reason for the state that is shown. The manager's decision contains a reason, but
-   * whether the resource already runs is not decided, only reported by its node.
+   * Returns the reason to show with a resource's state. The reason in the manager's status entry is
+   * not used for `started` and `request_start`, because those states depend on whether the node
+   * reports the resource as running.
    */
   #because(id: ResourceId, { node, why }: ServiceEntry, state: ServiceState): Reason {
     const name = node === null ? "?" : this.#context.name(node);

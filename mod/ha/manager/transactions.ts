@@ -14,7 +14,7 @@ import type { DueRecord } from "../files/section_files.ts";
 import { DISARM_FILE, type Mode, printMode } from "../files/mode.ts";
 import { STATUS_FILE } from "../files/manager_status.ts";
 
-/** Codes of the reasons that say why a command is refused. */
+/** The reason codes that mean that a command was refused. */
 const REFUSALS: ReadonlySet<ReasonCode> = new Set([
   ...["ha.order-refused", "ha.order-dropped"] as const,
   ...["ha.disarmed-refused", "ha.disarm-refused"] as const,
@@ -66,15 +66,15 @@ export function decisionOf(
     /** The new mode of the HA stack; null if the mode does not change. */
     readonly mode?: Mode | null;
     /**
-     * The nodes removed by force that are left after a user confirmed that one is dead; null if
-     * none was confirmed.
+     * The new list of forcibly removed nodes, without those that a user has just confirmed dead;
+     * null if the list is unchanged.
      */
     readonly out?: ReadonlyMap<NodeId, string> | null;
     /** Virtual machine definitions that move to their new owners with this decision. */
     readonly moves?: Pick<Transaction, "expect" | "operations"> | null;
     /**
-     * What was logged about the decision. The history also records why a command was refused, so
-     * that users can read it on every member.
+     * The reasons that the manager logged for its decisions. Those that explain a refused command
+     * are also stored in the transaction history, so that users can read them on every member.
      */
     readonly said?: readonly Reason[];
   },
@@ -103,8 +103,8 @@ export function decisionOf(
   }
   if (out !== null) {
     expect.push({ path: OUT_FILE, version: files.outVersion });
-    // A line that cannot be read may name any node, so nothing starts until an administrator
-    // removes it.
+    // Keep unreadable lines when rewriting the list of forcibly removed nodes. Such a line may
+    // refer to any node, so it must block all starts until an administrator removes it.
     const lines = [...out].map(([id, name]) => `${id} ${name}\n`);
     lines.push(...files.outUnread.map((line) => `${line}\n`));
     if (lines.length === 0) operations.push({ op: "remove", path: OUT_FILE });
@@ -118,8 +118,8 @@ export function decisionOf(
 }
 
 /**
- * Returns the transaction that records the definitions in force from user-edited files, without any
- * decision.
+ * Returns the transaction that records the definitions in force from user-edited files, without
+ * changing `ha/manager_status`.
  */
 export function recordsOf(
   clerk: Clerk,

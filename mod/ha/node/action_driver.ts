@@ -1,5 +1,6 @@
 /**
- * Carries out the actions that the HA core decides on, by kind of resource, and measures the load.
+ * Carries out the HA core's actions (start, stop, monitor) through the driver for each kind of
+ * resource, and measures the host's load.
  *
  * @module
  */
@@ -52,7 +53,7 @@ const RUNS_HERE = 'exec pgrep --ns $$ --nslist net --exact "$0"';
 const NONE_RUNS = 1;
 const LOOK_MS: Millis = 10_000;
 
-/** The interfaces to the host that the driver uses. */
+/** The host interfaces that the action driver uses. */
 export interface ActionPorts {
   readonly process: ProcessPort;
   readonly address: AddressPort;
@@ -63,7 +64,10 @@ export interface ActionPorts {
   readonly migrationKey: (name: string) => Uint8Array;
 }
 
-/** Carries out actions on this node's resources, each with the driver of its kind. */
+/**
+ * Carries out actions on this node's resources, using the appropriate driver for each kind of
+ * resource.
+ */
 export class ActionDriver {
   readonly #ports: ActionPorts;
   readonly #feed: (event: HaEvent) => void;
@@ -75,7 +79,7 @@ export class ActionDriver {
    * Each resource's queue of running and pending actions; its starts and stops run one at a time.
    */
   readonly #lanes = new Map<ResourceId, (() => void)[]>();
-  /** Number of times that all resources of this node were killed. */
+  /** Number of times that all resources on this node have been killed. */
   #kills = 0;
 
   constructor(ports: ActionPorts, feed: (event: HaEvent) => void) {
@@ -158,7 +162,7 @@ export class ActionDriver {
     }
   }
 
-  /** Kills all resources of this node, and cancels starts in progress. */
+  /** Kills all resources on this node, and cancels starts in progress. */
   killAll(done: (failure: string | null) => void): void {
     this.#kills++;
     this.#ip.onKilled();
@@ -166,7 +170,7 @@ export class ActionDriver {
   }
 
   /**
-   * Queues a start, and cancels it if all resources of this node are killed before it completes.
+   * Queues a start, and cancels it if all resources on this node are killed before it completes.
    */
   #unlessKilled(
     { spec, tag }: { readonly spec: StartSpec; readonly tag: number },
@@ -196,7 +200,10 @@ export class ActionDriver {
     );
   }
 
-  /** Stops what was actually started, according to the record of the start. */
+  /**
+   * Stops a resource using the settings that were saved when it was started, even if its definition
+   * has changed since.
+   */
   #stop({ id, graceMs, defined }: Stop, done: Done): void {
     const { process: processes } = this.#ports;
     const note = processes.note(id);

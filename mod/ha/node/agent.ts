@@ -1,6 +1,6 @@
 /**
- * The agent carries out this node's share of the plan: it starts the resources assigned to the
- * node, stops the others, restarts those that fail, and reports the result. It decides nothing
+ * The agent carries out the manager's decisions on this node: it starts the resources assigned to
+ * the node, stops the others, restarts those that fail, and reports the result. It decides nothing
  * about other nodes.
  *
  * @module
@@ -59,7 +59,7 @@ export interface Permit {
    */
   readonly alone: boolean;
   /**
-   * True if the decisions that this node has applied are recent enough to justify stopping
+   * True if this node's copy of the manager's decisions is recent enough to justify stopping
    * resources.
    */
   readonly stop: boolean;
@@ -79,7 +79,7 @@ export interface Permit {
   readonly maxWorkers: number;
   /** The dedicated migration network; null if there is none. */
   readonly network: OwnNetwork | null;
-  /** What a node reports about live migrations, from its current incarnation. */
+  /** Returns what a node has reported about live migrations in its current incarnation. */
   readonly news: (node: NodeId) => MigrationNews | null;
 }
 
@@ -122,7 +122,7 @@ export class Agent {
     return this.#listed;
   }
 
-  /** True if no resource runs or may still run here. */
+  /** True if no resource is running here, or might still be. */
   get empty(): boolean {
     return [...this.#locals.values()].every(isDown);
   }
@@ -190,8 +190,8 @@ export class Agent {
    * the action failed; null if it need not be fenced.
    */
   onDone({ tag, failure, scope, arrival }: Ended, definitions: Definitions): Reason | null {
-    // A resource found by a check is assumed to match the current definition, because the check
-    // used that definition.
+    // If a probe finds a resource that was started outside of pentad, assume that it matches the
+    // current definition, because the probe used that definition.
     this.#adopt(this.#strays.onDone(tag, failure), (id) => sumIn(definitions.resources.get(id)));
     const local = this.#locals.values().find(({ op }) => op === tag);
     if (local === undefined) return null;
@@ -234,8 +234,8 @@ export class Agent {
       local.notBefore = after(this.#context.now, this.#context.timing.haRoundMs);
       const because = reason("ha.stop-failed", { id, node, why: failure });
       if (isTold(++local.stops)) this.#context.say(`${spoken(id)} failed to stop`, because);
-      // A resource that is no longer defined is not started elsewhere, so processes that it left
-      // behind cannot conflict with a second copy.
+      // Do not fence the node for a resource that is no longer defined: it will not be started
+      // elsewhere, so its leftover processes cannot conflict with a second copy.
       const fences = definitions.resources.get(id)?.onStopFailure === "fence";
       return fences ? reason("ha.stop-fenced", { id, node }) : null;
     }
@@ -272,8 +272,8 @@ export class Agent {
         `${UNCHECKED} was changed and has not succeeded since: ${health.why}`,
       );
     }
-    // Wait for further checks only if the resource is still running. If it has exited, it is
-    // certainly down.
+    // Tolerate failed checks up to the failure threshold only if the resource is still running. If
+    // it has exited, there is no doubt that it is down.
     if (health.state === "failed" && resource !== undefined) {
       if (++local.misses < resource.failureThreshold) {
         return this.#miss(local, resource, health.why);
@@ -305,7 +305,7 @@ export class Agent {
     this.#onFailure(local, { why }, definitions.resources.get(id));
   }
 
-  /** Called when all resources of this node were killed and are gone. */
+  /** Called when all resources on this node have been killed and have exited. */
   onKilled(): void {
     this.#locals.clear();
     this.#strays.onKilled();
@@ -333,13 +333,14 @@ export class Agent {
 
   /**
    * Notes whether a running resource was started with an older definition, and logs that once.
-   * Nothing is restarted because of it: the administrator chooses the time.
+   * The resource is not restarted automatically: the administrator decides when to do that.
    */
   #compare(local: Local, resource: Resource | undefined): void {
     const { id, state, sum, why } = local;
     const runs = resource?.wanted === "started" && state === "running";
     const now = runs ? sumIn(resource) : null;
-    // Only the driver of a virtual machine can compare its definitions.
+    // A virtual machine has no definition checksum here. Its driver detects a changed definition
+    // and reports that in `why`.
     const isOutdated = (now !== null && sum !== null && now !== sum) ||
       (runs && why.includes(OUTDATED));
     if (isOutdated && !local.isOutdated) {
@@ -389,7 +390,8 @@ export class Agent {
     const { now } = this.#context;
     const locals = [...this.#locals.values()];
     let stopping = locals.filter(({ op, state }) => op !== null && state === "stopping").length;
-    // Failed stops come last, and among them the one that has waited longest comes first.
+    // Resources that have already failed to stop go last; among those, the one that has waited
+    // longest is retried first.
     const turnOf = ({ state, notBefore }: Local) => state === "stuck" ? notBefore : -Infinity;
     locals.sort((a, b) => turnOf(a) === turnOf(b) ? 0 : turnOf(a) - turnOf(b));
     for (const local of locals) {
@@ -416,7 +418,7 @@ export class Agent {
         }
         if (local.held !== null || stopping >= max) continue;
         stopping++;
-        if (because !== null) this.#context.say(`${spoken(id)} stops`, because);
+        if (because !== null) this.#context.say(`${spoken(id)} is stopping`, because);
         const then = state === "stopping" ? local.then : because === null ? "gone" : "waiting";
         this.#stop(local, then, definitions);
       }
@@ -443,7 +445,7 @@ export class Agent {
     return (ours && entry.state === "fence") || this.#migrations.keeps(local, entry);
   }
 
-  /** Carries out this node's part of all decided live migrations. */
+  /** Carries out this node's part of every live migration that the manager has ordered. */
   #migrate({ status, definitions, machines, ...permit }: Permit): void {
     for (const [id, entry] of status.services) {
       const { live } = entry;
@@ -465,8 +467,8 @@ export class Agent {
       if (state !== "started" || node !== this.#context.self) continue;
       const local = this.#locals.get(id);
       if (local !== undefined && (local.state !== "waiting" || local.op !== null)) continue;
-      // A resource that has not run here may have been assigned elsewhere without this node's
-      // knowledge.
+      // Without contact with a majority, only restart resources that were running here. Any other
+      // resource may have been assigned elsewhere without this node's knowledge.
       if (!permit.start && !local?.ranHere) continue;
       const resource = definitions.resources.get(id);
       if (resource?.wanted !== "started") continue;
@@ -560,7 +562,7 @@ export class Agent {
     const { id, tries } = local;
     const node = this.#context.name(this.#context.self);
     const code = tries <= max ? "ha.restarted" : "ha.restarted-alone";
-    this.#context.say(`${spoken(id)} restarts`, reason(code, { id, node, tries, max }));
+    this.#context.say(`${spoken(id)} is restarting`, reason(code, { id, node, tries, max }));
   }
 
   #monitorIfDue(local: Local, { definitions: { resources }, machines }: Permit): void {

@@ -1,7 +1,7 @@
 /**
  * This node's lease (`guard` in facts and codes), which is its right to run resources. The node
  * holds it until `provenAt + leaseMs`, where `provenAt` is the send time of its newest heartbeat
- * that no majority can have missed (`heartbeat.lease`).
+ * that at least one member of every possible majority has received (`heartbeat.lease`).
  *
  * When the lease lapses, its tenure is permanently over. A new tenure begins only when everything
  * that ran is known to be gone, and only with a heartbeat that was sent after the lapse.
@@ -33,22 +33,30 @@ export class Guard {
     return this.#held;
   }
 
-  /** When the current tenure ends, or the last one ended. */
+  /** When the current lease expires, or when the last one expired. */
   get until(): Instant {
     return this.#until;
   }
 
-  /** Send time of the newest heartbeat that no majority can have missed. */
+  /**
+   * Send time of this node's newest heartbeat that at least one member of every possible majority
+   * has received.
+   */
   get provenAt(): Instant {
     return this.#provenAt;
   }
 
-  /** Number of the current or last tenure; 0 before the first. */
+  /**
+   * Sequence number of the current or last tenure (an uninterrupted period of holding the lease); 0
+   * before the first.
+   */
   get tenure(): number {
     return this.#tenure;
   }
 
-  /** True from a lapse until {@link clean} is called. */
+  /**
+   * True from the moment the lease lapses until {@link clean} confirms that all resources are gone.
+   */
   get dirty(): boolean {
     return this.#dirty;
   }
@@ -69,8 +77,8 @@ export class Guard {
   }
 
   /**
-   * Records that no majority can have missed a heartbeat sent at `provenAt`. Call {@link check}
-   * first.
+   * Renews the lease: at least one member of every possible majority has received the heartbeat
+   * sent at `provenAt`. Call {@link check} first.
    */
   prove(provenAt: Instant, leaseMs: Millis, now: Instant): LeaseTurn {
     this.#provenAt = latest(this.#provenAt, provenAt);
@@ -96,15 +104,15 @@ export class Guard {
     this.#until = earliest(this.#until, after(this.#provenAt, leaseMs));
   }
 
-  /** Ends the tenure without a lapse: resources keep running. */
+  /** Suspends the lease without letting it lapse, so resources keep running. */
   suspend(): void {
     this.#held = false;
     this.#suspended = true;
   }
 
   /**
-   * Ends a suspension: begins a new tenure on the basis of the newest proven heartbeat. Returns
-   * false if the lease that follows from that heartbeat has already expired.
+   * Ends a suspension: begins a new lease tenure, counted from the newest heartbeat that the other
+   * nodes are known to have received. Returns false if such a lease would already have expired.
    */
   resume(now: Instant): boolean {
     if (!this.#suspended || this.#until <= now) return false;
@@ -119,11 +127,11 @@ export class Guard {
     return this.#held && now >= this.#until ? this.lapse(now) : "none";
   }
 
-  /** Ends the tenure immediately, even if the lease has not expired. */
+  /** Makes the lease lapse immediately, even if it has not expired yet. */
   lapse(now: Instant): LeaseTurn {
     this.#lapsedAt = now;
-    // Set this even if no tenure is in progress: the next one must not begin until the kill
-    // requested here has completed.
+    // Set this even if no lease is held: the caller is about to kill all resources, and the node
+    // must not get a new lease until that has completed.
     this.#dirty = true;
     this.#suspended = false;
     if (!this.#held) return "none";

@@ -1,8 +1,8 @@
 /**
  * Suspends this node's lease while HA is disarmed, once a read barrier in the current tenure has
  * shown that HA is still disarmed. When the node learns that HA is no longer disarmed, it resumes
- * the lease on the basis of its newest heartbeat that no majority can have missed. For what the
- * manager may rely on in between, see `mode.ts`.
+ * the lease, counted from its newest heartbeat that the other nodes are known to have received. For
+ * what the manager may rely on in between, see `mode.ts`.
  *
  * @module
  */
@@ -42,8 +42,8 @@ export class Duty {
   }
 
   /**
-   * Suspends or resumes the lease if that is due. Returns true if a new tenure begins. `fresh`:
-   * this node has applied the current decisions.
+   * Suspends or resumes the lease if that is due. Returns true if a new tenure begins. `fresh` is
+   * true if this node has applied the manager's current decisions.
    */
   tend(fresh: boolean): boolean {
     const { files, lease, arming } = this.#parts;
@@ -58,7 +58,10 @@ export class Duty {
     return false;
   }
 
-  /** True if, according to the decisions applied here, no other node relies on this lease. */
+  /**
+   * True if HA is disarmed and the manager has marked this node as running without a lease, so that
+   * no other node relies on its lease.
+   */
   get #isUnguarded(): boolean {
     const { files } = this.#parts;
     const { self } = this.#context;

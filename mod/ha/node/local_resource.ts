@@ -58,8 +58,8 @@ const REPORTED: Readonly<Record<LocalPhase, LocalState>> = {
 /** Returns the state of a resource as reported to the other nodes. */
 export function reportedState({ state, held }: Local): LocalState {
   if (held !== null && state === "running") return "stopping";
-  // No part of a resource runs while its start is held back, so no node needs to wait for it to
-  // stop.
+  // Report a resource whose start is being held back as stopped: no part of it is running, so no
+  // node needs to wait for it to stop.
   return held !== null && state === "waiting" ? "stopped" : REPORTED[state];
 }
 
@@ -68,7 +68,7 @@ export interface Local {
   state: LocalPhase;
   /** Tag of the action in progress; null if there is none. */
   op: number | null;
-  /** The phase that follows the stop in progress. */
+  /** The phase that the resource enters once the current stop completes. */
   then: "gone" | "waiting" | "failed" | "invalid";
   tries: number;
   /**
@@ -78,11 +78,11 @@ export interface Local {
   ranHere: boolean;
   /** Number of consecutive failed checks. */
   misses: number;
-  /** The settings of the check in progress; see `checkOf` in `agent.ts`. */
+  /** The settings used by the health check in progress; see `checkOf` in `agent.ts`. */
   check: string;
   /**
-   * The settings of the newest check that succeeded since the resource was started here; null if
-   * none did.
+   * The settings used by the last successful health check since the resource was started here; null
+   * if no check has succeeded.
    */
   passed: string | null;
   /**
@@ -99,12 +99,18 @@ export interface Local {
   notBefore: Instant;
   monitorAt: Instant;
   monitor: number | null;
-  /** Tag of the last start here. A check with a lower tag began before it. */
+  /**
+   * Tag of the resource's last start on this node. Tags increase, so a check with a lower tag began
+   * before that start.
+   */
   started: number;
   passage: Passage | null;
   /** Why the resource's start or stop waits for another resource; null if it does not wait. */
   held: Reason | null;
-  /** Stop timeout from the resource's last known definition; if null, the default of its kind. */
+  /**
+   * Stop timeout from the resource's last known definition; if null, the default for this kind of
+   * resource applies.
+   */
   graceMs: Millis | null;
   /** The resource's recent failed live migrations, which left it on this node. */
   stayed: {

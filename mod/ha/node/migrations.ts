@@ -1,8 +1,8 @@
 /**
  * This node's part in live migrations. The source sends a virtual machine's memory, and the target
  * has a halted virtual machine that receives it. Neither of them decides anything: the source may
- * send only while the decision stands, and the target lets the virtual machine run only once the
- * manager has decided that it belongs there.
+ * send only while the manager's order to migrate stands, and the target lets the virtual machine
+ * run only once the manager has decided that it belongs there.
  *
  * @module
  */
@@ -32,7 +32,7 @@ const PAUSE_MS_MAX: Millis = 10 * 60_000;
 /** Maximum number of virtual machines that leave a node at a time; the others wait. */
 export const SENDS_MAX = 2;
 
-/** What this node needs to act on a decision about a migration. */
+/** What this node needs in order to carry out a migration that the manager has ordered. */
 export interface MigrationPermit {
   /** What a node reported about migrations in its current incarnation. */
   readonly news: (node: NodeId) => MigrationNews | null;
@@ -84,7 +84,10 @@ export class Migrations {
     };
   }
 
-  /** True if this decision lets the virtual machine stay here for its migration. */
+  /**
+   * True if, according to its `ha/manager_status` entry, the virtual machine may stay here because
+   * its live migration is still in progress.
+   */
   keeps({ state, passage }: Local, entry: ServiceEntry | undefined): boolean {
     if (entry?.live === undefined) return false;
     const { self } = this.#context;
@@ -97,8 +100,8 @@ export class Migrations {
   }
 
   /**
-   * Cancels migrations in progress that the decisions no longer contain. `entryOf` is null if all
-   * resources on this node are stopping.
+   * Cancels migrations in progress that are no longer listed in `ha/manager_status`. `entryOf` is
+   * null if all resources on this node are stopping.
    */
   review(entryOf: ((id: ResourceId) => ServiceEntry | undefined) | null): void {
     const { self } = this.#context;
@@ -123,7 +126,7 @@ export class Migrations {
     }
   }
 
-  /** Carries out this node's part of a decision about a migration. */
+  /** Carries out this node's part of a migration that the manager has ordered. */
   tend(
     entry: ServiceEntry & { readonly live: number },
     permit: MigrationPermit,
@@ -132,8 +135,8 @@ export class Migrations {
     const { resource: { id } } = permit;
     if (this.#refused.get(id)?.live === entry.live) return;
     if (entry.state === "started") {
-      // The virtual machine was running elsewhere until now, so it is resumed here, and not
-      // started.
+      // The virtual machine was running elsewhere until now, so it is resumed here rather than
+      // booted.
       if (entry.node === self && permit.start) this.#resume(entry.live, permit);
     } else if (entry.state !== "relocate" || entry.target === null || entry.node === null) return;
     else if (entry.node === self) this.#send(entry.live, entry.target, permit);
@@ -189,7 +192,9 @@ export class Migrations {
     return this.#count("moving") > 0;
   }
 
-  /** Returns when the source node gives up on a target node that is not ready. */
+  /**
+   * Returns the time at which the source node stops waiting for the target node to become ready.
+   */
   deadline({ state, passage }: Local): Instant {
     const waits = state === "running" && passage?.way === "out";
     return waits ? after(passage.since, ARRIVAL_MS) : NEVER;
@@ -265,6 +270,6 @@ export class Migrations {
     this.#refused.set(id, { live, why: shortened(why) });
     const node = this.#context.name(this.#context.self);
     const because = reason("ha.migration-refused", { id, node, why });
-    this.#context.say(`${spoken(id)} is not migrated`, because);
+    this.#context.say(`${spoken(id)} was not migrated`, because);
   }
 }

@@ -89,8 +89,8 @@ export class StatusReports {
   }
 
   /**
-   * Called when this incarnation of a node is online, so that the failure of an earlier one no
-   * longer matters.
+   * Called when a node is online in incarnation `boot`. Forgets any failure that an earlier
+   * incarnation reported.
    */
   onHeard(node: NodeId, boot: string): void {
     if (this.#lost.delete(node)) this.#isOwed = true;
@@ -110,9 +110,9 @@ export class StatusReports {
   }
 
   /**
-   * Returns the last report of this node after it has failed and nothing runs here any more; null
-   * if it never knew what ran here. The report is like that of a node that has shut down, because
-   * this incarnation starts nothing again.
+   * Returns this node's final report, for use after it has failed and stopped all resources; null
+   * if it failed before it had listed the resources running here. The report is like that of a node
+   * that has shut down, because this incarnation starts nothing again.
    */
   last(): Uint8Array | null {
     if (!this.#parts.agent.ready) return null;
@@ -172,7 +172,10 @@ export class StatusReports {
     if (changed) this.tellVitals();
   }
 
-  /** Reports virtual machines and migrations. A node that has none reports that only once. */
+  /**
+   * Reports this node's virtual machines and live migrations. If there are none, the empty report
+   * is sent only once.
+   */
   #reportNews(anyway: boolean): void {
     const news = this.#parts.agent.migrations();
     const empty = Object.values(news).every(({ length }) => length === 0);
@@ -226,8 +229,8 @@ export class StatusReports {
       boot: this.#context.boot,
       status: files.statusVersion,
       departure: this.leaving ? "over" : departure.begun ? "begun" : "none",
-      // Until this node holds its lease under the current decisions, the other nodes must not rely
-      // on its watchdog.
+      // Report `disarmed` until HA is armed again and this node has resumed its lease, so that the
+      // other nodes do not rely on its watchdog before then.
       watchdog: files.mode === "disarmed" || lease.suspended ? "disarmed" : arming.report,
       services: agent.services(),
     };

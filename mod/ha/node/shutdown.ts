@@ -88,8 +88,8 @@ export class Departure {
   }
 
   /**
-   * Continues the shutdown, and reboots the host if a user requested that. `sends`: a virtual
-   * machine's memory is being sent from here, which may take a long time.
+   * Continues the shutdown, and reboots the host if a user requested that. `sends` is true while a
+   * virtual machine's memory is being sent from here, which may take a long time.
    */
   tend(isEmpty: boolean, sends: boolean): void {
     const { now, self, name } = this.#see();
@@ -152,7 +152,10 @@ export class Departure {
     this.#context.ask({ request: "config.propose", tag: "ha:parting", transaction });
   }
 
-  /** Returns the resources that are still here according to the decisions, or are moving away. */
+  /**
+   * Returns the resources that the manager still lists on this node, including those that are
+   * moving away.
+   */
   #leftOn(self: NodeId): string {
     return [...this.#files.status.services]
       .filter(([, { node, state }]) => node === self && !AT_REST.has(state))

@@ -10,7 +10,10 @@ import type { Millis } from "../../base/time.ts";
 import type { Action } from "../agents/action.ts";
 import { DOUBTFUL, NOT_FOUND, UNABLE } from "../agents/agent_driver.ts";
 
-/** How often a node rechecks missing prerequisites, which it fetches in the meantime. */
+/**
+ * Interval between checks while a node is fetching a resource's missing prerequisites, such as a
+ * container image.
+ */
 const LACKING_LOOK_MS: Millis = 10_000;
 
 /**
@@ -30,17 +33,17 @@ export function isAbsent(failure: string | null): boolean {
 /** Tracks which resources this node could start now, according to its checks. */
 export class Standby {
   /**
-   * The newest check of each resource that does not run here: what was checked, and what is missing;
-   * empty if nothing.
+   * The newest check of each resource that does not run here: the definition that was checked, and
+   * the prerequisites that are missing (empty if there are none).
    */
   readonly #checks = new Map<ResourceId, { readonly action: Action; readonly lacks: string }>();
 
-  /** The resources that do not run here, and were checked. */
+  /** The resources that are not running here and whose prerequisites have been checked. */
   get ids(): readonly ResourceId[] {
     return [...this.#checks.keys()];
   }
 
-  /** Called with the result of each check of a resource, see `KindDriver.find`. */
+  /** Called with the result of each check of a resource; see `KindDriver.find`. */
   note(id: ResourceId, action: Action, failure: string | null): void {
     if (!needsStandby(action)) return;
     if (!isAbsent(failure)) this.#checks.delete(id);
@@ -63,7 +66,7 @@ export class Standby {
       (check.lacks.startsWith(UNABLE) && sinceMs >= LACKING_LOOK_MS);
   }
 
-  /** Forgets the checks of resources that no longer need them. */
+  /** Discards the check results for resources that no longer need checking. */
   keep(isNeeded: (id: ResourceId) => boolean): void {
     for (const id of this.#checks.keys()) if (!isNeeded(id)) this.#checks.delete(id);
   }

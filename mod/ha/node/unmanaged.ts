@@ -1,8 +1,9 @@
 /**
  * Finds resources that were started outside of pentad, by an administrator or by systemd at boot.
  * Before a systemd unit or an OCF agent is started anywhere, each node checks whether it already
- * runs there, and reports the result. Units that run on another node are checked every minute. Any
- * resource that a node finds is adopted as if the cluster had started it.
+ * runs there, and reports the result. Each node also checks every minute for systemd units that
+ * should be running only on another node. Any resource that a node finds is adopted as if the
+ * cluster had started it.
  *
  * @module
  */
@@ -22,10 +23,11 @@ const AGAIN_MS: Millis = 60_000;
 const LOOKS_MAX = 4;
 
 /**
- * The kinds of resources that are checked. Others need no check: an address is probed on the
- * network, and a virtual machine has an owner. A command that was started outside of pentad cannot
- * be recognized. An address is checked only if the definition names its former manager: any other
- * address on an interface may be the host's own.
+ * The kinds of resources for which a node checks whether they were started outside of pentad.
+ * Others need no check: an address is probed on the network, and a virtual machine has an owner. A
+ * command that was started outside of pentad cannot be recognized. An address is checked only if
+ * the definition names a previous cluster manager to adopt it from: any other address on an
+ * interface may be the host's own.
  */
 const KINDS: readonly Action["kind"][] = ["systemd", "ocf", "container"];
 
@@ -85,23 +87,24 @@ export class Strays {
       readonly action: Action;
     }
   >();
-  /** Virtual machines of this node that were started outside of pentad. */
+  /** Virtual machines on this node that were started outside of pentad. */
   readonly #byHand = new Set<ResourceId>();
   /**
    * Resources that are not assigned to any node, and that the latest check did not find here.
    */
   readonly #absent = new Set<ResourceId>();
   /**
-   * Number of successive checks that failed, so that it is not known whether the resource runs
-   * here. Such a resource is not reported at all, and the manager does not start it anywhere.
+   * For each resource, the number of consecutive checks that failed to determine whether it is
+   * running here. Such a resource is not reported at all, and the manager does not start it
+   * anywhere.
    */
   readonly #failures = new Map<ResourceId, number>();
   readonly #standby = new Standby();
-  /** Resources that are to be placed. */
+  /** Resources that are waiting for the manager to assign them to a node. */
   #open: ReadonlySet<ResourceId> = new Set();
   /**
-   * The resources in `#absent` that were last reported. If there are many, they are reported
-   * together, because each report names them all.
+   * The resources that were last reported as not running here. Updates are batched, because every
+   * report repeats the whole list.
    */
   #told: readonly ResourceId[] = [];
   #toldAt: Instant = EPOCH;
@@ -112,13 +115,13 @@ export class Strays {
   }
 
   /**
-   * Resources that are to be placed, and that do not run here. `why`: what this node is missing in
-   * order to start the resource; empty if nothing.
+   * Resources that a check has found not to be running here. `why` describes any prerequisite that
+   * this node lacks for starting the resource, and is otherwise empty.
    */
   get absent(): readonly { readonly id: ResourceId; readonly why: string }[] {
     const open = this.#told.filter((id) => this.#absent.has(id));
-    // An older check says nothing about a resource that is to be placed: an administrator may have
-    // started it since.
+    // For a resource that is waiting to be placed, do not use the result of an earlier periodic
+    // check: an administrator may have started the resource since.
     const all = [...open, ...this.#standby.ids.filter((id) => !this.#open.has(id))];
     return all.filter((id) => !this.#locals.has(id))
       .map((id) => ({ id, why: this.#standby.lacks(id) }));
@@ -169,7 +172,10 @@ export class Strays {
     this.#standby.keep(() => false);
   }
 
-  /** Starts the checks that are due. `stop`: the node can take over what it finds. */
+  /**
+   * Starts the checks that are due. Nothing is checked unless `stop` is true, which means that this
+   * node is allowed to take over a resource that it finds.
+   */
   tend(
     { status: { services }, definitions: { resources }, stop, drain }: {
       readonly status: ManagerStatus;
@@ -213,7 +219,8 @@ export class Strays {
       const sinceMs = now - lookedAt(each);
       return !busy.has(each.id) && (sinceMs >= AGAIN_MS || this.#standby.isDue(each, sinceMs));
     };
-    // Resources that wait for a check come first, however many others are due again.
+    // Resources whose placement is waiting for a check go first, however many periodic checks are
+    // due.
     const awaited = open.filter((each) =>
       !this.#absent.has(each.id) && !busy.has(each.id) &&
       // A failed check is retried in the next round, and virtual machines are checked every round.
@@ -255,8 +262,8 @@ export class Strays {
   }
 
   /**
-   * Updates the results that are reported, if no check is in progress or a round has passed since
-   * the last update.
+   * Updates the check results in this node's report. While checks are still in progress, this
+   * happens at most once per `haRoundMs`.
    */
   #tell(): void {
     const { now, timing } = this.#context;
@@ -271,8 +278,8 @@ function runsElsewhere(entry: ServiceEntry | undefined): boolean {
 }
 
 /**
- * Returns the resources that have the same action as another one, for example because there is one
- * for each node. A check cannot tell which of them is running here.
+ * Returns the resources that run exactly the same thing as another resource, for example because
+ * there is one for each node. A check cannot tell which of them is running here.
  */
 function twinsIn(resources: Definitions["resources"]): ReadonlySet<ResourceId> {
   const known = TWINS.get(resources);

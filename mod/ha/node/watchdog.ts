@@ -27,7 +27,7 @@ export class Arming {
    */
   #looking = false;
   identity: string | null = null;
-  /** Why there is no watchdog, if the host could tell. */
+  /** Why there is no watchdog, if the reason is known. */
   why: string | null = null;
 
   constructor(context: HaContext) {
@@ -54,7 +54,10 @@ export class Arming {
     this.#ask();
   }
 
-  /** Called when the profile has changed: a watchdog gets its timeout only when it is opened. */
+  /**
+   * Reopens the watchdog after the timing profile has changed, because its timeout is set only when
+   * it is opened.
+   */
   reopen(): void {
     if (this.#state === "closed") return;
     this.close();
@@ -93,8 +96,8 @@ export class Arming {
   }
 
   /**
-   * Sends the watchdog its keepalive if that is due, or looks for one. Called at the end of a step,
-   * after all other parts have run.
+   * Sends the watchdog a keepalive if one is due, or tries again to open a watchdog if there is
+   * none. Called at the end of a step, after all other parts have run.
    */
   pet(held: boolean): void {
     const { now, timing } = this.#context;

@@ -15,8 +15,8 @@ export class WatchdogDriver {
   #open: Watchdog | null = null;
   /**
    * The timeout that the HA core wants; null after it has disarmed the watchdog. If that happens while
-   * the watchdog is opening, it is disarmed as soon as it has opened: the core may have stopped by
-   * then, and the host would be reset.
+   * the watchdog is opening, it is disarmed as soon as it has opened: the core may no longer be
+   * running to send keepalives, and the host would be reset.
    */
   #wantedMs: Millis | null = null;
   #isOpening = false;

@@ -57,8 +57,8 @@ export function blockerOf(view: OrderView, id: ResourceId): Blocker | null {
     const comes = wanted(view, other) && state !== "stuck" &&
       (entry?.state === "started" || entry?.state === "relocate");
     if (!strict && !comes) continue;
-    // Once the manager fences the node, the dependency no longer counts as unknown: it stays down
-    // until the manager's next decision.
+    // Once the manager is fencing the dependency's node, the dependency's state no longer counts as
+    // unknown: it will not be started until the manager reassigns it.
     const unknown = state === "unknown" && entry?.state !== "fence";
     return { because: reason("ha.waits-for", { id, other, rule }), unknown, strict };
   }
@@ -123,8 +123,8 @@ export function stateOf(view: OrderView, id: ResourceId): LocalState | "unknown"
 }
 
 /**
- * True if a resource is migrating live and its node does not report it: it runs on the other node,
- * or will in a moment.
+ * True if a resource is migrating live and its assigned node reports it as stopped, which means
+ * that it is running at the other end of the migration or is about to resume.
  */
 export function isInTransit(view: OrderView, id: ResourceId): boolean {
   return view.entry(id)?.live !== undefined && stateOf(view, id) === "stopped";

@@ -1,7 +1,7 @@
 /**
  * Decides when this node starts and stops resources in `ordering` rules, based on what the other
- * nodes report. It waits only for a limited time for a node that is silent, or whose version does
- * not know these rules.
+ * nodes report. It waits only for a limited time for a node that is silent, or whose pentad version
+ * does not support these rules.
  *
  * @module
  */
@@ -26,7 +26,7 @@ import {
 /** Holds back starts and stops on this node until it is their turn. */
 export class LocalOrder {
   readonly #context: HaContext;
-  /** When each start or stop began to wait for another node, because such a wait is limited. */
+  /** When each start or stop began waiting for another node, so that the wait can be timed out. */
   readonly #since = new Map<string, Instant>();
   readonly #asked = new Set<string>();
 
@@ -34,7 +34,10 @@ export class LocalOrder {
     this.#context = context;
   }
 
-  /** Begins a new evaluation, and forgets the waits that did not occur in the last one. */
+  /**
+   * Begins a new pass over the resources, and clears the timers of starts and stops that were no
+   * longer waiting in the previous pass.
+   */
   begin(): void {
     for (const key of this.#since.keys()) if (!this.#asked.has(key)) this.#since.delete(key);
     this.#asked.clear();
@@ -43,10 +46,12 @@ export class LocalOrder {
   /** Returns why a resource may not start yet; null if it may. */
   startsAfter(view: OrderView, { id }: Resource): Reason | null {
     const { deadMs, fenceWaitMs, haRoundMs } = this.#context.timing;
-    // The manager's decision about a dead node arrives up to one round after that time.
+    // A silent node is proven dead after `deadMs + fenceWaitMs`, and the manager may need one more
+    // round to act on that.
     const decidedMs = deadMs + fenceWaitMs + haRoundMs;
     const blocker = blockerOf(view, id);
-    // Without `strict`, a silent node is awaited only until the manager would have declared it dead.
+    // Without `strict`, wait for a dependency on a silent node only until the manager would have
+    // declared that node dead.
     if (
       blocker !== null &&
       (!blocker.unknown || blocker.strict || this.#waits(`${id} starts`, decidedMs))
@@ -71,8 +76,9 @@ export class LocalOrder {
   }
 
   /**
-   * Returns why a resource may not stop yet; null if it may. `all`: all resources on this node
-   * stop. `alone`: no resource stops on other nodes, whatever the decisions say.
+   * Returns why a resource may not stop yet; null if it may. `all` is true if every resource on
+   * this node is being stopped. `alone` is true if the other nodes will not stop anything, because
+   * HA is disarmed.
    */
   stopsAfter(
     view: OrderView,
@@ -98,7 +104,8 @@ export class LocalOrder {
   }
 
   /**
-   * True if a stop still waits for a resource on another node, which is not reported as stopping.
+   * True if the stop of `id` should keep waiting for `other`, a resource on another node that has
+   * not been reported as stopping yet.
    */
   #waitsFor(id: ResourceId, other: ResourceId, state: LocalState | "unknown"): boolean {
     const { deadMs, haRoundMs, leaseMs, slackMs } = this.#context.timing;
@@ -118,8 +125,8 @@ export class LocalOrder {
 }
 
 /**
- * True if the resource is started and stopped by pentad rather than manually. A resource that is
- * still running but should not be is about to be stopped.
+ * True if the resource is started and stopped by pentad rather than manually. This includes a
+ * resource whose wanted state is `stopped`, because pentad will stop it if it is still running.
  */
 function isOurs({ definitions }: OrderView, id: ResourceId): boolean {
   const { wanted = "ignored" } = definitions.resources.get(id) ?? {};

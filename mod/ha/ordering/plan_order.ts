@@ -26,7 +26,7 @@ export function inOrder(
 
 /**
  * Returns why a resource cannot start yet: according to an `ordering` rule, another resource must
- * run first, and does not run. Returns null if it can start.
+ * start first and is not running yet. Returns null if it can start.
  */
 export function waitsFor(situation: Situation, draft: Draft, id: ResourceId): Reason | null {
   return blockerOf(viewOf(situation, draft), id)?.because ?? null;
@@ -42,7 +42,7 @@ export function waitsForFormer(
 ): { readonly other: ResourceId; readonly because: Reason } | null {
   const other = removed.formerIds(id).find((each) => status.services.has(each));
   if (other !== undefined) return { other, because: reason("ha.renamed", { id, other }) };
-  // A resource that has ever run is not the new name of another one.
+  // A resource that has already run under this ID cannot be a newly renamed one.
   if ((status.services.get(id)?.node ?? null) !== null) return null;
   const kind = id.slice(0, id.indexOf(":") + 1);
   const perhaps = removed.unknown.find((each) =>

@@ -4,8 +4,9 @@
  * maintenance require another node, the owner checks first: the definition moves only once the
  * owner reports that the virtual machine does not run there.
  *
- * A decision with the state `stopped` and a `target` requests that report. The owner gives it only
- * while that decision stands, so the report is never older than the request.
+ * The manager requests that report by setting the state `stopped` and a `target` in the status
+ * entry. The owner sends it only while that entry stands, so the report is never older than the
+ * request.
  *
  * @module
  */
@@ -50,7 +51,8 @@ export function startOf(situation: Situation, draft: Draft, ask: LeavingVm): Sta
   if (!isClosed && situation.present(owner) === null) return { at: "owner" };
   const table = candidates(situation, draft, { id, except: [] });
   const liked = preferredOf(situation, draft, { id, rows: table.rows });
-  // Its disks may exist on its owner only, so a shortage of memory alone does not send it away.
+  // The virtual machine's disks may exist only on the node that owns it, so it is not moved just
+  // because that node is short of memory.
   const stays = situation.rebalanceOnStart !== true &&
     table.tight.some(({ node }) => node === owner);
   if (stays) return { at: "owner" };
@@ -67,8 +69,9 @@ export function startOf(situation: Situation, draft: Draft, ask: LeavingVm): Sta
   const word = old.target === null ? null : wordOf(situation, ask);
   if (word === "down") return { at: "free" };
   if (word === "running") return { at: "owner" };
-  // An owner that has not answered by now has a version that never checks. If the other node is
-  // only preferred, the virtual machine starts on its owner, and moves once it runs.
+  // If the owning node has not answered by now, it runs an older pentad version that never will.
+  // Unless a strict rule forbids it, start the virtual machine there, and move it once it is
+  // running.
   const isLate = old.target !== null && situation.unseenFor(id) >= LOOK_WAIT_MS;
   if (isLate && !isClosed) return { at: "owner" };
   const because = reason("ha.owner-asked", { id, node: name, to: best.name });
@@ -76,8 +79,8 @@ export function startOf(situation: Situation, draft: Draft, ask: LeavingVm): Sta
 }
 
 /**
- * Returns the next entry of a virtual machine that should stay stopped, and that a user has sent to
- * another node; null if nothing changes.
+ * Returns the next status entry for a virtual machine that should stay stopped but that a user
+ * wants to move to another node; null if nothing changes.
  */
 export function sentWhileStopped(
   situation: Situation,

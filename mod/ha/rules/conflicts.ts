@@ -10,8 +10,9 @@ import { isGroupOrder } from "./resource_groups.ts";
 import type { NodeRule, OrderRule, ResourceRule, Rule } from "./rules.ts";
 
 /**
- * Limits how often {@link withoutConflicts} checks all rules once more, which takes longer the more
- * resources they name: about 100 ms for this number of names.
+ * Limits the time that {@link withoutConflicts} spends rechecking the rules: the number of rechecks
+ * times the number of resource names in the rules stays around this value, which takes about 100
+ * ms.
  */
 const NAMED_MAX = 200_000;
 
@@ -88,7 +89,7 @@ export function withoutConflicts(
       out.set(rule, conflicts);
     }
   }
-  // A rule that contradicted only rules that are not in force is in force after all.
+  // Reinstate a rejected rule if all the rules that it contradicted have been rejected too.
   const size = live.reduce((sum, { resources }) => sum + resources.length, 0);
   let attempts = Math.ceil(NAMED_MAX / size);
   for (const rule of live) {
@@ -103,7 +104,7 @@ export function withoutConflicts(
   return { rules: held(), conflicts: [...out.values()].flat() };
 }
 
-/** Returns the same conflict, with the blame on the rule `id`, without which it would not exist. */
+/** Returns the same conflict, but attributes it to the rule `id`, whose addition caused it. */
 function blamed(id: string, { rule, other, why }: Conflict): Conflict {
   return { rule: id, other: rule === id ? other : rule, why };
 }
@@ -122,8 +123,8 @@ function twiceRuled(rules: readonly NodeRule[]): Conflict[] {
 }
 
 /**
- * Joins positive rules that have a resource in common into one group of resources. A group whose
- * resources have no allowed node in common is a conflict.
+ * Merges positive affinity rules that have a resource in common into one group of resources. A
+ * group whose resources have no allowed node in common is a conflict.
  */
 function groupsOf(
   bonds: readonly ResourceRule[],
@@ -194,8 +195,8 @@ export function joined(
 }
 
 /**
- * Returns a conflict if resources that must be kept apart must also be together, or have too few
- * nodes.
+ * Returns a conflict if resources that must run on separate nodes are also required to run
+ * together, or if there are too few nodes for them.
  */
 function apartConflict(
   rule: ResourceRule,
@@ -211,7 +212,8 @@ function apartConflict(
       return {
         rule: rule.id,
         other: group.by,
-        why: `the rules require ${before} and ${id} both to run together and to run apart`,
+        why: `the rules require ${before} and ${id} to run on the same node, but also on ` +
+          `separate nodes`,
       };
     }
     seen.set(group, id);

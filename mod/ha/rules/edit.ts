@@ -51,7 +51,7 @@ export type RuleEdit =
   | { readonly edit: "set"; readonly id: string; readonly properties: RuleProperties }
   | { readonly edit: "remove"; readonly id: string };
 
-/** Why a change is refused: a problem's code and detail. */
+/** Why a change was refused: an error code and an explanation. */
 export interface RuleRefusal {
   readonly code:
     | "ha.bad-file"
@@ -78,8 +78,8 @@ export function editAllRules(
 ): string | RuleRefusal {
   const file = parseSections(text.trim() === "" ? "" : text);
   const [stray] = file.strays;
-  // A line that cannot be read may have defined a rule. A rule removed now would seem to be in that
-  // line, and stay in force.
+  // Refuse to edit a file that has an unreadable line. Such a line may be a damaged rule header, so
+  // missing rules stay in force, and removing a rule would have no effect.
   if (stray !== undefined) {
     return { code: "ha.bad-file", why: `"${RULES_FILE}" line ${stray.line}: ${stray.why}` };
   }
@@ -137,8 +137,8 @@ interface Before {
 }
 
 /**
- * Returns why the new text is refused: a rule other than the edited ones would count as removed.
- * Returns null if none would.
+ * Returns an error if writing the new `ha/rules.cfg` would drop a rule other than the edited ones;
+ * otherwise null.
  */
 function lossOf(next: string, { ids, text, world: { record } }: Before): RuleRefusal | null {
   const left = () => new Set([...ids, ...readRules(next, record).rules.map(({ id }) => id)]);
@@ -147,8 +147,8 @@ function lossOf(next: string, { ids, text, world: { record } }: Before): RuleRef
 }
 
 /**
- * Returns why the new text is refused: it contradicts itself, or names an unknown node or resource.
- * Returns null if it is valid.
+ * Returns an error if the new `ha/rules.cfg` contradicts itself or names an unknown node or
+ * resource; otherwise null.
  */
 function refusalOf(next: string, { ids, text, world }: Before): RuleRefusal | null {
   const { rules } = readRules(next);
@@ -220,7 +220,7 @@ function strangersAmong(rules: readonly Rule[], world: RuleWorld): SectionFault[
 }
 
 /**
- * Describes the first node or resource that a rule names although it does not exist; null if there
+ * Describes the first nonexistent node or resource that a rule names; null if there
  * is none.
  */
 function strangerIn(

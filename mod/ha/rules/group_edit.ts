@@ -32,10 +32,12 @@ export type GroupEdit =
   }
   /** Removes the group, and keeps its members as single resources. */
   | { readonly edit: "dissolve"; readonly name: string }
-  /** Takes a resource that is being removed out of its group, if nothing there needs it. */
+  /**
+   * Takes a resource that is being removed out of its group, unless another member depends on it.
+   */
   | { readonly edit: "leave"; readonly id: string };
 
-/** Why a change is refused: a problem's code and detail. */
+/** Why a change was refused: an error code and an explanation. */
 export interface GroupRefusal {
   readonly code: "ha.bad-group" | "ha.exists" | "ha.no-such-resource" | RuleRefusal["code"];
   readonly why: string;
@@ -72,7 +74,9 @@ export function editsOfGroup(
   if (edit.edit === "change") {
     const stranger = edit.remove.find((id) => !before.some((member) => member === id));
     if (stranger !== undefined) {
-      return bad(`"${stranger}" is not a member of ${groupId(name)}, which has ${before.join()}`);
+      return bad(
+        `"${stranger}" is not a member of ${groupId(name)}, whose members are ${before.join()}`,
+      );
     }
   }
   const members = edit.edit === "change"
@@ -84,7 +88,7 @@ export function editsOfGroup(
     : bad(fault);
 }
 
-/** Returns the same change to a rule, with the members of the groups that it names. */
+/** Returns the rule edit with each group that it names expanded to the group's members. */
 export function withGroupMembers(
   text: string,
   edit: RuleEdit,
@@ -156,7 +160,10 @@ function faultIn(
   return `"${groupId(name)}" needs at least two members; ${remedy}`;
 }
 
-/** Returns the changes that give a group these members, also in the other rules that name it. */
+/**
+ * Returns the rule edits that set a group's members, including edits to other rules that refer to
+ * the group.
+ */
 function definition(
   rules: readonly Rule[],
   { name, old, members }: {

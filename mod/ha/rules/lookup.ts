@@ -19,8 +19,8 @@ import {
 } from "./rules.ts";
 
 /**
- * Resources that an affinity rule keeps on the same node, or apart. A plan counts how many of them
- * are on each node.
+ * Resources that an affinity rule keeps on the same node or on separate nodes. A plan counts how
+ * many of them are on each node.
  */
 export interface Gathering {
   readonly members: readonly ResourceId[];
@@ -33,7 +33,7 @@ export interface Gathering {
   readonly weight: number | null;
 }
 
-/** The strict rules about a resource and about all resources that must be together with it. */
+/** The strict rules that apply to a resource or to any resource that must share a node with it. */
 export interface Bound {
   readonly nodeRules: readonly NodeRule[];
   readonly apart: readonly ResourceRule[];
@@ -52,7 +52,7 @@ export interface Neighbour {
 export interface RuleContext {
   /** Names of the members, for rules that keep resources away from some of them. */
   readonly nodes?: readonly string[];
-  /** The rules to which groups of Proxmox VE 8 were converted. */
+  /** The rules derived from Proxmox VE 8 HA groups. */
   readonly groupRules?: readonly Rule[];
 }
 
@@ -64,8 +64,8 @@ export class RuleBook {
    */
   readonly faults: readonly FileFault[];
   /**
-   * True if the file may have defined further rules, so that no new resource is placed; see
-   * `RuleFile`.
+   * True if an unreadable part of `ha/rules.cfg` may contain further rules, in which case no new
+   * resource is placed; see `RuleFile`.
    */
   readonly unknown: boolean;
   readonly #nodeRules = new Map<ResourceId, NodeRule>();
@@ -142,21 +142,21 @@ export class RuleBook {
   }
 
   /**
-   * Returns the group that a resource must be together with, including the resource; null if there
-   * is none.
+   * Returns the group of resources that must share a node with this resource, including the
+   * resource itself; null if there is none.
    */
   group(id: ResourceId): Gathering | null {
     return this.#groups.get(id) ?? null;
   }
 
-  /** Returns a resource and those that must be together with it. */
+  /** Returns a resource and all resources that must share a node with it. */
   together(id: ResourceId): readonly ResourceId[] {
     return this.#groups.get(id)?.members ?? [id];
   }
 
   /**
-   * Returns the soft rules that prefer this resource to be on the same node as others, or apart
-   * from them.
+   * Returns the soft rules that prefer this resource to be on the same node as certain others, or
+   * on a different node.
    */
   gatherings(id: ResourceId): readonly Gathering[] {
     return this.#soft.get(id) ?? [];
@@ -226,8 +226,9 @@ export class RuleBook {
 export const NO_RULES: RuleBook = new RuleBook({ rules: [], unknown: false, faults: [] });
 
 /**
- * Returns the rules of the groups, each with a name that no rule in `ha/rules.cfg` has. That file
- * may already contain the rule to which Proxmox VE 9 converted a group.
+ * Returns the rules derived from `ha/groups.cfg`, renamed where necessary so that they do not clash
+ * with a rule in `ha/rules.cfg`. A clash occurs if Proxmox VE 9 has already converted the group to
+ * a rule.
  */
 function distinct(groupRules: readonly Rule[], rules: readonly Rule[]): readonly Rule[] {
   const taken = new Set(rules.map(({ id }) => id));

@@ -28,7 +28,7 @@ export interface ResourceGroup {
   readonly name: string;
   /** The members, in the order in which they start. */
   readonly members: readonly ResourceId[];
-  /** Number of the line with the first header that belongs to the group. */
+  /** Line number of the group's first rule header. */
   readonly at: number;
   /**
    * What is wrong with the group's two rules, after a manual edit; null if they are valid.
@@ -155,8 +155,8 @@ export function groupRulesIn(rules: readonly Rule[]): ReadonlySet<string> {
  * Returns a rule's resources with groups expanded to their members, as stored in the file, or the
  * name of a group that does not exist.
  *
- * A rule that keeps resources apart names only the first member of a group: its members are always
- * together, so a resource that is kept apart from one is kept apart from all.
+ * A negative affinity rule lists only the first member of a group: the members always share a node,
+ * so a resource that avoids one of them avoids them all.
  */
 export function membersNamed(
   words: readonly string[],
@@ -176,8 +176,8 @@ export function membersNamed(
 
 /**
  * Returns the resources of a rule after a group's members have changed; null if the rule does not
- * name the group. A rule names a group if it contains all its members; an `ordering` rule, if it
- * contains them one after another in their order; see also {@link membersNamed}.
+ * name the group. A rule names a group if it lists all of the group's members; an `ordering` rule
+ * must also list them consecutively and in the group's order. See also {@link membersNamed}.
  */
 export function withNewMembers(
   rule: Rule,
@@ -194,12 +194,13 @@ export function withNewMembers(
   if (others.length !== resources.length - old.length) return null;
   if (kind !== "ordering") return [...new Set([...members, ...others])];
   if (old.some((each, place) => resources[at + place] !== each)) return null;
-  // The rule may say when a new member starts. If it contradicts the group, the change is refused.
+  // If the rule already lists one of the new members, leave it unchanged. Should its order
+  // contradict the group's, the change is refused later as a rule conflict.
   if (others.some((each) => members.includes(each))) return null;
   return [...resources.slice(0, at), ...members, ...resources.slice(at + old.length)];
 }
 
-/** True for a rule that keeps its resources apart. */
+/** True for a rule that keeps its resources on separate nodes. */
 export function isApartRule(rule: Rule): boolean {
   return rule.kind === "resource-affinity" && rule.affinity === "negative";
 }

@@ -29,7 +29,7 @@ export const RULES_FILE = "ha/rules.cfg";
 export const RULES_MAX = 1000;
 /** Maximum number of resources in a rule. */
 export const RULE_RESOURCES_MAX = 10_000;
-/** Maximum weight of a soft rule, in points of the score. */
+/** Maximum weight of a soft rule, in score points. */
 export const WEIGHT_MAX = 1000;
 /** Maximum priority of a node in a rule, as in Proxmox VE. */
 export const PRIORITY_MAX = 1000;
@@ -41,7 +41,7 @@ export type RuleKind = typeof RULE_KINDS[number];
 
 interface Common {
   readonly id: string;
-  /** Number of the line with the rule's header, from 1. */
+  /** Line number of the rule's header, starting at 1. */
   readonly at: number;
   readonly resources: readonly ResourceId[];
   readonly disabled: boolean;
@@ -56,7 +56,7 @@ export interface NodeRule extends Common {
    */
   readonly affinity: "positive" | "negative";
   /**
-   * The priority of each node, by its name; available nodes with the highest priority are
+   * The priority of each node, keyed by name; available nodes with the highest priority are
    * preferred.
    */
   readonly nodes: ReadonlyMap<string, number>;
@@ -94,12 +94,15 @@ export type Rule = NodeRule | ResourceRule | OrderRule;
 export interface RuleFile {
   readonly rules: readonly Rule[];
   /**
-   * True if the file may have defined further rules: a line cannot be understood, and no rules were
-   * ever recorded.
+   * True if the file may contain further rules that pentad does not know about: a line cannot be
+   * parsed, and there are no last good rules to fall back on.
    */
   readonly unknown: boolean;
   readonly faults: readonly FileFault[];
-  /** This field and the following ones have the same meaning as in `Holding`. */
+  /**
+   * Rules that are missing from a damaged file but stay in force. For this field and the following
+   * ones, see `Holding`.
+   */
   readonly missing: ReadonlySet<string>;
   readonly excess: string | null;
   readonly record: string;
@@ -107,7 +110,7 @@ export interface RuleFile {
 
 /**
  * The keys that each kind of rule can have. An unknown key may reverse the meaning of a rule, so it
- * counts as a doubt and is not just ignored.
+ * is reported as an error rather than ignored.
  */
 const KEYS: Readonly<Record<RuleKind, readonly string[]>> = {
   "node-affinity": ["nodes", "affinity", "strict", "weight"],
@@ -223,7 +226,7 @@ function resourcesOf(text: string): ResourceId[] | string {
     resources.push(word);
   }
   const twice = resources.length - new Set(resources).size;
-  return twice > 0 ? "the rule contains a resource twice" : resources;
+  return twice > 0 ? "the rule lists the same resource twice" : resources;
 }
 
 /**
@@ -235,7 +238,7 @@ export function nodesOf(text: string): Map<string, number> | string {
   for (const word of listOf(text)) {
     const [name = "", priority = "0", ...rest] = word.split(":");
     if (!isNodeName(name) || rest.length > 0) {
-      return `"${word.slice(0, 80)}" is not node[:priority]`;
+      return `"${word.slice(0, 80)}" is not of the form node[:priority]`;
     }
     if (!/^\d{1,4}$/.test(priority) || Number(priority) > PRIORITY_MAX) {
       return `the priority of "${name}" is not a number from 0 to ${PRIORITY_MAX}`;

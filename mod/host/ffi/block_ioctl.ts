@@ -1,7 +1,7 @@
 /**
- * ioctl(2) on disks: SCSI commands (scsi/sg.h, SG_IO) and reservations of the block layer
- * (linux/pr.h). The calls block. If a path hangs, they block the thread for longer than the
- * timeout.
+ * ioctl(2) on disks: SCSI commands (scsi/sg.h, SG_IO) and block-layer reservations
+ * (linux/pr.h). The calls block. If a path to the disk hangs, they block the thread even beyond
+ * their timeout.
  *
  * @module
  */
@@ -19,7 +19,7 @@ const INTERFACE_ID = "S".charCodeAt(0);
 const DIRECTION = {
   ...{ none: HERE.SG_DXFER_NONE, out: HERE.SG_DXFER_TO_DEV, in: HERE.SG_DXFER_FROM_DEV },
 } as const;
-/** Size of the buffer for sense data. No decoder reads more. */
+/** Size of the buffer for sense data. None of our decoders reads more than this. */
 const SENSE_BYTES = 64;
 /** O_NONBLOCK: opening must not wait for a medium. */
 const OPEN_FLAGS = HERE.O_RDWR | HERE.O_CLOEXEC | HERE.O_NONBLOCK;
@@ -138,8 +138,8 @@ export class CommandFile {
   }
 
   /**
-   * IOC_PR_REGISTER: replaces the key `old`, or any existing key if `old` is null. Zero means no
-   * key.
+   * IOC_PR_REGISTER: replaces the key `old`, or any existing key if `old` is null. Zero means "no
+   * key".
    */
   prRegister(old: bigint | null, key: bigint): PrEnd {
     const flags = old === null ? IGNORE_KEY : 0;

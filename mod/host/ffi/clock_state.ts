@@ -2,7 +2,7 @@
 import { HERE } from "./abi.ts";
 import { openLibc } from "./libc.ts";
 
-/** Size of the buffer for adjtimex(2), which is larger than struct timex of linux/timex.h. */
+/** Size of the buffer for adjtimex(2), which is larger than struct timex in linux/timex.h. */
 export const TIMEX_BYTES = 256;
 /**
  * Offset of `int status` in struct timex, after `modes` (padded to a long), offset, freq, maxerror

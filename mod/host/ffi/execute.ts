@@ -14,6 +14,6 @@ export function execute(command: readonly [string, ...string[]]): void {
     // A null pointer ends the list.
     execv(words[0] ?? new Uint8Array(1), new BigUint64Array([...pointers, 0n]));
   } catch {
-    // Deno was started without the permission to call the C library.
+    // Deno was started without permission to call the C library.
   }
 }

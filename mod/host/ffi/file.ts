@@ -6,7 +6,7 @@
 import { HERE } from "./abi.ts";
 import { openLibc } from "./libc.ts";
 
-/** Flags of open(2) and lseek(2). */
+/** Flags for open(2) and lseek(2). */
 export const { O_RDWR, O_DSYNC, O_CLOEXEC, O_DIRECT, SEEK_END } = HERE;
 
 /** Error numbers, from asm-generic/errno-base.h and errno.h. */
@@ -34,7 +34,7 @@ const SYMBOLS = {
   pread: { parameters: ["i32", "pointer", "usize", "i64"], result: "isize" },
   // ssize_t pwrite(int fd, const void *buf, size_t count, off_t offset);
   pwrite: { parameters: ["i32", "pointer", "usize", "i64"], result: "isize" },
-  // The same call, but it waits for the disk on a separate thread.
+  // The same as pwrite(2), but it runs on a separate thread, so that the caller is not blocked.
   pwriteLater: {
     name: "pwrite",
     parameters: ["i32", "buffer", "usize", "i64"],
@@ -58,7 +58,7 @@ export type FileLibrary = Deno.DynamicLibrary<typeof SYMBOLS>["symbols"];
 
 let loaded: FileLibrary | null = null;
 
-/** Loads the C library once. Throws if no supported one is installed. */
+/** Loads the C library once. Throws if no supported C library is installed. */
 export function fileLibrary(): FileLibrary {
   return loaded ??= openLibc(SYMBOLS);
 }

@@ -1,5 +1,5 @@
 /**
- * /dev/fuse and the functions for mounts. The C prototype of each is given above its symbol.
+ * /dev/fuse and the mount functions. The C prototype of each function is given above its symbol.
  *
  * Calls that may block run outside the event loop's thread (`nonblocking`). Their errno belongs to
  * another thread and cannot be read, so they report only success or failure.
@@ -10,11 +10,11 @@ import { HERE } from "./abi.ts";
 import { errno, openLibc } from "./libc.ts";
 
 const { O_RDWR, O_CLOEXEC, O_NONBLOCK, POLLIN } = HERE;
-/** Flags of mount(2). */
+/** Flags for mount(2). */
 export const MS_NOSUID = BigInt(HERE.MS_NOSUID);
 export const MS_NODEV = BigInt(HERE.MS_NODEV);
 export const MS_NOATIME = BigInt(HERE.MS_NOATIME);
-/** Flags of umount2(2). */
+/** Flags for umount2(2). */
 export const { MNT_FORCE, MNT_DETACH, UMOUNT_NOFOLLOW } = HERE;
 const EFD_FLAGS = HERE.EFD_CLOEXEC | HERE.EFD_NONBLOCK;
 
@@ -85,8 +85,8 @@ async function aside<T>(buffer: Uint8Array, call: Promise<T>): Promise<T> {
 }
 
 /**
- * Unmounts the topmost file system at `target`; returns false if the kernel refuses. `flags` are
- * those of umount2(2).
+ * Unmounts the topmost file system at `target`; returns false if the kernel refuses. `flags` is
+ * passed to umount2(2).
  */
 export async function unmount(target: string, flags: number): Promise<boolean> {
   const path = text(target);
@@ -94,9 +94,9 @@ export async function unmount(target: string, flags: number): Promise<boolean> {
 }
 
 /**
- * Sets or clears the immutable attribute of a directory (`i` of chattr(1)): with it, not even root
- * can create or remove anything there. False if that is not possible: many file systems have no
- * such attribute, and a container may not change it.
+ * Sets or clears the immutable attribute of a directory (`i` in chattr(1)). While it is set, not
+ * even root can create or remove anything there. Returns false on failure: many file systems have
+ * no such attribute, and a container may not be allowed to change it.
  */
 export async function setImmutable(directory: string, on: boolean): Promise<boolean> {
   const { openAside, ioctl, close } = library();

@@ -17,7 +17,7 @@ import {
 } from "../../base/codec/seal.ts";
 
 const LIBRARY = "libcrypto.so.3";
-/** Constants of openssl/crypto.h and openssl/evp.h. */
+/** Constants from openssl/crypto.h and openssl/evp.h. */
 const OPENSSL_INIT_NO_LOAD_CONFIG = 0x80n;
 const EVP_CTRL_GCM_GET_TAG = 0x10;
 const EVP_CTRL_GCM_SET_TAG = 0x11;
@@ -79,7 +79,10 @@ class HostCipher implements Cipher {
   readonly #opening: Deno.PointerValue;
   /** Where the library writes how many bytes it has produced. */
   readonly #length = new Uint8Array(Int32Array.BYTES_PER_ELEMENT);
-  /** GCM produces no bytes at the end, but the library may still write here. */
+  /**
+   * The output buffer for EVP_CipherFinal_ex. GCM produces no final bytes, but the library may
+   * still write here.
+   */
   readonly #rest = new Uint8Array(TAG_BYTES);
 
   constructor(
@@ -126,7 +129,9 @@ class HostCipher implements Cipher {
     return init(context, null, null, own, once, -1) === 1 && this.#update(context, null, clear);
   }
 
-  /** Adds a part of the message; without `out`, the part is authenticated but not encrypted. */
+  /**
+   * Adds part of the message. If `out` is null, these bytes are authenticated but not encrypted.
+   */
   #update(context: Deno.PointerValue, out: Uint8Array | null, part: Uint8Array): boolean {
     if (part.length === 0) return true;
     const to = out === null ? null : ownBytes(out);

@@ -1,5 +1,5 @@
 /**
- * Talks to the management board of this host through the kernel's driver (linux/ipmi.h). The calls
+ * Talks to this host's management board (BMC) through the kernel's driver (linux/ipmi.h). The calls
  * block for up to the timeout.
  *
  * @module
@@ -9,7 +9,7 @@ import { HERE } from "./abi.ts";
 import { openLibc } from "./libc.ts";
 import { CStruct } from "./struct.ts";
 
-/** struct ipmi_system_interface_addr of linux/ipmi.h; `channel` is a short. */
+/** struct ipmi_system_interface_addr from linux/ipmi.h; `channel` is a short. */
 export const IPMI_SYSTEM_INTERFACE_ADDR = new CStruct(
   { addr_type: "i32", channel: "u16", lun: "u8" } as const,
 );
@@ -45,7 +45,7 @@ const SYMBOLS = {
 
 type Library = Deno.DynamicLibrary<typeof SYMBOLS>["symbols"];
 
-/** The open device of a management board. */
+/** An open IPMI device, which gives access to the management board (BMC). */
 export class IpmiDevice {
   readonly #libc: Library;
   readonly #fd: number;
@@ -64,7 +64,7 @@ export class IpmiDevice {
     return fd < 0 ? null : new IpmiDevice(libc, fd);
   }
 
-  /** Sends a request; returns the answer, or null if there is none in time. */
+  /** Sends a request; returns the response, or null if none arrives in time. */
   ask({ netfn, command, data }: IpmiRequest, timeoutMs: number): Uint8Array | null {
     const address = IPMI_SYSTEM_INTERFACE_ADDR.encode({
       ...{ addr_type: HERE.IPMI_SYSTEM_INTERFACE_ADDR_TYPE, channel: HERE.IPMI_BMC_CHANNEL },

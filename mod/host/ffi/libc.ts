@@ -1,5 +1,5 @@
 /**
- * Loads functions of the C library by name.
+ * Loads C library functions by name.
  *
  * @module
  */
@@ -10,12 +10,12 @@ const LIBRARIES = ["libc.so.6", "libc.musl-x86_64.so.1", "libc.musl-aarch64.so.1
 /** Where this thread stores errno. Each thread has its own instance of this module. */
 let place: Deno.UnsafePointerView | null = null;
 
-/** The errno of the previous call. Read it immediately, because any other call may change it. */
+/** The errno from the previous call. Read it immediately, because any other call may change it. */
 export function errno(): number {
   return place?.getInt32() ?? 0;
 }
 
-/** Opens the C library. Throws if no supported one is installed. */
+/** Opens the C library. Throws if no supported C library is installed. */
 export function openLibc<Symbols extends Deno.ForeignLibraryInterface>(
   symbols: Symbols,
 ): Deno.DynamicLibrary<Symbols>["symbols"] {

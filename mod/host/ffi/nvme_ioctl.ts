@@ -1,6 +1,6 @@
 /**
- * ioctl(2) on NVMe namespaces: raw commands (linux/nvme_ioctl.h). The calls block. If a path hangs,
- * they block the thread for longer than the timeout.
+ * ioctl(2) on NVMe namespaces: raw commands (linux/nvme_ioctl.h). The calls block. If a path to the
+ * disk hangs, they block the thread even beyond their timeout.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { HERE } from "./abi.ts";
 import { errno, openLibc } from "./libc.ts";
 import { CStruct } from "./struct.ts";
 
-/** struct nvme_passthru_cmd of linux/nvme_ioctl.h */
+/** struct nvme_passthru_cmd from linux/nvme_ioctl.h */
 export const NVME_PASSTHRU_CMD = new CStruct(
   {
     opcode: "u8",

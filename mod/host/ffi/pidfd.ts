@@ -1,6 +1,6 @@
 /**
  * Process handles that cannot refer to a reused pid (pidfd_open(2), pidfd_send_signal(2)), and the
- * clock that continues while the host is suspended (clock_gettime(2)).
+ * clock that keeps running while the host is suspended (clock_gettime(2)).
  *
  * @module
  */

@@ -6,7 +6,7 @@ const SCHED_OTHER = 0;
 const SCHED_RESET_ON_FORK = 0x40000000;
 const PRIO_PROCESS = 0;
 /**
- * The nice value of this thread. Each step below 0 gives about 10 % more CPU time when threads
+ * The nice value for this thread. Each step below 0 gives about 10 % more CPU time when threads
  * compete.
  */
 const NICE = -10;

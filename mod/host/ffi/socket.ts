@@ -8,7 +8,7 @@ import { errno, openLibc } from "./libc.ts";
 
 export const { AF_NETLINK, AF_PACKET, SOCK_RAW } = HERE;
 const { SOCK_CLOEXEC, SOCK_NONBLOCK, MSG_DONTWAIT } = HERE;
-/** Constants of setsockopt(2) and packet(7). */
+/** Constants for setsockopt(2) and packet(7). */
 export const { SOL_SOCKET, SO_ATTACH_FILTER, SOL_PACKET, PACKET_ADD_MEMBERSHIP } = HERE;
 
 const SYMBOLS = {

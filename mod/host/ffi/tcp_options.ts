@@ -1,5 +1,5 @@
 /**
- * Sets options of TCP sockets that the runtime opens but does not let us configure. It does not
+ * Sets options on TCP sockets that the runtime opens but does not let us configure. It does not
  * expose their file descriptors either, so we search all open files of this process for the
  * listener.
  *

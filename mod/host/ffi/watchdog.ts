@@ -13,7 +13,8 @@ const { WDIOC_SETOPTIONS, WDIOS_DISABLECARD } = HERE;
 export const { WDIOF_ALARMONLY } = HERE;
 
 /**
- * The magic character `V` of linux/watchdog.h: written before the close, it disarms the watchdog.
+ * The magic character `V` from linux/watchdog.h. Writing it before the device is closed disarms the
+ * watchdog.
  */
 const MAGIC = new Uint8Array([0x56]);
 const { O_WRONLY, O_CLOEXEC } = HERE;
@@ -56,7 +57,7 @@ export class WatchdogFile {
     this.#fd = fd;
   }
 
-  /** Opens the device, which usually arms it. Null if it is missing or in use. */
+  /** Opens the device, which usually arms it. Returns null if it is missing or in use. */
   static open(path: string): WatchdogFile | null {
     const libc = openLibc(SYMBOLS);
     const fd = libc.open(new TextEncoder().encode(`${path}\0`), O_WRONLY | O_CLOEXEC, 0);
@@ -74,7 +75,10 @@ export class WatchdogFile {
     };
   }
 
-  /** Requests a timeout in seconds. Returns the one in force, or null if it is not reported. */
+  /**
+   * Requests a timeout in seconds. Returns the timeout that is now in effect, or null if the device
+   * does not report it.
+   */
   setTimeout(seconds: number): number | null {
     this.#value[0] = seconds;
     this.#libc.ioctl(this.#fd, BigInt(WDIOC_SETTIMEOUT), this.#bytes);

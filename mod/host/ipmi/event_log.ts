@@ -8,9 +8,9 @@
  * @module
  */
 
-/** A request to the management board; its answer begins with the completion code. */
+/** A request to the management board; the response begins with the completion code. */
 export interface IpmiRequest {
-  /** Network function: the group of the command. */
+  /** Network function: the group that the command belongs to. */
   readonly netfn: number;
   readonly command: number;
   readonly data: Uint8Array<ArrayBuffer>;
@@ -23,7 +23,7 @@ const WHOLE_RECORD = 0xff;
 const RECORD_BYTES = 16;
 /** Record ids with a special meaning in requests; `LAST_RECORD` also marks the end of the log. */
 const [FIRST_RECORD, LAST_RECORD] = [0x0000, 0xffff];
-/** The record type of events; other types contain vendor-specific data. */
+/** The record type for system events; other record types contain vendor-specific data. */
 const SYSTEM_EVENT = 0x02;
 /** Two event types: sensor-specific (offsets depend on the sensor type), and threshold. */
 const [SENSOR_SPECIFIC, THRESHOLD] = [0x6f, 0x01];
@@ -59,12 +59,12 @@ const TEMPERATURE = 0x01;
 /** "Upper non-recoverable, going high": the board then switches the host off. */
 const TOO_HOT = 0x0b;
 
-/** One record of the log. */
+/** One record in the event log. */
 export interface LogRecord {
   readonly id: number;
   /** Id of the record after this one; {@link LAST_RECORD} if this is the last one. */
   readonly next: number;
-  /** When it was recorded, in seconds by the board's clock. */
+  /** When the event was recorded, in seconds by the board's clock. */
   readonly seconds: number;
   /** Null if the record does not explain an outage. */
   readonly event: BoardEvent | null;
@@ -77,7 +77,7 @@ export function getRecord(id: number): IpmiRequest {
   return { netfn: STORAGE, command: GET_SEL_ENTRY, data };
 }
 
-/** Decodes the answer to {@link getRecord}; null if there is no such record. */
+/** Decodes the response to {@link getRecord}; null if there is no such record. */
 export function decodeRecord(answer: Uint8Array): LogRecord | null {
   const [completion] = answer;
   if (completion !== 0 || answer.length < 3 + RECORD_BYTES) return null;
@@ -112,8 +112,9 @@ export interface LogNews {
 }
 
 /**
- * Returns what the log contains after the record `since`; with null, only the id of the newest record.
- * `ask` sends a request, and returns null if there is no answer. Returns null if the log cannot be read.
+ * Returns the events that were logged after the record `since`. If `since` is null, only the id of
+ * the newest record is returned. `ask` sends a request, and returns null if there is no response.
+ * The result is null if the log cannot be read.
  */
 export function readNews(
   ask: (request: IpmiRequest) => Uint8Array | null,
@@ -126,7 +127,7 @@ export function readNews(
   const newest = get(LAST_RECORD);
   if (newest === undefined) return null;
   if (newest === null || since === null) return { last: newest?.id ?? null, events: [] };
-  // An empty log has no newest record.
+  // FIRST_RECORD means that the log was empty when it was last read, so no record is known yet.
   const known = since === FIRST_RECORD ? null : get(since);
   const now = timeIn(ask({ netfn: STORAGE, command: GET_SEL_TIME, data: new Uint8Array(0) }));
   const events: { event: BoardEvent; ageSeconds: number | null }[] = [];

@@ -1,6 +1,6 @@
 /**
- * Encodes the NVMe reservation commands that pentad sends to a namespace, and decodes the answers.
- * Pure; never throws.
+ * Encodes the NVMe reservation commands that pentad sends to a namespace, and decodes the
+ * responses. Pure; never throws.
  *
  * NVM Express Base Specification 2.0, "Reservation Acquire/Register/Release/Report command" (7.2 to
  * 7.5) and "Identify" (5.17). Numbers are little-endian.
@@ -22,12 +22,15 @@ export interface NvmeCommand {
   readonly name: string;
   /** An admin command goes to the controller, all others to the namespace. */
   readonly admin: boolean;
-  /** By default, the namespace that was opened, or none if the command needs none. */
+  /**
+   * The namespace ID. The default is the namespace that was opened, or none if the command does not
+   * need one.
+   */
   readonly namespace?: number;
   readonly opcode: number;
   readonly cdw10: number;
   readonly cdw11: number;
-  /** The data sent to the controller, or the maximum length of its answer. */
+  /** The data sent to the controller, or the maximum length of its response. */
   readonly transfer:
     | { readonly way: "none" }
     | { readonly way: "out"; readonly bytes: Uint8Array<ArrayBuffer> }
@@ -145,7 +148,8 @@ export interface NvmeReport {
 }
 
 /**
- * Decodes a Reservation Report. Null if it is damaged or truncated, or has too many registrations.
+ * Decodes a Reservation Report. Returns null if it is damaged or truncated, or has too many
+ * registrations.
  */
 export function decodeReport(reply: Uint8Array): NvmeReport | null {
   const reader = new Reader(reply);
@@ -188,7 +192,7 @@ export interface NvmeNamespace {
   readonly capabilities: Omit<ReservationCapabilities, "persistActive"> | null;
 }
 
-/** Decodes the answer to Identify Namespace; null if it is truncated. */
+/** Decodes the response to Identify Namespace; null if it is truncated. */
 export function decodeNamespace(reply: Uint8Array): NvmeNamespace | null {
   if (reply.length < IDENTIFY_BYTES) return null;
   /** The fields RESCAP, NGUID and EUI64. */
@@ -203,7 +207,7 @@ export function decodeNamespace(reply: Uint8Array): NvmeNamespace | null {
   };
 }
 
-/** Returns the model and firmware revision from the answer to Identify Controller. */
+/** Returns the model and firmware revision from the response to Identify Controller. */
 export function decodeModel(reply: Uint8Array): string {
   const text = new TextDecoder("latin1");
   const field = (from: number, to: number) =>
@@ -232,7 +236,7 @@ const STATUS: Readonly<Record<number, NvmeEnd>> = {
   0x371: "lost",
 };
 
-/** Interprets the positive result of the ioctl. */
+/** Interprets a positive return value from the ioctl, which is an NVMe status. */
 export function endOf(status: number): NvmeEnd {
   return STATUS[status & 0x7ff] ?? "failed";
 }

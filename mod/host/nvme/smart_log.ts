@@ -13,10 +13,10 @@ const SMART = 0x02;
 const PAGE_BYTES = 512;
 /** Offset of the "Power Cycles" field, a 16-byte number. */
 const POWER_CYCLES_AT = 112;
-/** Stands for the whole controller. */
+/** The namespace ID that selects the whole controller. */
 const ALL_NAMESPACES = 0xffffffff;
 
-/** Get Log Page: the health of the controller. */
+/** Builds the Get Log Page command that requests the controller's health information. */
 export function healthLog(): NvmeCommand {
   return {
     ...{ name: "Get Log Page", admin: true, opcode: GET_LOG_PAGE, namespace: ALL_NAMESPACES },

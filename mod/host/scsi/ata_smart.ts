@@ -2,8 +2,8 @@
  * Reads the power cycle count of a SATA drive. Pure.
  *
  * SAT-3 (INCITS 517), "ATA PASS-THROUGH (16) command"; ATA8-ACS, "SMART READ DATA". The meaning of the
- * attributes is not part of a standard, but all vendors use number 12 for power cycles. Numbers are
- * little-endian.
+ * attributes is not part of a standard, but all vendors use attribute 12 for power cycles. Numbers
+ * are little-endian.
  *
  * @module
  */

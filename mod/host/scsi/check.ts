@@ -1,7 +1,7 @@
 /**
  * Tests whether a shared disk can really fence. The test is a pure generator of calls. Its driver
  * makes each call on the first or the second path to the disk (two I_T nexuses) and passes the
- * answer back. The test writes nothing but registrations, and removes them at the end.
+ * result back. The test writes nothing but registrations, and removes them at the end.
  *
  * Anything that cannot be tested with a single path is reported as unseen, never assumed.
  *
@@ -15,7 +15,7 @@ export type CheckSide = "first" | "second";
 export type CheckCall =
   | { readonly on: CheckSide; readonly call: "inspect" | "tryWrite" }
   | { readonly on: CheckSide; readonly call: "command"; readonly command: ReservationCommand };
-/** The answer to a call; null means success without further data. */
+/** The result of a call; null means success without further data. */
 export type CheckAnswer = DiskReport | DiskFailure | null;
 
 /** One capability that the disk needs. */
@@ -23,7 +23,7 @@ export interface CheckStep {
   /** A sentence that is true if `seen` is "yes". */
   readonly what: string;
   readonly seen: "yes" | "no" | "unseen";
-  /** The disk's answer, or why the step was not tried. */
+  /** The disk's response, or why the step was not tried. */
   readonly detail: string;
   /** True if the disk can fence even without this capability. */
   readonly optional?: true;
@@ -38,7 +38,8 @@ export interface CheckResult {
   readonly verdict: "fences" | "unproven" | "cannot-fence";
   readonly steps: readonly CheckStep[];
   /**
-   * True if both paths share one registration, so that they show no more than a single path would.
+   * True if both paths share one registration, so that testing with both proves no more than
+   * testing with one.
    */
   readonly shared: boolean;
 }
@@ -64,8 +65,8 @@ export function* checkDisk(options: CheckOptions): Check<CheckResult> {
   const steps: CheckStep[] = [];
   const [first, second] = options.keys;
   const shared = yield* run(steps, options);
-  // Always remove our keys, whatever happened. If a path is not registered, the disk answers with a
-  // conflict, which does no harm.
+  // Always remove our keys, whatever happened. If a path is not registered, the disk responds with
+  // a conflict, which does no harm.
   for (const [on, key] of [["second", second], ["first", first]] as const) {
     if (on === "first" || options.pair) yield register(on, key, NO_KEY);
   }
@@ -119,8 +120,8 @@ function* runPair(steps: CheckStep[], first: string, second: string): Check<bool
   const [foreign, own, ejects, refused, back] = PAIR_STEPS;
   const stranger = yield { on: "second", call: "tryWrite" };
   const joined = yield register("second", NO_KEY, second);
-  // The second path may write, and is registered although this test has not registered it: 3PAR and
-  // Clariion keep one registration for two ports.
+  // The second path can write, and turns out to be registered although this test has not registered
+  // it. This happens because 3PAR and Clariion keep one registration for two ports.
   if (stranger === null && isConflict(joined)) {
     const why = "both paths share one registration; specify a path through another adapter or host";
     steps.push(...PAIR_STEPS.map((what) => unseen(what, why)));
@@ -161,7 +162,11 @@ function traits(report: DiskReport | null, key: string): CheckStep[] {
   const mine = report?.registrations?.find((each) => each.key === key);
   const there = report?.state.keys.includes(key) === true;
   return [
-    step("the registration is listed", there, there ? `0x${key}` : "it is not among the keys"),
+    step(
+      "the registration is listed",
+      there,
+      there ? `0x${key}` : "the disk does not list the key",
+    ),
     {
       ...step(
         "registrations survive a power loss of the target (APTPL)",

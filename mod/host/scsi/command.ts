@@ -17,7 +17,7 @@ export interface ScsiCommand {
   readonly name: string;
   /** Command descriptor block. */
   readonly cdb: Uint8Array<ArrayBuffer>;
-  /** The data sent to the target, or the maximum length of its answer. */
+  /** The data sent to the target, or the maximum length of its response. */
   readonly transfer:
     | { readonly way: "none" }
     | { readonly way: "out"; readonly bytes: Uint8Array<ArrayBuffer> }
@@ -43,9 +43,9 @@ export const PR_OUT = {
   registerAndIgnore: 6,
 } as const;
 
-/** The name of a service action of PERSISTENT RESERVE IN. */
+/** The name of a PERSISTENT RESERVE IN service action. */
 export type PrInAction = keyof typeof PR_IN;
-/** The name of a service action of PERSISTENT RESERVE OUT. */
+/** The name of a PERSISTENT RESERVE OUT service action. */
 export type PrOutAction = keyof typeof PR_OUT;
 
 const PR_IN_NAMES: Readonly<Record<PrInAction, string>> = {
@@ -69,7 +69,7 @@ export function isRegistration(name: string): boolean {
   return name === PR_OUT_NAMES.register || name === PR_OUT_NAMES.registerAndIgnore;
 }
 
-/** The longest answer that a 16-bit allocation length can request. */
+/** The longest response that a 16-bit allocation length can request. */
 export const ALLOCATION_MAX = 0xffff;
 /** The zero key: the nexus is not registered, or its registration is to be removed. */
 export const NO_KEY = "0".repeat(16);

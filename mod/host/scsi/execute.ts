@@ -5,8 +5,8 @@
  * A unit attention means that the command was *not* executed (SAM-5, "Unit attention conditions").
  * The target reports each condition once to each nexus, so the same command is sent again. There is
  * one exception: a registration is not retried if the target reports that registrations were
- * removed. A node that was preempted must not register again without noticing, so the caller checks
- * first.
+ * removed. A node that was preempted must not register again without noticing, so the caller must
+ * read the registrations first.
  *
  * A command that was lost in transit may have been executed, so it is never retried here.
  *
@@ -18,7 +18,7 @@ import { isSense, type Sense, SENSE_KEY, tellsOfEjection } from "./sense.ts";
 
 /** Maximum number of unit attentions for one command; a target queues only a few. */
 export const ATTENTIONS_MAX = 8;
-/** Pauses while the target is busy, 1.55 s in total. */
+/** Delays between retries while the target is busy, 1.55 s in total. */
 export const BUSY_PAUSES_MS: readonly number[] = [50, 100, 200, 400, 800];
 
 /** What {@link execute} needs from its caller. */

@@ -22,14 +22,14 @@ export interface Inquiry {
   readonly revision: string;
 }
 
-/** The answer to READ CAPACITY (16). */
+/** The response to READ CAPACITY (16). */
 export interface Capacity {
   readonly blocks: number;
   readonly blockBytes: number;
 }
 
 const NAME_BYTES = 36;
-/** Bytes of a page before its first descriptor. */
+/** Size of a page's header, which precedes its first descriptor. */
 const HEADER_BYTES = 4;
 /** Maximum number of designators that are read; further ones are ignored. */
 const DESIGNATORS_MAX = 64;
@@ -58,7 +58,7 @@ export function decodeInquiry(bytes: Uint8Array): Inquiry | null {
 
 /**
  * Returns the name of the logical unit from page 83h, which is the same on every host and port.
- * Null if there is none, or if the page is damaged.
+ * Returns null if there is no name, or if the page is damaged.
  */
 export function decodeIdentification(page: Uint8Array): string | null {
   const reader = new Reader(page);
@@ -107,7 +107,8 @@ export function decodeCapacity(bytes: Uint8Array): Capacity | null {
 }
 
 /**
- * Removes the padding (spaces or zeros) of an ASCII field, and replaces other characters with `?`.
+ * Removes the padding (spaces or zeros) from an ASCII field, and replaces unprintable characters
+ * with `?`.
  */
 function printable(bytes: Uint8Array): string {
   const text = decodeText(bytes) ?? "";

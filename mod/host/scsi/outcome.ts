@@ -22,9 +22,9 @@ import {
 export interface Completion {
   /** SCSI status: SAM-5, "Status codes". */
   readonly status: number;
-  /** Result of the host adapter: scsi/scsi_status.h, `enum scsi_host_status`. */
+  /** Status from the host adapter: scsi/scsi_status.h, `enum scsi_host_status`. */
   readonly hostStatus: number;
-  /** Result of the kernel's driver. 08h only says that there is sense data. */
+  /** Status from the kernel's driver. 08h only indicates that there is sense data. */
   readonly driverStatus: number;
   /** The sense data that was actually written. */
   readonly sense: Uint8Array;
@@ -140,7 +140,7 @@ export function failureOf(outcome: Exclude<Outcome, { end: "good" }>, name: stri
   }
 }
 
-/** Describes an outcome in a clause. */
+/** Describes an outcome as a phrase for use in a message. */
 export function outcomeText(outcome: Outcome): string {
   switch (outcome.end) {
     case "good":
@@ -163,8 +163,8 @@ function failureKind(sense: Sense, registers: boolean): DiskFailure["failure"] {
   if (isSense(sense, SENSE_KEY.illegalRequest, 0x25)) return "absent";
   // 05/26/04: a RELEASE whose type differs from the reservation's.
   if (isSense(sense, SENSE_KEY.illegalRequest, 0x26, 0x04)) return "conflict";
-  // 02/08/00: LIO's answer to a RESERVE from a nexus that is not registered, and to a registration
-  // that it could not save (see `isUnwritten()`).
+  // 02/08/00: LIO's response to a RESERVE from a nexus that is not registered, and to a
+  // registration that it could not save (see `isUnwritten()`).
   if (isSense(sense, SENSE_KEY.notReady, 0x08, 0x00)) return registers ? "io" : "conflict";
   if (sense.key === SENSE_KEY.dataProtect) return "denied";
   return "io";

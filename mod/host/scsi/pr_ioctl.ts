@@ -1,10 +1,10 @@
 /**
- * The reservation ioctls of the block layer: their numbers and results. Pentad uses them for disks
+ * The block layer's reservation ioctls: their numbers and results. Pentad uses them for disks
  * that do not accept its SCSI commands. Pure.
  *
  * See linux/pr.h. A positive result is an `enum pr_status`, not a success. Some kernels were seen
  * to leak another byte into it, so that a conflict was returned as 118h; therefore only the low
- * byte is compared with the code of a conflict.
+ * byte is compared with the conflict code.
  *
  * @module
  */
@@ -46,13 +46,13 @@ export type PrEnd =
   | { readonly end: "errno"; readonly errno: number }
   | { readonly end: "failed"; readonly why: string };
 
-/** PR_STS_RESERVATION_CONFLICT of `enum pr_status`. */
+/** PR_STS_RESERVATION_CONFLICT in `enum pr_status`. */
 const CONFLICT = 0x18;
 /** The texts for the other values of `enum pr_status`. */
 const STATUS: Readonly<Record<number, string>> = {
   0x2: "I/O error",
   0xe0000: "the path failed; a retry may succeed",
-  0xf0000: "the path failed fast",
+  0xf0000: "the path failed (fast fail)",
   0x10000: "the path failed",
 };
 

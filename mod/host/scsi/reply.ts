@@ -1,9 +1,10 @@
 /**
- * Decodes the answers to PERSISTENT RESERVE IN. Pure; returns null for damaged data, never throws.
+ * Decodes the responses to PERSISTENT RESERVE IN. Pure; returns null for damaged data, never
+ * throws.
  *
  * SPC-4, "PERSISTENT RESERVE IN command" (6.15) with its parameter data tables. The ADDITIONAL
- * LENGTH field gives the complete length even if the allocation length truncated the answer. A
- * truncated answer must be requested again with {@link bytesNeeded}.
+ * LENGTH field gives the complete length even if the allocation length truncated the response. A
+ * truncated response must be requested again with {@link bytesNeeded}.
  *
  * @module
  */
@@ -26,26 +27,27 @@ const TRANSPORT_ID_BYTES_MAX = 256;
 export const DESCRIPTOR_BYTES_MAX = DESCRIPTOR_BYTES + TRANSPORT_ID_BYTES_MAX;
 
 /**
- * The answer to READ KEYS. Keys are 16 hex digits, one per nexus, so the same key may appear twice.
+ * The response to READ KEYS. Keys are 16 hex digits, one per nexus, so the same key may appear
+ * twice.
  */
 export interface KeysReply {
   readonly generation: number;
   readonly keys: readonly string[];
 }
 
-/** The answer to READ RESERVATION; with types 7 and 8 the holder's key is all zeros. */
+/** The response to READ RESERVATION; with types 7 and 8 the holder's key is all zeros. */
 export interface ReservationReply {
   readonly generation: number;
   readonly held: { readonly key: string; readonly type: ReservationType } | null;
 }
 
-/** The answer to READ FULL STATUS. */
+/** The response to READ FULL STATUS. */
 export interface FullStatusReply {
   readonly generation: number;
   readonly entries: readonly Registration[];
 }
 
-/** The length of the complete answer according to its header; null if the header is missing. */
+/** The length of the complete response according to its header; null if the header is missing. */
 export function bytesNeeded(reply: Uint8Array): number | null {
   const reader = new Reader(reply);
   reader.u32();
@@ -54,7 +56,7 @@ export function bytesNeeded(reply: Uint8Array): number | null {
 }
 
 /**
- * Decodes READ KEYS. Null if the answer is damaged or truncated, or has more than
+ * Decodes READ KEYS. Returns null if the response is damaged or truncated, or has more than
  * {@link REGISTRATIONS_MAX} keys.
  */
 export function decodeKeys(reply: Uint8Array): KeysReply | null {
@@ -68,7 +70,8 @@ export function decodeKeys(reply: Uint8Array): KeysReply | null {
 }
 
 /**
- * Decodes READ RESERVATION. Null if the answer is damaged or truncated, or has an obsolete type.
+ * Decodes READ RESERVATION. Returns null if the response is damaged or truncated, or has an
+ * obsolete type.
  */
 export function decodeReservation(reply: Uint8Array): ReservationReply | null {
   const reader = new Reader(reply);
@@ -124,7 +127,10 @@ export function neverAborts(capabilities: Uint8Array): boolean {
   return flags === 0x10 && (more & 0x70) === 0x50;
 }
 
-/** Decodes READ FULL STATUS. Null if damaged or truncated, or with too many registrations. */
+/**
+ * Decodes READ FULL STATUS. Returns null if the response is damaged or truncated, or has too many
+ * registrations.
+ */
 export function decodeFullStatus(reply: Uint8Array): FullStatusReply | null {
   const needed = bytesNeeded(reply);
   if (needed === null || needed > reply.length) return null;

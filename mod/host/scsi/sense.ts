@@ -3,8 +3,9 @@
  * Pure; never throws.
  *
  * SPC-4, "Sense data" (4.5): descriptor format (response codes 72h, 73h) and fixed format (70h,
- * 71h). Additional sense codes: SPC-4, annex "ASC and ASCQ assignments". A text exists only for
- * codes that a disk with reservations was seen to send, or that need special handling.
+ * 71h). Additional sense codes: SPC-4, annex "ASC and ASCQ assignments". There are descriptions
+ * only for codes that disks with reservations have been seen to send, or that need special
+ * handling.
  *
  * @module
  */
@@ -41,7 +42,10 @@ const KEY_NAMES: readonly string[] = [
   ...["copy aborted", "aborted command", "reserved", "volume overflow", "miscompare", "completed"],
 ];
 
-/** Texts by `ASC ASCQ` in hex, or by `ASC` alone for qualifiers that have no specific text. */
+/**
+ * Descriptions, keyed by `ASC ASCQ` in hex, or by `ASC` alone for qualifiers that have no specific
+ * description.
+ */
 const WORDS: Readonly<Record<string, string>> = {
   "0401": "it is becoming ready",
   "0402": "it must be started first",

@@ -1,8 +1,8 @@
 /**
  * TransportIDs, which identify the initiator port that made a registration. Pure; never throws.
  *
- * SPC-4, "TransportID identifiers" (7.6.4). The port's name distinguishes a registration of a lost
- * session from the current one with the same key.
+ * SPC-4, "TransportID identifiers" (7.6.4). The port's name distinguishes a registration left by a
+ * lost session from the current one with the same key.
  *
  * @module
  */

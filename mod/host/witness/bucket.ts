@@ -26,10 +26,10 @@ import {
 } from "./shared_volume.ts";
 import { VOLUME_BYTES } from "./volume.ts";
 
-/** Timeout of one call, including all its requests and pauses. */
+/** Timeout for one call, including all its requests and pauses. */
 const CALL_MS = 5000;
 
-/** The options of {@link bucketPort}. */
+/** Options for {@link bucketPort}. */
 export interface BucketParts {
   readonly home: BucketHome;
   /**
@@ -38,8 +38,7 @@ export interface BucketParts {
    */
   readonly nexus: string;
   /**
-   * Stores the highest revision of this witness seen so far; by default only as long as the port is
-   * in use.
+   * Stores the highest revision of this witness seen so far; by default it is kept in memory only.
    */
   readonly memory?: SightMemory;
   /** Timeout after which a call fails as `hung`. */

@@ -1,7 +1,7 @@
 /**
- * Reads and replaces one object of a bucket with S3's conditional requests: `If-None-Match: *` if
- * there is no object yet, otherwise `If-Match` with the ETag that was read. The server's answers
- * are converted to those of `shared_volume.ts`.
+ * Reads and replaces one object in a bucket with S3's conditional requests: `If-None-Match: *` if
+ * there is no object yet, otherwise `If-Match` with the ETag that was read. The server's responses
+ * are converted to the result types defined in `shared_volume.ts`.
  *
  * @module
  */
@@ -16,19 +16,19 @@ const ERROR_BYTES_MAX = 64 * 1024;
 /** Maximum length of the part of a server's error message that is shown. */
 const WORDS_MAX = 160;
 
-/** A complete response of the object store. */
+/** A complete response from the object store. */
 export interface S3Answer {
   readonly status: number;
   readonly headers: Headers;
   readonly body: Uint8Array;
 }
 
-/** One object of a bucket. */
+/** One object in a bucket. */
 export class BucketObject {
   readonly #home: BucketHome;
   readonly #url: URL;
 
-  /** `object` selects another object of the same bucket. Throws if the endpoint is not a URL. */
+  /** `object` selects another object in the same bucket. Throws if the endpoint is not a URL. */
   constructor(home: BucketHome, object = home.object) {
     this.#home = home;
     const endpoint = home.endpoint.replace(/\/+$/, "");
@@ -80,7 +80,7 @@ export class BucketObject {
       return {
         answer: "lost",
         busy: false,
-        detail: `No answer from ${this.#url.host}: ${why(error)}`,
+        detail: `No response from ${this.#url.host}: ${why(error)}`,
       };
     }
   }
@@ -141,7 +141,7 @@ export function judge(
     const off = Number.isNaN(seconds) ? "" : ` by ${Math.abs(seconds)} s`;
     return failed(
       "denied",
-      `The clock of this node differs from the object store's${off}; correct it`,
+      `This node's clock differs from the object store's${off}; correct it`,
     );
   }
   if (status === 401 || status === 403) {

@@ -32,7 +32,9 @@ export interface FolderDiskParts {
   readonly memory: SightMemory;
 }
 
-/** An open witness folder, which is one nexus. Calls block. */
+/**
+ * An open witness folder. Each open handle counts as a separate initiator (nexus). All calls block.
+ */
 export class FolderDisk implements WorkerDisk {
   readonly kind = "witness";
   readonly sizeBytes = VOLUME_BYTES;
@@ -108,7 +110,8 @@ export class FolderDisk implements WorkerDisk {
         else answer = pause(value.ms);
       }
     } catch (error) {
-      // `FolderHome` returns its own failures as answers, so this error comes from `SightMemory`.
+      // `FolderHome` returns its failures instead of throwing them, so this error comes from saving
+      // the highest revision seen (`SightMemory`).
       const detail = `Cannot store the last known state of "${this.#caller.place}": ${
         String(error)
       }`;
@@ -139,7 +142,7 @@ function placeFault(path: string): DiskFailure | null {
   }
 }
 
-/** True for paths below /etc/pve, whatever is mounted there, and below any mount of pentad. */
+/** True for paths below /etc/pve, whatever is mounted there, and below any pentad mount. */
 export function isOwnMount(mounts: readonly Mount[], path: string): boolean {
   return `${path}/`.startsWith("/etc/pve/") || mountBelow(mounts, path)?.type === "fuse.pentad";
 }

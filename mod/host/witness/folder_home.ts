@@ -25,7 +25,7 @@ import { COPY_BYTES_MAX, type HomeAnswer, type HomeStep } from "./shared_volume.
 
 /** Number of earlier revisions that are kept. */
 export const KEPT = 256;
-/** Maximum number of files that one change removes. */
+/** Maximum number of old revision files that are removed after one change. */
 const REMOVED_MAX = 32;
 /** A folder with more entries is not a witness. */
 const ENTRIES_MAX = 4 * KEPT;
@@ -48,7 +48,7 @@ export class FolderHome {
     this.#kept = kept;
   }
 
-  /** Performs one step; pauses are up to the caller. */
+  /** Reads or replaces the stored volume, as `step` requests; the caller handles pauses. */
   perform(step: Exclude<HomeStep, { step: "pause" }>): HomeAnswer {
     try {
       return step.step === "read" ? this.#read() : this.#swap(step);
@@ -83,7 +83,7 @@ export class FolderHome {
     return {
       answer: "lost",
       busy: false,
-      detail: `The file server still shows the old content of "${this.#path}"`,
+      detail: `The file server still shows the old contents of "${this.#path}"`,
     };
   }
 
@@ -95,8 +95,8 @@ export class FolderHome {
       writeDurable(aside, bytes);
       const refused = linkOnce(aside, this.#place(revision));
       if (refused !== null) return refused;
-      // Repeated for revision 2, because the node that wrote the first revision may have died
-      // before it created this link.
+      // Create the `begun` marker for revision 2 as well, because the node that wrote the first
+      // revision may have died before it created the marker.
       if (revision <= 2) first = linkOnce(aside, `${this.#path}/${BEGUN}`) === null;
     } finally {
       remove(aside);
@@ -111,7 +111,7 @@ export class FolderHome {
     }
   }
 
-  /** Checks, after a change was put in place, that it is the newest one. */
+  /** Checks that a revision that has just been written is the newest one. */
   #isNewest(over: string | null, revision: number): boolean {
     const follows = over === null || exists(this.#place(Number(over)));
     const listed = this.#list();
@@ -157,7 +157,7 @@ export class FolderHome {
   }
 }
 
-/** The files of the folder that belong to the witness. */
+/** The files in the folder that belong to the witness. */
 interface Listed {
   /** The stored revisions, in ascending order. */
   readonly revisions: readonly number[];
@@ -288,7 +288,7 @@ export function folderFailure(error: unknown, path: string): DiskFailure {
   return { failure: "io", detail: `Cannot access "${path}": ${why}` };
 }
 
-/** The errors of link(2) on a file system without hard links. */
+/** The errors that link(2) returns on a file system without hard links. */
 const NO_LINKS: readonly string[] = ["EPERM", "ENOSYS", "EOPNOTSUPP", "ENOTSUP", "EMLINK"];
 
 const NO_RIGHTS = "is not writable by this node; give root write access (NFS: no_root_squash)";

@@ -1,5 +1,5 @@
 /**
- * Detects whether two programs are running on the same host. A witness on the host of a member
+ * Detects whether two programs are running on the same host. A witness on the same host as a member
  * would fail together with that member.
  *
  * The kernel generates `boot_id` at each boot (random(4)), and all containers on that kernel see

@@ -6,7 +6,7 @@
  */
 
 /**
- * Stores the highest revision that this node has seen of one witness, normally in the state
+ * Stores the highest revision of one witness that this node has seen, normally in the state
  * directory, so that the revision outlives the daemon.
  */
 export interface RevisionMemory {

@@ -1,5 +1,5 @@
 /**
- * Stores the highest revision that a node has seen of each witness, in its state directory.
+ * Stores, in a node's state directory, the highest revision of each witness that the node has seen.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import type { SightMemory } from "./shared_volume.ts";
 
 const NUMBER = /^\d{1,15}\n$/;
 
-/** Keeps the revision only in the returned object, not on a disk. */
+/** Keeps the revision in memory only, not on disk. */
 export function shortMemory(): RevisionMemory {
   let highest = 0;
   return { load: () => highest, save: (revision) => void (highest = revision) };

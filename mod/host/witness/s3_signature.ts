@@ -1,6 +1,7 @@
 /**
  * AWS Signature Version 4 in the Authorization header, for S3: "Authenticating Requests (AWS
- * Signature Version 4)" in the Amazon S3 API Reference. Requests here have no query.
+ * Signature Version 4)" in the Amazon S3 API Reference. Query strings are not supported, because
+ * pentad's requests have none.
  *
  * @module
  */

@@ -38,7 +38,7 @@ export interface Socket {
   close(): void;
 }
 
-/** The answer of a server that knows no volume with this id and key. */
+/** The reply from a server that has no volume with this id and key. */
 const UNKNOWN = 0;
 
 /** What the server reports about itself. */
@@ -49,7 +49,7 @@ const INTRODUCTION = struct({
   /** A random value, generated when the server starts. */
   start: hex(8),
 });
-/** What the server reports about itself, without the version of the protocol. */
+/** What the server reports about itself, without the protocol version. */
 export type Introduction = Omit<Infer<typeof INTRODUCTION>, "version">;
 
 const VERSION = struct({ version: u16 });
@@ -57,7 +57,7 @@ const PROLOGUE = encodeText("pentad witness connection");
 const LENGTH_BYTES = 4;
 const ID_BYTES = 16;
 const HELLO_BYTES = ID_BYTES + MESSAGE_OVERHEAD_BYTES + 2;
-/** Maximum length of the server's answer. Later versions may report more than this one. */
+/** Maximum length of the server's handshake reply. Later versions may report more than this one. */
 const ANSWER_BYTES_MAX = 1024;
 
 /** The parameters of a handshake; `secret` is 32 random bytes that must never be reused. */
@@ -102,7 +102,10 @@ export async function sayHello(socket: Socket, options: HelloOptions): Promise<H
 /** What a server needs to accept a connection. */
 export interface HostOptions {
   readonly self: Introduction;
-  /** Returns the keys of a volume, the most likely one first; none if there is no such volume. */
+  /**
+   * Returns the keys of a volume, the most likely one first; the list is empty if there is no such
+   * volume.
+   */
   readonly keysOf: (id: string) => readonly Uint8Array[];
   readonly random: (length: number) => Uint8Array;
 }
@@ -128,7 +131,8 @@ export async function meetHello(socket: Socket, options: HostOptions): Promise<M
     const secret = options.random(32);
     const handshake = new Handshake({ psk, prologue: concat(PROLOGUE, named), secret });
     if (handshake.read(body.subarray(ID_BYTES)) === null) continue;
-    // A node with another version reads our version in this message, and reports the mismatch.
+    // A node that uses a different protocol version reads our version in this message, and reports
+    // the mismatch.
     const introduction = encode(INTRODUCTION, { version: WITNESS_VERSION, ...options.self });
     const answer = handshake.write(introduction);
     if (answer === null) return null;

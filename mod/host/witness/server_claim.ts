@@ -1,4 +1,4 @@
-/** Assigns a volume of a witness server to a cluster, using a one-time ticket. @module */
+/** Assigns a volume on a witness server to a cluster, using a one-time ticket. @module */
 import { toHex } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { ServerHome } from "../../base/cluster/witness_home.ts";
@@ -20,9 +20,9 @@ export interface ClaimingCluster {
 }
 
 /**
- * Claims the volume of a ticket, which cannot be used again afterwards. The caller must save the
- * returned value, because it contains the only copy of the volume's secret on this side. Throws a
- * ProblemError (`witness.bad-ticket`, `witness.used-ticket`, `witness.unreachable`).
+ * Claims the volume that a ticket refers to. The ticket cannot be used again afterwards. The caller
+ * must save the returned value, because it contains the only copy of the volume's secret on this
+ * side. Throws a ProblemError (`witness.bad-ticket`, `witness.used-ticket`, `witness.unreachable`).
  */
 export async function claimTicket(
   ticket: string,
@@ -33,11 +33,11 @@ export async function claimTicket(
   if (parsed === null) {
     throw new ProblemError(
       "witness.bad-ticket",
-      "the text is not a witness ticket, or a part of the ticket is missing",
+      "the text is not a witness ticket, or part of the ticket is missing",
     );
   }
   const { id, addresses } = parsed;
-  // Use the same secret for all attempts. If an answer is lost, the next attempt then repeats the
+  // Use the same secret for all attempts. If a reply is lost, the next attempt then repeats the
   // same claim.
   const secret = toHex(randomBytes(32));
   const { id: clusterId, name, node, self = machineMark() } = cluster;

@@ -15,7 +15,7 @@ import {
 } from "./sealed_stream.ts";
 import { GREETING, type Greeting, WELCOME, type Welcome, witnessKey } from "./server_wire.ts";
 
-/** Timeout from the first packet to the welcome. */
+/** Time limit for connecting to the server and receiving its welcome message. */
 const DIAL_MS = 5000;
 
 /** The server to connect to, and this node's identity. */
@@ -32,7 +32,10 @@ export interface ServerDialOptions {
   readonly signal: AbortSignal;
 }
 
-/** A connection to a server that answered the greeting, even if it refuses the request in it. */
+/**
+ * A connection to a server that has replied to this node's first message, even if the reply is a
+ * refusal.
+ */
 export interface Dialed {
   readonly stream: SealedStream;
   readonly server: Introduction;
@@ -67,7 +70,7 @@ export async function dialServer(ask: ServerDialOptions): Promise<Dialed | NotDi
     clearTimeout(timer);
     ends.removeEventListener("abort", end);
   }
-  if (late.signal.aborted) made = { failure: `${address} did not answer within ${DIAL_MS} ms` };
+  if (late.signal.aborted) made = { failure: `${address} did not respond within ${DIAL_MS} ms` };
   if ("failure" in made) closeQuietly(socket);
   return made;
 }
@@ -112,6 +115,6 @@ function closeQuietly(socket: Deno.TcpConn | null): void {
   try {
     socket?.close();
   } catch {
-    // The socket was closed already.
+    // The socket is already closed.
   }
 }

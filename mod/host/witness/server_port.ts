@@ -1,5 +1,5 @@
 /**
- * Makes a volume of a witness server available as a disk. Each open disk has its own connection,
+ * Makes a volume on a witness server available as a disk. Each open disk has its own connection,
  * which is reestablished when it breaks. The nexus stays the same, and so does the registration.
  * Calls made while there is no connection fail immediately.
  *
@@ -28,7 +28,7 @@ const PAUSE_MS = 200;
 /** The longest pause between attempts to connect. */
 const PAUSE_MS_MAX = 5000;
 
-/** The options of {@link witnessServerPort}. */
+/** Options for {@link witnessServerPort}. */
 export interface WitnessServerPortOptions {
   readonly home: ServerHome;
   /** Identifies this run of the daemon to the server: 16 random hex digits. */
@@ -73,7 +73,7 @@ export function witnessServerPort(options: WitnessServerPortOptions): DiskPort {
 interface Shared extends WitnessServerPortOptions {
   /** The highest revision seen so far; null until it has been loaded. */
   highest: number | null;
-  /** The connection of the disk that was opened last. */
+  /** The connection for the most recently opened disk. */
   line: ServerLine | null;
 }
 
@@ -83,7 +83,7 @@ class ServerDisk extends FramedDisk implements Disk {
   readonly idleMs = IDLE_MS;
 }
 
-/** The connections of one open disk, one at a time. */
+/** Manages the connection for one open disk, and replaces it when it breaks. */
 class ServerLine implements DiskLine {
   readonly #shared: Shared;
   readonly #pending = new Map<number, DiskDone>();
@@ -151,8 +151,8 @@ class ServerLine implements DiskLine {
   }
 
   /**
-   * Makes sure that no earlier call takes effect later, by reconnecting: once the server has
-   * accepted a newer connection, it no longer carries out calls that arrived on an older one.
+   * Reconnects, so that calls that are still in flight can no longer take effect: once the server
+   * has accepted a newer connection, it no longer carries out calls that arrived on an older one.
    */
   async #drain(done: DiskDone): Promise<void> {
     const opened = await this.#connectOrLater(PAUSE_MS);
@@ -171,7 +171,7 @@ class ServerLine implements DiskLine {
     return { kind: "opened", disk: "witness", sizeBytes };
   }
 
-  /** Saves the revision before the caller acts on the answer. */
+  /** Saves the revision before the caller acts on the response. */
   #remember(revision: number): void {
     if (revision <= (this.#shared.highest ?? 0)) return;
     this.#shared.highest = revision;
@@ -251,7 +251,7 @@ export function refusalText(
     case "unclaimed":
       return "No cluster has claimed this volume yet";
     case "overtaken":
-      return "The witness is serving a newer connection of this node";
+      return "The witness is serving a newer connection from this node";
     case "damaged":
       return `The witness cannot use its own state: ${detail}`;
   }

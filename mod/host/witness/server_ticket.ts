@@ -1,5 +1,5 @@
 /**
- * The ticket of a witness server: everything that a cluster needs to claim a volume of that server,
+ * A witness server ticket: everything that a cluster needs to claim a volume on that server,
  * as a single word. It can be used only once, because the cluster then gives the volume a new
  * secret.
  *
@@ -9,7 +9,7 @@ import { parseAddress } from "../../base/address.ts";
 import { parseWord, printWord } from "../../base/codec/pasted_word.ts";
 import { decode, encode, hex, list, struct, text, u8 } from "../../base/codec/schema.ts";
 
-/** Version of the ticket; any other is refused. */
+/** Version of the ticket format; any other version is refused. */
 const TICKET_FORM = 1;
 const PREFIX = "pentad-witness-";
 /** Maximum number of addresses in a ticket. */
@@ -23,13 +23,13 @@ const TICKET = struct({
   addresses: list(text(ADDRESS_BYTES_MAX), ADDRESSES_MAX),
 });
 
-/** The content of a ticket. */
+/** The contents of a ticket. */
 export interface WitnessTicket {
   /** The id of the volume on the server: 32 hex digits. */
   readonly id: string;
   /** The secret that gives the right to claim the volume: 64 hex digits. */
   readonly secret: string;
-  /** The addresses of the server, `HOST:PORT` each, in the order in which to try them. */
+  /** The server's addresses, each in the form `HOST:PORT`, in the order in which to try them. */
   readonly addresses: readonly string[];
 }
 
@@ -39,7 +39,8 @@ export function printWitnessTicket(ticket: WitnessTicket): string {
 }
 
 /**
- * Parses a ticket that the user pasted; null if it is invalid, incomplete, or of another version.
+ * Parses a ticket that the user pasted; null if it is invalid, incomplete, or in another version of
+ * the format.
  */
 export function parseWitnessTicket(input: string): WitnessTicket | null {
   const bytes = parseWord(PREFIX, input);

@@ -15,7 +15,7 @@ import { DISK_ANSWER, FRAME_BYTES_MAX } from "../linux/disk/worker_messages.ts";
 export const WITNESS_PORT = 5407;
 /** Maximum length of a cluster's or node's name in a claim. */
 export const NAME_BYTES_MAX = 255;
-/** Maximum length of a message: an answer preceded by the revision. */
+/** Maximum length of a message: a response to a disk call, preceded by the volume's revision. */
 export const MESSAGE_BYTES_MAX = FRAME_BYTES_MAX + 16;
 
 /** The node's first message. */
@@ -23,9 +23,11 @@ export const GREETING = union({
   open: [
     1,
     struct({
-      /** Identifies the registrant; generated at each start of a daemon. */
+      /**
+       * Identifies the client that registers with the witness; generated each time a daemon starts.
+       */
       nexus: hex(8),
-      /** Increases with each connection of a nexus. */
+      /** Increases with each new connection from the same client. */
       number: u64,
       /** The highest revision that this node has seen. */
       seen: u64,
@@ -59,7 +61,7 @@ export const WELCOME = union({
   ],
 });
 
-/** An answer, and the revision that the server has saved durably. */
+/** The response to a disk call, and the volume revision that the server has saved durably. */
 export const SERVER_ANSWER = struct({ revision: u64, answer: DISK_ANSWER });
 
 /** A decoded {@link GREETING}. */

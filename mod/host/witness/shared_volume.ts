@@ -4,9 +4,9 @@
  * generator, because access to a folder blocks and access to a bucket is asynchronous, and so that
  * tests can lose or delay any step.
  *
- * The ids of the newest changes are stored beside the volume. After a lost answer the caller reads
- * again and checks whether its own id is there. So no change is made twice, and no completed change
- * is reported as failed.
+ * The ids of the newest changes are stored beside the volume. After a lost response the caller
+ * reads again and checks whether its own id is there. So no change is made twice, and no completed
+ * change is reported as failed.
  *
  * @module
  */
@@ -30,8 +30,8 @@ import {
 type Result = DiskAnswer["result"];
 
 /**
- * Number of change ids that are stored. After a lost answer, a node can find out whether its change
- * was made as long as no more than this many changes followed.
+ * Number of change ids that are stored. After a lost response, a node can find out whether its
+ * change was made as long as no more than this many changes followed.
  */
 export const CHANGES_MAX = 64;
 /** Maximum size of the stored data in bytes. */
@@ -52,8 +52,8 @@ export type HomeStep =
   | {
     readonly step: "swap";
     /**
-     * The version of the copy to replace, as reported by the answer `found`; null if there was
-     * none.
+     * The version of the stored data to replace, as reported by the `found` response; null if
+     * nothing was stored yet.
      */
     readonly over: string | null;
     readonly revision: number;
@@ -61,15 +61,18 @@ export type HomeStep =
   }
   | { readonly step: "pause"; readonly ms: number };
 
-/** The home's response to a {@link HomeStep}. */
+/** The folder's or bucket's response to a {@link HomeStep}. */
 export type HomeAnswer =
   | { readonly answer: "found"; readonly bytes: Uint8Array; readonly version: string }
   | { readonly answer: "nothing" }
-  /** A swap or a pause is complete. */
+  /** The stored data has been replaced, or the pause is over. */
   | { readonly answer: "done" }
-  /** Another node has replaced the copy in the meantime. */
+  /** Another node has replaced the stored data in the meantime. */
   | { readonly answer: "conflict" }
-  /** It is unknown whether the step was carried out. `busy`: the home asks for fewer requests. */
+  /**
+   * It is unknown whether the step was carried out. `busy` is true if the server asked for fewer
+   * requests.
+   */
   | { readonly answer: "lost"; readonly busy: boolean; readonly detail: string }
   | { readonly answer: "failed"; readonly failure: DiskFailure };
 
@@ -79,9 +82,9 @@ export interface Caller {
   readonly nexus: string;
   /** Identifies this call: 16 random hex digits. */
   readonly change: string;
-  /** The kind of the home, for display; for example `a folder`. */
+  /** The kind of storage, for display; for example `a folder`. */
   readonly model: string;
-  /** The path of the home, for display; for example `/mnt/nas/pentad-…`. */
+  /** The path of the folder or bucket, for display; for example `/mnt/nas/pentad-…`. */
   readonly place: string;
   readonly sight: Sight;
   /** Returns a random number from 0 (inclusive) to 1 (exclusive). */
@@ -98,7 +101,7 @@ export type SightMemory = RevisionMemory & {
 };
 
 /**
- * The highest revision that this node has seen of a volume. Every revision is remembered, even if
+ * The highest revision of a volume that this node has seen. Every revision is remembered, even if
  * only a pulse slot changed, because an older copy may lack a tie-break that another node has won
  * since. The revision is stored durably only if something changed that a tie-break depends on.
  */
@@ -116,7 +119,10 @@ export class Sight {
     return this.#highest ??= this.#memory.load();
   }
 
-  /** Records a volume, which must not be older than {@link highest}. */
+  /**
+   * Records that this node has seen a volume, whose revision must not be lower than
+   * {@link highest}.
+   */
   see(volume: Volume): void {
     if (volume.revision <= this.highest) return;
     const blocks = [...volume.blocks].filter(([number]) => number < SLOTS_FROM_BLOCK);
@@ -157,8 +163,8 @@ export function* callVolume(
           "whether it took effect";
         break;
       }
-      // The newer revision does not list our change, so the change replaced nothing, and no longer
-      // can.
+      // The newer revision does not list our change, so the change did not take effect. It never
+      // will, because the revision that it was meant to replace is gone.
       if (tried !== null && revision > tried) tried = null;
       const { volume, result } = change(copy.volume, call, caller);
       if (volume === copy.volume) return placed(result, caller);
@@ -182,7 +188,7 @@ export function* callVolume(
       yield pause(round, found, caller);
     }
   }
-  // Our change may have been made, or may still be made later.
+  // If the response to a write was lost, our change may have taken effect, or may still do so.
   return failed({ failure: tried === null ? "io" : "hung", detail: why });
 }
 
@@ -201,7 +207,7 @@ function change(
 
 function recognize(found: HomeAnswer, { sight, place }: Caller): Copy | DiskFailure {
   const copy = found.answer === "found" ? parseCopy(found.bytes) : NOTHING;
-  if (copy === null) return { failure: "io", detail: `The content of ${place} is damaged` };
+  if (copy === null) return { failure: "io", detail: `The data in ${place} is damaged` };
   const { revision } = copy.volume;
   const seen = sight.highest;
   if (revision < seen) {
@@ -243,7 +249,7 @@ const COPY = struct({
 });
 const SUM_BYTES = 4;
 
-/** Encodes a copy, with a checksum at the end. */
+/** Encodes the volume and the ids of its latest changes for storage, with a checksum at the end. */
 export function printCopy({ volume, changes }: Copy): Uint8Array {
   const body = encode(COPY, { form: FORM, changes: [...changes], volume: printVolume(volume) });
   const sum = new Uint8Array(SUM_BYTES);
@@ -251,7 +257,7 @@ export function printCopy({ volume, changes }: Copy): Uint8Array {
   return concat(body, sum);
 }
 
-/** Decodes the bytes of {@link printCopy}; null for anything else. */
+/** Decodes the output of {@link printCopy}; null for anything else. */
 export function parseCopy(all: Uint8Array): Copy | null {
   if (all.length < SUM_BYTES || all.length > COPY_BYTES_MAX) return null;
   const body = all.subarray(0, all.length - SUM_BYTES);

@@ -10,7 +10,7 @@ import type { Disk, DiskFailure, DiskPort } from "../ports.ts";
 import { BucketObject } from "./bucket_object.ts";
 import type { HomeAnswer } from "./shared_volume.ts";
 
-/** The result of the test for a suitable location. */
+/** The test result for a witness location that is suitable. */
 export interface HomeTrial {
   /** How long one change to the witness takes. */
   readonly changeMs: number;
@@ -36,8 +36,8 @@ export function tryHome(
 }
 
 /**
- * Tests a folder with a drain, which changes only the revision, and creates the folder if it is
- * missing.
+ * Tests a folder by writing a new revision with unchanged contents (a `drain` call). Creates the
+ * folder if it is missing.
  */
 async function tryFolder(path: string, disks: DiskPort): Promise<HomeTrial | DiskFailure> {
   const opened = await new Promise<Disk | DiskFailure>((done) => disks.open(path, done));

@@ -2,7 +2,7 @@
  * A witness volume: a small shared disk with persistent reservations, held as a single value. A
  * witness that is not a disk stores such a value, so that the storage core can use it like a LUN.
  *
- * Only blocks with content are stored. Each change produces a new value with the next revision. To
+ * Only non-empty blocks are stored. Each change produces a new value with the next revision. To
  * store it, the whole value is replaced, and only if the stored revision is still the one that was
  * read.
  *
@@ -41,7 +41,7 @@ export const SLOTS_FROM_BLOCK = 16;
 /** Maximum length of a volume as encoded by {@link printVolume}. */
 export const VOLUME_TEXT_MAX = STATE_BYTES_MAX + (BLOCKS_MAX + 1) * (BLOCK_BYTES + 16);
 
-/** The content of a witness volume. */
+/** The contents of a witness volume. */
 export interface Volume {
   readonly revision: number;
   readonly reservations: LunState;
@@ -64,7 +64,8 @@ export interface Performed {
 }
 
 /**
- * Carries out one call of a nexus (16 hex digits). `model` names the kind of storage in reports.
+ * Carries out one call from the client identified by `nexus` (16 hex digits). `model` names the
+ * kind of storage in reports.
  */
 export function perform(
   volume: Volume,
@@ -172,7 +173,7 @@ export function printVolume({ revision, reservations, blocks }: Volume): Uint8Ar
   return all;
 }
 
-/** Decodes the bytes of {@link printVolume}; null for anything else. */
+/** Decodes the output of {@link printVolume}; null for anything else. */
 export function parseVolume(all: Uint8Array): Volume | null {
   if (all.length < CRC_BYTES || all.length > VOLUME_TEXT_MAX) return null;
   const body = all.subarray(0, all.length - CRC_BYTES);
@@ -192,7 +193,9 @@ export function parseVolume(all: Uint8Array): Volume | null {
   return { revision: value.revision, reservations, blocks };
 }
 
-/** Omits the zeros of a block, which consists of a short text, zeros and a checksum. */
+/**
+ * Strips the zero padding from a block. A block consists of a short text, padding and a checksum.
+ */
 function shortened(block: Uint8Array): { readonly head: Uint8Array; readonly tail: number } {
   let end = TAIL_OFFSET;
   while (end > 0 && block[end - 1] === 0) end -= 1;

@@ -6,7 +6,7 @@ import type { World } from "../world.ts";
 import { DISK, type SimReplicatedDisk } from "./replicated_disk.ts";
 
 const LOOK_MS: Millis = 20;
-/** How many times DRBD tries to become the writer in one command. */
+/** How many times DRBD tries to become the primary during one command. */
 const TRIES = 4;
 const PAUSE_MS: Millis = 500;
 /** How many times a driver's script retries a role change, and the delay before each retry. */
@@ -17,7 +17,7 @@ const [SCRIPT_TRIES, SCRIPT_PAUSE_MS] = [10, 200];
  */
 const [UNKNOWN, REFUSED, WRONG_STATE] = [10, 11, 17];
 
-/** Returns the programs of the host with this index, by name. */
+/** Returns the simulated programs on the host with this index, keyed by name. */
 export function copyPrograms(
   world: World,
   disk: SimReplicatedDisk,
@@ -31,7 +31,7 @@ export function copyPrograms(
     if (verb === "role") {
       return later(world, () => done(0, drbd.isPrimary ? "Primary" : "Secondary"));
     }
-    // The kernel completes a command even if its program was killed.
+    // The kernel completes a role change even if drbdadm is killed.
     if (verb === "primary") promote(world, { disk, at, tries: TRIES }, done);
     else demote(world, { disk, at }, done);
     return nothing;
@@ -109,5 +109,5 @@ function later(world: World, run: () => void): () => void {
 }
 
 function nothing(): void {
-  // These commands finish quickly, or cannot be killed.
+  // Killing has no effect: these commands either finish quickly or cannot be killed.
 }

@@ -1,6 +1,6 @@
 /**
  * How one simulated daemon manages the copies on its host: the counterpart of `mod/daemon/copies/`,
- * with the same decisions.
+ * with the same decision logic.
  *
  * @module
  */
@@ -28,7 +28,7 @@ import { draw, type Range } from "../options.ts";
 import type { World } from "../world.ts";
 import { DISK, type SimReplicatedDisk } from "./replicated_disk.ts";
 
-/** Time until the daemon learns of a new state of DRBD. */
+/** Time until the daemon learns that DRBD's state has changed. */
 const STATE_MS: Range = [0.5, 40];
 /** How often the daemon rechecks unanswered queries, as in `mod/daemon/copies/service.ts`. */
 const AGAIN_MS: Millis = 1000;
@@ -47,14 +47,17 @@ export interface CopyDaemonParts {
   readonly onReport: (code: ReportCode) => void;
 }
 
-/** Continues a decision with the result of its last step; null: the daemon gave up. */
+/**
+ * Resumes a suspended procedure with the result of the cluster request that it was waiting for. The
+ * result is null if the request timed out or no majority was available.
+ */
 type Resume = (result: boolean | null) => void;
 
 export class CopyDaemon implements CopyNode {
   readonly #parts: CopyDaemonParts;
   readonly #at: number;
   readonly #decisions = new CopyDecisions<CopyQuestion>(this);
-  /** The decisions that are waiting for a response, by request tag. */
+  /** Callbacks for the cluster requests that are awaiting a response, keyed by request tag. */
   readonly #waiting = new Map<Tag, Resume>();
   #tags = 0;
   #isBusy = false;
@@ -131,7 +134,10 @@ export class CopyDaemon implements CopyNode {
     });
   }
 
-  /** `done` is told whether all steps were carried out. */
+  /**
+   * Runs the steps that the decision logic yields, then tells `done` whether all of them were
+   * carried out.
+   */
   #carryOut(decision: CopyDecision<CopyQuestion>, done: (isDone: boolean) => void): void {
     const go: Resume = (result) => {
       if (result === null) return done(false);
@@ -156,7 +162,8 @@ export class CopyDaemon implements CopyNode {
       }
       case "first-sync":
       case "use-old":
-        // The simulated disk is never new, and a newer copy is never abandoned.
+        // These steps never occur in the simulation: the disk is never new, and a newer copy is
+        // never abandoned.
         return resume(null);
       case "command":
         say(`drbdadm ${step.verb}`);
@@ -200,7 +207,10 @@ export class CopyDaemon implements CopyNode {
     if (resume !== undefined) this.#after(0, () => resume(result));
   }
 
-  /** The node must not receive a request while it is still running a step. */
+  /**
+   * Defers `run` to a later simulation event, because the node must not receive a request while it
+   * is still handling another input.
+   */
   #after(delayMs: Millis, run: () => void): void {
     const { world, incarnation } = this.#parts;
     world.after(delayMs, () => incarnation.deliver(run));

@@ -70,7 +70,7 @@ export class DrbdHost {
   }
 }
 
-/** What a {@link DrbdPair} needs from its surroundings. */
+/** What a {@link DrbdPair} needs from its environment. */
 export interface DrbdParts {
   readonly names: readonly [string, string];
   /** True if traffic from one host currently reaches the other. */
@@ -88,7 +88,7 @@ export class DrbdPair {
   readonly #acknowledged = new Set<number>();
   /** True once a failed disk has been replaced with an empty one. */
   isWiped = false;
-  /** The host whose copy is overwritten next. */
+  /** The target of the pending or running resync, whose copy will be overwritten. */
   target: DrbdHost | null = null;
   /** How many times the hosts have been connected. */
   connections = 0;
@@ -123,7 +123,10 @@ export class DrbdPair {
     return this.#isLinked(host, peer) && host.isConnected && peer.isConnected;
   }
 
-  /** A program on a host writes to the disk; nothing happens if that host is not the primary. */
+  /**
+   * Simulates a program's write to the disk on a host; nothing happens if that host is not the
+   * primary.
+   */
   write(host: DrbdHost): void {
     if (!host.isUp || !host.isPrimary || host.isFrozen) return;
     this.#sendAgain(host);
@@ -156,13 +159,16 @@ export class DrbdPair {
     this.#parts.onDamage(`${host.name} ${what} without ${lost.size} acknowledged writes (${some})`);
   }
 
-  /** A host detects that it has lost its peer. */
+  /** Makes a host detect that it has lost its peer. */
   notice(host: DrbdHost): void {
     if (this.reaches(host)) this.#sendAgain(host);
     else if (host.isUp && host.isConnected) this.#lose(host);
   }
 
-  /** TCP retransmits the data that was lost in an interruption that neither host detected. */
+  /**
+   * Simulates TCP retransmitting the data that was lost in an interruption that neither host
+   * detected.
+   */
   #sendAgain(host: DrbdHost): void {
     if (host.pending.length === 0 || !this.reaches(host)) return;
     const peer = this.peerOf(host);
@@ -294,7 +300,7 @@ export class DrbdPair {
     host.isPrimary = false;
   }
 
-  /** The hosts connect, if they can, and find out whether one copy must be overwritten. */
+  /** Connects the hosts, if possible, and determines whether one copy must be overwritten. */
   connect(host: DrbdHost): void {
     const peer = this.peerOf(host);
     const isFree = this.hosts.every(({ isConnected, isStandAlone }) =>
@@ -329,7 +335,10 @@ export class DrbdPair {
     }
   }
 
-  /** The other host keeps trying to connect. */
+  /**
+   * Puts a host into the StandAlone state, in which it no longer tries to connect. Its peer keeps
+   * trying.
+   */
   #giveUp(host: DrbdHost): void {
     host.isStandAlone = true;
     for (const each of this.hosts) this.#askAnew(each);
@@ -339,7 +348,10 @@ export class DrbdPair {
     if (host.isPrimary && host.isFrozen && host.own === "UpToDate") this.#ask(host);
   }
 
-  /** The host whose data the other one must copy; null if both are equal. */
+  /**
+   * Returns the host that must be the source of the resync, `differ` if the copies have diverged,
+   * or null if they are identical.
+   */
   #sourceOf(host: DrbdHost, peer: DrbdHost): DrbdHost | "differ" | null {
     const usable = this.hosts.filter(({ own }) => own === "UpToDate" || own === "Outdated");
     if (usable.length < 2) return usable[0] ?? null;
@@ -414,7 +426,10 @@ export class DrbdPair {
     return true;
   }
 
-  /** A disk fails while the other copy is current, and the kernel detaches it. */
+  /**
+   * Makes a host's disk fail, provided that the other copy is current. The kernel then detaches the
+   * disk.
+   */
   failDisk(host: DrbdHost): void {
     const peer = this.peerOf(host);
     if (!this.reaches(host) || host.mayCopy !== null) return;

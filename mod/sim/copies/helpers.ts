@@ -1,5 +1,5 @@
 /**
- * The processes on one simulated host that wait for an answer about a copy, like the script in
+ * The processes on one simulated host that wait for an answer about a copy, as the script in
  * `mod/daemon/copies/helper.ts` does: DRBD's handlers, and pentad's own query before a promotion.
  *
  * @module
@@ -25,11 +25,11 @@ export class HelperProcesses {
   #waiting: readonly Helper[] = [];
   #started = 0;
   /**
-   * The exit status of the next process, which then dies immediately; undefined if it runs
-   * normally.
+   * If set, the next helper process exits immediately with this status (null means killed by a
+   * signal). If undefined, it runs normally.
    */
   #death: number | null | undefined;
-  /** How many processes have died without an answer. */
+  /** Number of helper processes that have died before receiving an answer. */
   deaths = 0;
   /** Called for each new query; the daemon sets it. */
   onQuestion: () => void = nothing;
@@ -64,7 +64,10 @@ export class HelperProcesses {
     };
   }
 
-  /** All processes read from one pipe: one of them takes the answer, and drops it if it is not its own. */
+  /**
+   * Delivers the daemon's answer. All helper processes read from the same pipe, so a random one
+   * receives it, and discards it if it was meant for another process.
+   */
   answer(id: string, status: number): void {
     this.#world.after(draw(this.#prng, ANSWER_MS), () => {
       const reader = this.#prng.pick(this.#waiting);
@@ -73,8 +76,8 @@ export class HelperProcesses {
   }
 
   /**
-   * Makes a waiting process, or else the next one, exit with this status; null kills it with a
-   * signal.
+   * Makes a waiting helper process (or, if there is none, the next one to start) exit with this
+   * status; null kills it with a signal.
    */
   die(status: number | null): void {
     const [helper] = this.#waiting;

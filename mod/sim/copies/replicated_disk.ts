@@ -41,7 +41,10 @@ export interface Place {
   readonly helpers: HelperProcesses;
   /** True if an administrator is writing to the device manually. */
   isByHand: boolean;
-  /** Number of DRBD's latest query, and its subject; null if DRBD is not waiting for a reply. */
+  /**
+   * Identifies DRBD's latest query by its sequence number and subject; null if DRBD is not waiting
+   * for a reply.
+   */
   asked: string | null;
   /** The state in the format of `drbdsetup events2`. */
   lines: string;
@@ -59,7 +62,7 @@ export class SimReplicatedDisk {
   isCut = false;
   /** True once everything is repaired, so that no fault may begin. */
   isCalm = false;
-  /** Called once, after the target has finished a resync but before the source has. */
+  /** Called once, after the target has finished a resync but before the source has done so. */
   onGap: (() => void) | null = null;
   /** Called once, when the next write has been acknowledged. */
   onAcknowledged: (() => void) | null = null;
@@ -86,7 +89,7 @@ export class SimReplicatedDisk {
     });
     this.places = this.pair.hosts.map((drbd, at) => {
       const helpers = new HelperProcesses(world, drbd.name);
-      // The daemons set the disk up.
+      // DRBD starts out inactive; each host's daemon sets the disk up later.
       this.pair.powerOff(drbd);
       return { drbd, at, helpers, isByHand: false, asked: null, lines: "", onState: nothing };
     });
@@ -128,7 +131,10 @@ export class SimReplicatedDisk {
     this.settle();
   }
 
-  /** An administrator runs `drbdadm secondary`, unless pentad has given the disk to this host. */
+  /**
+   * Simulates an administrator running `drbdadm secondary`, unless pentad has given the disk to
+   * this host.
+   */
   release(at: number): void {
     const place = this.places[at];
     const isGiven = this.#cluster.site.plant.running().get(DISK_ID)?.has(at) === true;

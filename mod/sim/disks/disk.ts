@@ -36,8 +36,8 @@ export interface Opening {
   pathChanged(state: DiskPath): void;
   powerOff(): void;
   /**
-   * Called when the nexus of this open handle has been preempted without ABORT, so that commands
-   * which it sent before may still take effect.
+   * Called when this handle's nexus (its connection to the target) has been preempted without
+   * ABORT, which means that commands it sent earlier may still take effect.
    */
   ejected(): void;
 }
@@ -78,7 +78,7 @@ export class SimDisk {
   /** True if the target supports PREEMPT AND ABORT. */
   aborts = true;
   /**
-   * Time between two polls of a witness that is not a disk, while no tie needs to be broken; null
+   * Polling interval for a non-disk witness while no tie needs to be broken; null
    * for a disk.
    */
   idleMs: Millis | null = null;
@@ -94,18 +94,21 @@ export class SimDisk {
    */
   readonly #known = new Map<number, number>();
   /**
-   * Nexuses that were preempted without ABORT, and the time until which their commands may still
-   * take effect.
+   * The nexuses (host-to-target connections) that were preempted without ABORT, and the time until
+   * which their commands may still take effect.
    */
   readonly #lingering = new Map<Nexus, number>();
-  /** The fault that will hit the next write into its area; null if none is set. */
+  /**
+   * The injected fault that will affect the next write to a given area of the disk; null if none is
+   * set.
+   */
   #flaw: WriteFlaw | null = null;
   /**
    * An outdated copy of an area, which some hosts read instead of the current content; null if all
    * hosts read the current content.
    */
   #stale: Stale | null = null;
-  /** How often each fault took effect. */
+  /** How many times each kind of injected fault took effect. */
   readonly met = { misdirected: 0, duplicated: 0, torn: 0, stale: 0 };
   /** The blocks that have been written, by block number; all others contain zeroes. */
   readonly #blocks = new Map<number, Uint8Array>();
@@ -225,8 +228,8 @@ export class SimDisk {
   }
 
   /**
-   * True while the target may carry out commands that any nexus for which `isTheirs` is true sent
-   * before it was preempted.
+   * True if the target may still carry out commands that were sent, before its preemption, by any
+   * nexus that matches `isTheirs`.
    */
   lingersAny(isTheirs: (nexus: Nexus) => boolean, now: number): boolean {
     return [...this.#lingering].some(([nexus, until]) => until > now && isTheirs(nexus));
@@ -259,7 +262,7 @@ export class SimDisks {
   readonly #openings = new Set<Opening>();
   #nexuses: Nexus = 0;
   readonly #hosts = new Map<Nexus, number>();
-  /** The newest nexus between each host and each disk. */
+  /** The newest nexus (SCSI connection) between each host and each disk. */
   readonly #last = new Map<string, Nexus>();
 
   constructor(world: World) {
@@ -312,7 +315,7 @@ export class SimDisks {
     }
   }
 
-  /** The nexus for a new open handle of a host. */
+  /** Returns the nexus (SCSI connection) to use when a host opens a new handle to a disk. */
   nexus(host: number, { path }: SimDisk): Nexus {
     const last = this.#last.get(`${host} ${path}`);
     if (last !== undefined && !this.world.options.diskOwnNexuses) return last;
@@ -333,7 +336,7 @@ export class SimDisks {
     return disk.reservations.allowsAny(isTheirs) || disk.lingersAny(isTheirs, this.world.now);
   }
 
-  /** Notifies this open handle of changes to its path from now on. */
+  /** Notifies this open handle from now on whenever its host's path to the disk changes state. */
   watch(opening: Opening): void {
     this.#openings.add(opening);
   }

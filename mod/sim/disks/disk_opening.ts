@@ -242,9 +242,12 @@ const NO_ABORT: DiskFailure = {
   detail: "The target does not support PREEMPT AND ABORT",
 };
 const CLOSED: DiskFailure = { failure: "io", detail: "The disk was closed" };
-const LOST: DiskFailure = { failure: "io", detail: "The call was lost while the path hung" };
+const LOST: DiskFailure = {
+  failure: "io",
+  detail: "The request was lost while the path to the disk was hung",
+};
 const RESTORED: DiskFailure = {
   failure: "io",
   detail: "The witness was restored from an older copy",
 };
-const FAILING: DiskFailure = { failure: "io", detail: "The path to the disk fails" };
+const FAILING: DiskFailure = { failure: "io", detail: "The path to the disk has failed" };

@@ -1,4 +1,4 @@
-/** Shared disks as a daemon of one host sees them. @module */
+/** Shared disks as the daemon on one host sees them. @module */
 import { equalBytes } from "../../base/codec/bytes.ts";
 import type {
   Disk,
@@ -219,8 +219,11 @@ class OpenDisk implements Disk {
   }
 }
 
-const FULL: DiskFailure = { failure: "io", detail: "No space left where the witness is kept" };
-const UNEQUAL: DiskFailure = { failure: "io", detail: "Cannot compare unequal lengths" };
+const FULL: DiskFailure = { failure: "io", detail: "No space left on the witness" };
+const UNEQUAL: DiskFailure = {
+  failure: "io",
+  detail: "Cannot compare buffers of different lengths",
+};
 const DIFFERS: DiskFailure = {
   failure: "differs",
   detail: "The blocks do not contain the expected data",

@@ -123,7 +123,7 @@ export class Reservations {
     return this.#holds(nexus) && this.#type === type ? null : HELD;
   }
 
-  /** The nexuses registered with this key. */
+  /** Returns the nexuses (host-to-target connections) that are registered with this key. */
   nexusesOf(key: string): readonly Nexus[] {
     return [...this.#keys].filter(([, each]) => each === key).map(([nexus]) => nexus);
   }

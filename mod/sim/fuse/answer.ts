@@ -39,7 +39,7 @@ export type Answer =
   | ({ readonly reply: "init"; readonly major: number } & Agreement)
   | { readonly reply: "directory"; readonly entries: readonly Listed[] };
 
-/** The unique ID of a reply; 0 for a notice, null if the bytes are neither. */
+/** Returns the unique ID of a reply, 0 for a notice, or null if the bytes are neither. */
 export function uniqueOf(bytes: Uint8Array): number | null {
   const header = new LittleReader(bytes);
   const length = header.u32();

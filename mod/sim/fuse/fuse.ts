@@ -72,7 +72,8 @@ export class HostFuse {
 }
 
 /**
- * Calls a callback of the daemon: immediately in a unit test, in a later event in the simulator.
+ * Invokes one of the daemon's callbacks: immediately in a unit test, or in a later event in the
+ * simulator.
  */
 export type Deliver = (run: () => void) => void;
 

@@ -48,7 +48,7 @@ export class SimKernel {
   onNotice: (notice: FuseNotice) => void = nothing;
   readonly #send: (bytes: Uint8Array) => void;
   readonly #pending = new Map<number, Pending>();
-  /** Calls that wait because the daemon has not answered INIT yet. */
+  /** Calls that are waiting because the daemon has not answered INIT yet. */
   #early: (() => void)[] = [];
   #state: "new" | "running" | "dead" = "new";
   #unique = 0;
@@ -64,7 +64,7 @@ export class SimKernel {
     return this.#maxWrite;
   }
 
-  /** Number of requests without an answer yet. */
+  /** Number of requests that have not been answered yet. */
   get pending(): number {
     return this.#pending.size;
   }

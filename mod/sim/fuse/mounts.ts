@@ -42,7 +42,7 @@ interface Scribe {
   since: number;
 }
 
-/** Runs the scribes and lockers of one cluster, and checks their files. */
+/** Runs the programs that write and lock files on one cluster's mounts, and checks those files. */
 export class Mounts {
   readonly #cluster: SimCluster;
   readonly #checks: Checks;
@@ -125,7 +125,8 @@ export class Mounts {
     }
     const draft = `${each.path}.new`;
     program.writeFile(draft, encodeText(text), (written) => {
-      // Do not rename the draft after a failed write, because it may contain an older text.
+      // Do not rename the temporary file after a failed write, because it may still have older
+      // content.
       if (!written.ok) return this.#rest(each);
       program.rename(draft, each.path, (end) => this.#end(each, text, end));
     });

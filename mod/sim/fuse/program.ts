@@ -97,7 +97,8 @@ export class SimProgram {
       if (!outcome.ok) return done(outcome);
       const rest = bytes.subarray(outcome.value);
       if (rest.length === 0 || outcome.value === 0) return done(outcome);
-      // As in write(2), an error does not change the number of bytes that were written before it.
+      // As with write(2), if an error follows a partial write, return the number of bytes written
+      // so far.
       this.write(
         file,
         offset + outcome.value,
@@ -112,7 +113,10 @@ export class SimProgram {
     this.#walk.call(file.node, { call: "fsync", handle: file.handle }, ok(done));
   }
 
-  /** close(2) of the last descriptor: FLUSH, whose result the program gets, then RELEASE. */
+  /**
+   * Simulates close(2) on the last descriptor: sends FLUSH, whose result the program receives, and
+   * then RELEASE.
+   */
   close(file: OpenFile, done: Done<null>): void {
     if (!this.#open.has(file)) return done(failed("EBADF"));
     this.#flush(file, done);

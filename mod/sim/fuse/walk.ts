@@ -64,7 +64,7 @@ export class Walk {
     this.#caller = caller;
   }
 
-  /** Makes one FUSE call; `done` gets the reply unchanged. */
+  /** Makes one FUSE call, and passes the reply to `done` unchanged. */
   call(node: number, call: FuseCall, done: (result: Result) => void): number {
     return this.#kernel.call({ node, caller: this.#caller, call }, done);
   }

@@ -1,4 +1,4 @@
-/** Answers of simulated resource agents, and the addresses of simulated hosts. @module */
+/** Simulates the responses of resource agents, and the IP addresses on each host. @module */
 import type {
   AddressPort,
   AddressSpec,
@@ -53,7 +53,7 @@ export function answerOf(
   if (role === "start") return ended(program.endsWith(WRONG) ? CONFIGURED : fails ? 1 : 0);
   if (action === "stop" && program.endsWith(STUCK) && proc !== null) return ended(1, "it is busy");
   if (action !== "monitor") return ended(0);
-  if (program.endsWith(UNSURE)) return ended(1, "the server does not answer");
+  if (program.endsWith(UNSURE)) return ended(1, "the server is not responding");
   return proc === null ? ended(7) : ended(proc.sick === null ? 0 : 1, proc.sick ?? "");
 }
 
@@ -85,7 +85,7 @@ export class SimAddresses implements AddressPort {
   }
 
   add(): string | null {
-    return this.#incarnation.act() ? null : "It is dead";
+    return this.#incarnation.act() ? null : "The daemon is dead";
   }
 
   remove(): string | null {

@@ -1,5 +1,5 @@
 /**
- * A host's own clock: it starts at a different value than the clocks of other hosts, and runs at a
+ * A host's own clock: it starts at a different value from other hosts' clocks, and runs at a
  * slightly different rate. Timers fire late by a random time, never early.
  *
  * @module
@@ -63,7 +63,7 @@ export class HostClock {
   }
 }
 
-/** The clock as a daemon of this host sees it. */
+/** The clock as a daemon on this host sees it. */
 export class SimClock implements ClockPort {
   readonly #world: World;
   readonly #host: HostClock;

@@ -46,7 +46,7 @@ const NOTHING: DatabaseContent = {
   ...{ recovery: null, sealed: null },
 };
 
-/** How to damage a database. */
+/** Options for damaging a simulated database. */
 interface DamageOptions {
   readonly kind?: DamageKind;
   readonly seal?: boolean;
@@ -96,8 +96,8 @@ export class DatabaseStore {
   }
 
   /**
-   * Damages the database: from now on, opening it reports the damage `why`. With `seal`, the seal
-   * file is damaged too.
+   * Damages the database: from now on, opening it reports the damage `why`. With `seal`, the
+   * companion file that is used to detect rollbacks is damaged too.
    */
   damage(why: string, { kind = "damaged", seal = false }: DamageOptions = {}): void {
     this.#damage = { damaged: why, kind };
@@ -113,8 +113,8 @@ export class DatabaseStore {
   }
 
   /**
-   * Changes a file of the tree and keeps the checksums valid, as a bug might do. Returns false if
-   * there is no file.
+   * Changes a file in the configuration tree and keeps the checksums valid, as a bug might do.
+   * Returns false if there is no file.
    */
   drift(): boolean {
     const row = [...this.#rows.values()].findLast(({ kind }) => kind === "file");
@@ -147,7 +147,10 @@ export class DatabaseStore {
     return this.#lost;
   }
 
-  /** Copies the database without its seal; calling the result restores that copy. */
+  /**
+   * Copies the database, but not the seal file that is used to detect rollbacks. Returns a function
+   * that restores the copy.
+   */
   copy(): () => void {
     const { content } = this.#tables();
     const history = new Map(this.#history);
@@ -156,8 +159,8 @@ export class DatabaseStore {
       this.#take(content);
       this.#history = new Map(history);
       this.#since = since;
-      // If the database has not changed since it was copied, the copy still matches the seal, and
-      // there is no rollback to detect.
+      // If the database has not changed since it was copied, the copy still matches the position
+      // recorded in the seal file, and there is no rollback to detect.
       const { term, vote, applied, last, nonce } = this.#state();
       const seal = this.#seal;
       const same = seal === null || seal.nonce === nonce && seal.term === term &&
@@ -166,7 +169,10 @@ export class DatabaseStore {
     };
   }
 
-  /** Makes this database a copy of another one, including its seal. */
+  /**
+   * Makes this database a copy of another one, including the seal file that is used to detect
+   * rollbacks.
+   */
   take(other: DatabaseStore): void {
     this.#take(other.#tables().content);
     this.#history = new Map(other.#history);
@@ -226,8 +232,8 @@ export class DatabaseStore {
 
   /**
    * Makes all commits fail with the error `why` from now on; if it is null, they succeed again.
-   * `kind` is what opening the database then reports: a full disk is not damage, but a device with
-   * errors is.
+   * `kind` is what opening the database then reports: a full disk does not count as damage, but
+   * device errors do.
    */
   failCommits(why: string | null, kind: DamageKind = "unwritable"): void {
     this.#failure = why === null ? null : { why, kind };
@@ -256,7 +262,7 @@ export class DatabaseStore {
     if (this.#damage === null && this.#failure === null) return this.#tables().content;
     const { term = 0, vote = 0, known = false, sealed = null } = this.#seal ?? {};
     const rescued = { term, vote, known, sealed };
-    // Opening the database writes to it, so it fails if the database cannot be written.
+    // Opening the database involves a write, so it fails if the database is not writable.
     if (this.#failure !== null) {
       return { damaged: this.#failure.why, kind: this.#failure.kind, rescued };
     }

@@ -1,5 +1,6 @@
 /**
- * Monitors (QMP) of simulated virtual machines; each answers while its virtual machine exists.
+ * Simulates the QMP monitors of virtual machines; each one responds for as long as its virtual
+ * machine exists.
  *
  * @module
  */
@@ -33,7 +34,7 @@ interface Command {
 export class SimGuests implements GuestPort {
   readonly #world: World;
   readonly #parts: GuestParts;
-  /** The keys for migrations that this daemon has stored for QEMU. */
+  /** The migration keys that this daemon has stored for QEMU. */
   readonly #keys = new Map<ResourceId, string>();
 
   constructor(world: World, parts: GuestParts) {

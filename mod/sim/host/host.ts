@@ -111,7 +111,9 @@ export class SimHost {
     return this.#incarnation?.paused ?? false;
   }
 
-  /** The most recent completed pause of a daemon. */
+  /**
+   * The start and end of the most recent period in which the daemon was paused and then resumed.
+   */
   get lastPause(): { readonly from: Millis; readonly to: Millis } {
     return this.#paused;
   }
@@ -174,7 +176,7 @@ export class SimHost {
     return this.#lives;
   }
 
-  /** Kills only the daemon. The keeper, the resources and the watchdog continue. */
+  /** Kills only the daemon. The keeper, the resources and the watchdog keep running. */
   crashDaemon(): void {
     if (this.#endIncarnation()) this.onEnd("crash");
   }
@@ -195,8 +197,8 @@ export class SimHost {
   }
 
   /**
-   * Shuts the operating system down in an orderly way, whatever is still running. The host comes
-   * back as after {@link powerCut}.
+   * Shuts the operating system down in an orderly way, regardless of what is still running. The
+   * host comes back as after {@link powerCut}.
    */
   shutDown(rebootMs: Millis | null = this.#drawReboot()): void {
     if (this.#off(rebootMs)) this.onEnd("shutdown");

@@ -30,7 +30,9 @@ export class Incarnation {
     return this.#paused;
   }
 
-  /** Runs a callback of the daemon immediately or, if the daemon is paused, when it resumes. */
+  /**
+   * Runs one of the daemon's callbacks immediately or, if the daemon is paused, when it resumes.
+   */
   deliver(tell: () => void): void {
     if (!this.#alive) return;
     if (this.#paused || this.#draining) this.#waiting.push(tell);
@@ -38,15 +40,15 @@ export class Incarnation {
   }
 
   /**
-   * Called for each call of the daemon to a port of `host/ports.ts`; returns false if the daemon is
-   * dead. The call at which {@link endAfter} strikes has no effect, so the crash falls between two
-   * effects.
+   * Called whenever the daemon uses a host interface from `host/ports.ts`; returns false if the
+   * daemon is dead. The call that triggers a crash scheduled with {@link endAfter} has no effect,
+   * so the crash always falls between two operations.
    */
   act(): boolean {
     if (!this.#alive) return false;
     if (this.#callsLeft !== Infinity && --this.#callsLeft < 0) {
       this.#onLast();
-      assert(!this.#alive, "An incarnation that ran out of calls has ended");
+      assert(!this.#alive, "An incarnation ends when it reaches its call limit");
       return false;
     }
     return true;

@@ -25,7 +25,7 @@ export class HostKeeper {
   #wanted = 0;
   #killed = 0;
   #sweeping = false;
-  /** Virtual time until which the keeper does nothing, because the host hangs. */
+  /** Virtual time until which the keeper does nothing, because the host is hung. */
   #hungUntil = 0;
   /**
    * Number of power cuts so far. The result of a kill that began before the last power cut is
@@ -43,7 +43,7 @@ export class HostKeeper {
     this.#prng = world.prng(`keeper ${parts.name}`);
   }
 
-  /** The end of the lease that the daemon reported last; null before the first report. */
+  /** The lease expiry time that the daemon last reported; null before the first report. */
   get lease(): Instant | null {
     return this.#lease;
   }
@@ -70,8 +70,8 @@ export class HostKeeper {
   }
 
   /**
-   * Called when a resource was started. Without the lease the resource is killed, because it may
-   * have started too late for the last kill.
+   * Called when a resource has been started. If the lease is not held, the resource is killed,
+   * because it may have started after the keeper killed all the others.
    */
   started(): void {
     if (this.held) return;

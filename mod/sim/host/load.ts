@@ -1,4 +1,9 @@
-/** How busy a host is: three values that drift slowly, and what resources add to them. @module */
+/**
+ * How busy a host is: its CPU load, memory use and I/O delay, which drift slowly, plus the usage of
+ * its resources.
+ *
+ * @module
+ */
 import type { ResourceId } from "../../base/id.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { HostSizes, LoadPort } from "../../host/ports.ts";
@@ -7,7 +12,7 @@ import type { World } from "../world.ts";
 
 /** A host's capacity, and how many of its processors each resource uses while it runs there. */
 export interface HostSize {
-  /** In bytes. */
+  /** Total memory, in bytes. */
   readonly memory: number;
   readonly cores: number;
   readonly uses: ReadonlyMap<ResourceId, number>;
@@ -30,14 +35,17 @@ export class HostLoad {
     this.#memory = this.#prng.fraction() * world.options.loadStart;
   }
 
-  /** Sets the values, as fractions; from then on they drift again. */
+  /**
+   * Sets the CPU load, memory use and I/O delay, as fractions; they continue to drift from these
+   * values.
+   */
   set({ load, memory, ioDelay }: ReturnType<HostLoad["wander"]>): void {
     this.#load = load;
     this.#memory = memory;
     this.#ioDelay = ioDelay;
   }
 
-  /** Returns the next values, as fractions. */
+  /** Returns the next CPU load, memory use and I/O delay, as fractions. */
   wander(): { readonly load: number; readonly memory: number; readonly ioDelay: number } {
     this.#load = this.#next(this.#load);
     this.#memory = this.#next(this.#memory);

@@ -39,7 +39,7 @@ export function isSwitchMode(word: string): word is SwitchMode {
   return (SWITCH_MODES as readonly string[]).includes(word);
 }
 
-/** One section of the file that defines the fence devices. */
+/** Returns one section of the fence device file. */
 export function switchSection(node: string, plug = node, level = 1): string {
   const about = `\tnode ${node}\n\tagent fence_sim\n\tlevel ${level}\n\tparams plug=${plug}\n`;
   return `fence: ${plug}\n${about}`;
@@ -87,7 +87,7 @@ export class SimPower {
     return OUTLETS.some((outlet) => !this.#cut.has(`${name}.${outlet}`));
   }
 
-  /** Runs one call of the fence agent, which takes time. */
+  /** Simulates one invocation of the fence agent, which takes some time. */
   run(call: FenceCall, done: (result: OperationResult) => void): void {
     const parameters = new Map(
       call.input.split("\n").map((line) => {
@@ -157,7 +157,7 @@ export class SimFence implements FencePort {
 
   run(call: FenceCall, done: (result: OperationResult) => void): void {
     if (!this.#incarnation.act()) return;
-    // The agent continues even if the daemon dies.
+    // The fence agent keeps running even if the daemon dies.
     this.#power.run(call, (result) => this.#incarnation.deliver(() => done(result)));
   }
 }

@@ -7,7 +7,8 @@ export interface Proc {
   /** Number of the daemon incarnation that started the processes. */
   readonly incarnation: number;
   /**
-   * True if the exit must not be reported, because the current daemon requested it or knows of it.
+   * True if the exit must not be reported, because the current daemon requested it or already knows
+   * about it.
    */
   quiet: boolean;
   /** True if the process ignores SIGTERM. */
@@ -20,8 +21,8 @@ export interface Proc {
   /** True once SIGKILL was sent. */
   killed: boolean;
   /**
-   * The record that the daemon passed to `hold` before it created the resource; null if the daemon
-   * started a command directly.
+   * The cleanup instructions that the daemon passed to `hold` before it created the resource; null
+   * if the daemon started a command directly.
    */
   readonly note: string | null;
   /** The checksum of the definition with which a command was started; see `ProcessPort.sumOf`. */
@@ -31,8 +32,8 @@ export interface Proc {
   /** Functions to call when the processes have exited. */
   readonly onGone: (() => void)[];
   /**
-   * True for a virtual machine that is not executing because of a migration: it still waits for its
-   * memory, or has already sent it to another host.
+   * True for a virtual machine that is not executing because of a migration: it is still waiting
+   * for its memory, or has already sent it to another host.
    */
   halted: boolean;
   readonly migration: ProcMigration;
@@ -54,7 +55,9 @@ export interface ProcMigration {
    * True if the virtual machine was created to receive a migration and has not been resumed yet.
    */
   waits: boolean;
-  /** The key with which this end encrypts the memory; both ends need the same key. */
+  /**
+   * The key with which this end of the migration encrypts the memory; both ends need the same key.
+   */
   key: string;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Resources as the daemon of one host sees them. Calls about the same resource run one after
+ * Resources as the daemon on one host sees them. Calls about the same resource run one after
  * another. Steps that the daemon itself has to take (the last one of a start, SIGKILL after the
  * grace period) do not happen while it is paused.
  *
@@ -42,7 +42,10 @@ export class SimProcesses implements ProcessPort {
    */
   readonly #holdings = new Map<ResourceId, number>();
   readonly #listeners: ((id: ResourceId, how: string) => void)[] = [];
-  /** The end of the lease that this daemon reported to the keeper; null before the first report. */
+  /**
+   * The lease expiry time that this daemon last reported to the keeper; null before the first
+   * report.
+   */
   #lease: Instant | null = null;
   #kills = 0;
   #killing = 0;
@@ -136,8 +139,8 @@ export class SimProcesses implements ProcessPort {
   }
 
   /**
-   * Does nothing. The daemon corrects its record of how to clean up a resource, but here every
-   * cleanup succeeds whatever the record says.
+   * Does nothing. The daemon calls this to update a resource's cleanup instructions, but in the
+   * simulation every cleanup succeeds regardless of them.
    */
   amend(): void {}
 
@@ -208,12 +211,12 @@ export class SimProcesses implements ProcessPort {
     const { processes, keeper, prng } = this.#parts;
     const kills = this.#kills;
     this.#later(this.#world.options.processListMs, () => {
-      if (processes.refuses(spec.id)) return end("It does not start");
+      if (processes.refuses(spec.id)) return end("It cannot be started");
       if (processes.get(spec.id) !== null) return end(null);
       if (spec.command.length === 0) return end("The command is empty");
       if (!keeper.held) return end("The keeper process denied permission: the lease is not held");
       const fails = prng.chance(this.#world.options.processStartFails);
-      if (fails) return end("It does not start");
+      if (fails) return end("It cannot be started");
       this.#later(this.#world.options.processStartMs, () => end(this.#launch(spec, kills)));
     });
   }

@@ -25,7 +25,10 @@ export class HostWatchdog {
   readonly #clock: HostClock;
   readonly #bite: Happening;
   #timeoutMs: Millis | null = null;
-  /** Number of the newest open handle; only that one may send keepalives or disarm. */
+  /**
+   * Sequence number of the newest open handle; only that handle may send keepalives or disarm the
+   * watchdog.
+   */
   #opening = 0;
 
   constructor(world: World, parts: { name: string; clock: HostClock; reset: () => void }) {

@@ -39,7 +39,7 @@ export interface Place {
   readonly key: string;
 }
 
-/** The paths that a fault affects; without `link`, those on all links. */
+/** Selects the network paths that a fault affects. If `link` is omitted, all links are affected. */
 export interface Way {
   readonly from: number;
   readonly to: number;
@@ -135,7 +135,8 @@ export class SimNetwork {
   }
 
   /**
-   * Cuts all paths between different groups and reconnects all others. A host in no group is alone.
+   * Cuts all paths between different groups and reconnects all others. A host that is not in any
+   * group is isolated.
    */
   partition(groups: readonly (readonly number[])[]): void {
     for (let from = 0; from < this.hosts; from++) {
@@ -165,7 +166,7 @@ export class SimNetwork {
     this.#listeners.push(listener);
   }
 
-  /** Draws the transit time of one datagram or segment. */
+  /** Chooses a random transit time for one datagram or segment. */
   delay(path: Path): Millis {
     return draw(path.prng, path.delayMs);
   }

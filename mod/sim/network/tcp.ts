@@ -26,8 +26,8 @@ interface Connection {
   readonly ends: readonly [TcpEnd, TcpEnd];
   readonly streams: readonly [TcpStream, TcpStream];
   /**
-   * Number of times that the connection was cut or repaired. A timeout that began at a lower number
-   * is ignored.
+   * Number of times that the connection was cut or repaired. A timeout is ignored if this count has
+   * changed since it was started.
    */
   cuts: number;
   cut: boolean;
@@ -55,7 +55,10 @@ export class TcpWorld {
     return this.#connections.size;
   }
 
-  /** Called when the host's operating system has started, and answers from now on. */
+  /**
+   * Called when the host's operating system has started; from now on it responds to connection
+   * attempts.
+   */
   powerOn(host: number): void {
     this.#up.add(host);
   }
@@ -159,8 +162,8 @@ export class TcpWorld {
   }
 
   /**
-   * Called when one end is closed. If the other end is not told (`told`), it closes after a
-   * timeout.
+   * Called when one end is closed. If `told` is false, the other end is not notified, and closes
+   * after a timeout.
    */
   #onClosed(connection: Connection, told: boolean): void {
     const open = connection.ends.find((end) => !end.closed);

@@ -48,7 +48,7 @@ export class TcpEnd implements TcpConnection {
     return this.#closed;
   }
 
-  /** Reports events to the daemon from now on, including a close that happened before. */
+  /** Reports events to the daemon from now on, including a close that has already happened. */
   begin(events: TcpEvents): void {
     this.#events = events;
     if (this.#closed) this.#tellClosed();
@@ -58,7 +58,7 @@ export class TcpEnd implements TcpConnection {
     this.#attached = attachment;
   }
 
-  /** Called when the connection is open: sends what was written before. */
+  /** Called when the connection is open: sends the data that was written earlier. */
   opened(): void {
     this.#open = true;
     for (const bytes of this.#early) this.#attached?.out.send(bytes);
@@ -112,7 +112,7 @@ export class TcpEnd implements TcpConnection {
     this.#early = [];
   }
 
-  /** Receives data, or the mark `open` or `end`, from the other side. */
+  /** Receives data, or an `open` or `end` marker, from the other side. */
   receive(piece: Piece): void {
     if (this.#closed) return;
     if (piece === "open") {
@@ -142,8 +142,8 @@ export class TcpEnd implements TcpConnection {
   }
 
   /**
-   * Tells the daemon that the connection is closed: after everything else on its way to the daemon,
-   * and never during one of the daemon's own calls.
+   * Tells the daemon that the connection is closed. This happens after all other pending events
+   * have been delivered, and never during one of the daemon's own calls.
    */
   #tellClosed(): void {
     this.#world.after(0, () =>

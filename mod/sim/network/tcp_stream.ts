@@ -1,6 +1,6 @@
 /**
- * One direction of a connection: bytes arrive in order, late, and split differently than they were
- * written. While the path is cut they wait.
+ * One direction of a connection: bytes arrive in order and after a delay, but not in the chunks in
+ * which they were written. They are held back while the network path is cut.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { Happening } from "../world.ts";
 const PIECE_BYTES_MAX = 64 * 1024;
 
 /**
- * What travels over a stream: data or a mark. `open`: the other side has accepted the connection.
+ * What travels over a stream: data or a marker. `open`: the other side has accepted the connection.
  * `end`: the sender has closed it.
  */
 export type Piece = Uint8Array | "open" | "end";
@@ -43,7 +43,7 @@ export class TcpStream {
     return this.#pending;
   }
 
-  /** Sends data, or the mark `open` or `end`, to the other side. Does not copy the data. */
+  /** Sends data, or an `open` or `end` marker, to the other side. Does not copy the data. */
   send(piece: Piece): void {
     if (typeof piece === "string") return this.#push(piece);
     const { tcpSplit, tcpJoin } = this.#network.world.options;

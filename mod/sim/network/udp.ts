@@ -1,6 +1,6 @@
 /**
- * Datagrams over the simulated network: lost, delayed, duplicated, replayed much later, or
- * corrupted.
+ * Datagrams on the simulated network. They may be lost, delayed, duplicated, replayed much later,
+ * or corrupted.
  *
  * @module
  */
@@ -147,5 +147,5 @@ function damaged(bytes: Uint8Array, { prng }: Path): Uint8Array {
 }
 
 function nothing(): void {
-  // The socket of a dead daemon does nothing, and there may be no listener.
+  // A no-op, used for a dead daemon's socket and as the default listener.
 }

@@ -17,7 +17,9 @@ import type { DatabaseBatch, StoredEntry } from "../../host/ports.ts";
 /** `dropped`: nothing was written. `misdirected`: one row was written over another one. */
 export type Lie = "dropped" | "misdirected";
 
-/** The log entries and tree rows that the database has before a batch is written. */
+/**
+ * The log entries and configuration tree rows that exist in the database before a batch is written.
+ */
 export interface Places {
   readonly entries: readonly StoredEntry[];
   readonly rows: ReadonlyMap<number, unknown>;
@@ -39,7 +41,10 @@ export class BadPlaces {
     return this.#armed === null && this.#entries.size === 0 && this.#rows.size === 0;
   }
 
-  /** Makes the disk lie about the next batch of writes for which this kind of lie is possible. */
+  /**
+   * Makes the disk drop or misdirect the next batch of writes to which this fault can apply, while
+   * still acknowledging it.
+   */
   arm(lie: Lie): void {
     this.#armed = lie;
   }
@@ -62,8 +67,8 @@ export class BadPlaces {
   }
 
   /**
-   * Called when a daemon has read the database and found no damage: it continues the log at the
-   * first entry that is missing at the end.
+   * Called when a daemon has read the database and found no damage: any entries lost from the end
+   * of the log no longer count, because the daemon resumes appending where the log actually ends.
    */
   forgetEnd(): void {
     this.#entries.clear();

@@ -16,7 +16,7 @@ import type { SimCluster, SimNode } from "../cluster.ts";
 const PATIENCE_MS = 6000;
 /** The longest time from the creation of a path to the request to remove it. */
 const REST_MS_MAX = 4000;
-/** Share of the paths that are never removed. */
+/** Fraction of the paths that are never removed. */
 const KEPT_RATIO = 0.3;
 
 /**
@@ -101,7 +101,7 @@ export class Clients {
     this.#onNext = [];
   }
 
-  /** Number of clients without a final answer. */
+  /** Number of clients that are still waiting for a final answer. */
   open(): number {
     return this.#jobs.filter(({ phase }) => phase === "create" || phase === "remove").length;
   }
@@ -136,7 +136,8 @@ export class Clients {
     if (node === undefined || node.runtime === null) return;
     job.tag = `sim:${++this.#tags}`;
     this.#waiting.set(`${node.id} ${job.tag}`, job);
-    // A retry keeps the base of the first attempt, or the request would look newer than it is.
+    // A retry keeps the log index at which the first attempt was made. Otherwise the request would
+    // look newer than it is, and could be applied twice.
     if (job.base === 0) job.base = Math.max(1, node.runtime.node.config.view().applied);
     const { path, base, tag } = job;
     node.runtime.request({
@@ -156,7 +157,8 @@ export class Clients {
     job.node = null;
     if (outcome.ok) {
       this.acknowledged++;
-      // Run the callbacks after the step that reports the answer, but before any later event.
+      // Run the callbacks once the node has finished reporting the answer, but before any later
+      // event.
       for (const run of this.#onNext.splice(0)) this.#cluster.world.after(0, run);
       job.phase = job.phase === "create" ? "created" : "removed";
       if (job.phase === "removed" || this.#prng.chance(KEPT_RATIO)) return;

@@ -30,7 +30,7 @@ interface Contender {
   tag: string;
   /** Time of the last request; between two writes, the earliest time of the next one. */
   since: number;
-  /** True once the client starts no new writes. */
+  /** True once the client has been told not to start any new writes. */
   resting: boolean;
 }
 
@@ -68,7 +68,7 @@ export class Contenders {
     for (const each of this.#all) each.resting = true;
   }
 
-  /** Number of clients without a final answer. */
+  /** Number of clients that are still waiting for a final answer. */
   open(): number {
     return this.#all.filter(({ transaction }) => transaction !== null).length;
   }

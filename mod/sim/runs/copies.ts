@@ -39,7 +39,10 @@ const LIVENESS_MS = 90_000;
  * on every node.
  */
 const RETRY_MS = 15_000;
-/** How long a writer may stay frozen while its node has a majority and its copy is current. */
+/**
+ * How long writes on the DRBD primary may stay suspended while its node has a majority and its copy
+ * is current.
+ */
 const FROZEN_MAX_MS = 16_000;
 const LOOK_MS = 500;
 const BEGIN_MS = 50;
@@ -50,7 +53,7 @@ export interface CopiesResult {
   readonly trace: number;
   readonly simulatedMs: number;
   readonly takeovers: number;
-  /** How often each kind of event happened to the copies. */
+  /** How many times each kind of replication event occurred. */
   readonly seen: Readonly<Record<string, number>>;
 }
 
@@ -72,8 +75,9 @@ class CopiesRun {
   readonly #daemons = new Map<SimNode, { readonly life: number; readonly daemon: CopyDaemon }>();
   readonly #say: (who: string, text: string) => void;
   /**
-   * For each writer that should be able to continue: when it froze. The time is reset if `key`
-   * changes.
+   * For each DRBD primary that should be able to resume writing, the time at which its writes were
+   * suspended. The time is reset if its daemon restarts or a helper process dies, either of which
+   * changes `key`.
    */
   readonly #frozen = new Map<DrbdHost, { readonly key: string; readonly since: number }>();
   #takeovers = 0;
@@ -207,7 +211,7 @@ class CopiesRun {
     this.#begin();
   }
 
-  /** Defines the resources once the rules about them are known. */
+  /** Defines the resources, once the rules that apply to them are in the configuration tree. */
   #begin(): void {
     const { nodes, world } = this.#cluster;
     const isKnown = nodes.some(({ runtime }) => runtime?.node.config.stat(RULES_FILE));
@@ -224,8 +228,8 @@ class CopiesRun {
   }
 
   /**
-   * Checks that a writer continues without its peer, no matter what happens to DRBD's queries about
-   * that peer.
+   * Checks that a DRBD primary with a majority and a current copy resumes writing after losing its
+   * peer, even if the helper process that asks the daemon for permission dies.
    */
   #checkProgress({ drbd, at, helpers }: Place): void {
     const { world } = this.#cluster;
@@ -257,8 +261,8 @@ class CopiesRun {
   }
 
   /**
-   * The administrator undoes the effects of manual DRBD commands. Diverged copies are resolved only
-   * after a daemon has reported them.
+   * Simulates an administrator undoing the effects of manual DRBD commands. Diverged copies are
+   * resolved only after a daemon has reported them.
    */
   #cleanUp(): void {
     const disk = this.#disk;
@@ -307,7 +311,7 @@ class CopiesRun {
     for (const id of [DISK_ID, PROGRAM_ID]) {
       const runs = this.#cluster.site.plant.running().get(id)?.size ?? 0;
       const known = shown.find((each) => each.id === id);
-      if (runs !== 1) return `${id} runs on ${runs} nodes: ${known?.state} ${known?.reason}`;
+      if (runs !== 1) return `${id} is running on ${runs} nodes: ${known?.state} ${known?.reason}`;
     }
     if (this.#isSplit && !this.#isReported) {
       return "no daemon reports that the copies have diverged";

@@ -1,6 +1,7 @@
 /**
- * Draws the plan of a run that tests a replicated disk from a seed: faults of nodes and network
- * (`faults.ts`), faults of the copies, and DRBD commands that an administrator runs manually.
+ * Generates, from a seed, the plan for a run that tests a replicated disk: faults of nodes and
+ * network (`faults.ts`), faults of the copies, and DRBD commands that an administrator runs
+ * manually.
  *
  * @module
  */
@@ -52,7 +53,7 @@ const KINDS = [
 ] as const;
 const FORCED = ["force", "resume"] as const;
 
-/** In one out of this many seeds, an administrator overrides pentad. */
+/** An administrator overrides pentad in one of every N runs; this is N. */
 const FORCED_EACH = 5;
 
 export function drawCopies(seed: number, shape: ClusterShape): CopyPlan {
@@ -66,7 +67,7 @@ export function drawCopies(seed: number, shape: ClusterShape): CopyPlan {
   });
   const copyFaults = Array.from({ length: prng.between(0, 6) }, (): CopyFault => {
     const near = prng.pick(faults.map(({ at }) => at));
-    // A copy is in danger mostly while the cluster is still reacting to another fault.
+    // A copy is most at risk while the cluster is still reacting to another fault.
     const at = near !== undefined && prng.chance(0.6)
       ? Math.min(near + prng.between(0, 5000), safetyMs)
       : prng.between(window.from, window.to);
@@ -92,7 +93,7 @@ export function drawCopies(seed: number, shape: ClusterShape): CopyPlan {
   };
 }
 
-/** Formats one fault of the copies as text. */
+/** Formats a replication fault as text. */
 export function printCopyFault({ at, fault, node, ms }: CopyFault): string {
   return `at ${(at / 1000).toFixed(2)} s: copies ${fault} node=${node} ms=${ms}`;
 }

@@ -10,7 +10,7 @@ import type { SimReplicatedDisk } from "../copies/replicated_disk.ts";
 import type { CopyFault } from "./copies_plan.ts";
 import { strike } from "./faults.ts";
 
-/** Exit status of a shell that does not find a program. */
+/** Exit status of a shell that cannot find a program. */
 const NOT_FOUND = 127;
 const LOOK_MS: Millis = 200;
 /**
@@ -18,7 +18,11 @@ const LOOK_MS: Millis = 200;
  * afterwards.
  */
 const NOTICED_MS: Millis = 2600;
-/** How long the other copy stays unreachable when the helper that queries the daemon dies. */
+/**
+ * Duration of a long outage of the replication link. It is used, for example, after killing the
+ * helper process through which DRBD asks the daemon whether it may continue without its peer: the
+ * peer must stay away for longer than the daemon may take to notice that.
+ */
 const AWAY_MS: Millis = 22_000;
 
 /** Injects a fault into the copies now. */
@@ -83,8 +87,8 @@ function cut({ world }: SimCluster, disk: SimReplicatedDisk, ms: Millis): void {
 }
 
 /**
- * Simulates an administrator who waits until DRBD on one host is in this state, runs a command
- * there, and then writes.
+ * Simulates an administrator who waits until DRBD on one host is in the state that `isRight`
+ * accepts, runs a command there, and then writes to the disk.
  */
 function overrule(
   cluster: SimCluster,

@@ -39,12 +39,12 @@ export interface DcFault {
   readonly calls: number;
 }
 
-/** Time between two checks of whether the rules are in the tree. */
+/** How often to check whether the rules have reached the configuration tree. */
 const LOOK_MS = 200;
-/** Time between two attempts to take all nodes out of maintenance. */
+/** Time between attempts to take all nodes out of maintenance. */
 const AGAIN_MS = 4000;
 
-/** What an HA manager logs when it reaches a phase. */
+/** What an HA manager logs when it reaches each phase in which a fault can hit it. */
 const SAYS: Readonly<Record<DcFault["phase"], RegExp>> = {
   lock: /^dc=/,
   down: / is DOWN$/,
@@ -57,7 +57,10 @@ const SAYS: Readonly<Record<DcFault["phase"], RegExp>> = {
   stop: /: request_stop\b/,
 };
 
-/** What a {@link Crowd} needs: the resources, their rules, and the faults of the manager. */
+/**
+ * What a {@link Crowd} needs: the resources, their rules, and the faults to inject into the
+ * manager.
+ */
 export interface CrowdParts {
   readonly checks: Checks;
   readonly admin: Admin;
@@ -68,7 +71,7 @@ export interface CrowdParts {
 }
 
 export class Crowd {
-  /** How often a fault hit an HA manager. */
+  /** How many times a fault hit an HA manager. */
   struck = 0;
   readonly #cluster: SimCluster;
   readonly #parts: CrowdParts;
@@ -160,14 +163,15 @@ export class Crowd {
     const { fault, ms, calls, delay } = found;
     const at = this.#cluster.all.indexOf(node);
     this.struck++;
-    // Strike in a later event, never while the node that is hit is still running a step.
+    // Inject the fault from a later simulation event, never while the target node is still handling
+    // an input.
     world.after(
       delay,
       () => strike(this.#cluster, { at: world.now, fault, node: at, ms, calls }, this.#strikes),
     );
   }
 
-  /** Cancels the remaining faults of HA managers, and takes all nodes out of maintenance. */
+  /** Cancels the remaining HA manager faults, and takes all nodes out of maintenance. */
   calm(): void {
     this.#armed.length = 0;
     if (this.#parts.rules.length > 0) this.#endMaintenance();
@@ -201,8 +205,8 @@ export class Crowd {
     if (busy) return `node ${busy.node} is in maintenance`;
     for (const rule of rules) {
       if (rule.rule !== "together") continue;
-      // Leave out resources in state `ignored`. An administrator handles them, so the others need
-      // not run on the same node as they do.
+      // Leave out resources in state `ignored`. An administrator handles them, so other resources
+      // need not run on the same node as them.
       const isOwn = (at: number) =>
         resources.find(({ id }) => id === ids[at])?.wanted !== "ignored";
       const hosts = rule.resources.filter(isOwn).flatMap((at) => [...this.#hosts(ids[at])]);
@@ -249,7 +253,8 @@ export class Crowd {
   #endMaintenance(): void {
     const { nodes, world } = this.#cluster;
     this.#parts.admin.order(nodes.map(({ name }) => `maintenance ${name} off`).join("\n"));
-    // Keep checking, because an older command may be committed after this one.
+    // Keep checking, because an earlier `maintenance on` command may still be committed after this
+    // one.
     const look = () => {
       const ha = nodes.find(({ runtime }) => runtime !== null)?.runtime?.node.ha.view();
       if (ha === undefined || ha.nodes.some((each) => each.maintenance)) this.#endMaintenance();

@@ -1,8 +1,8 @@
 /**
  * Checks the manager's decisions against the strict rules in a run with many resources
- * (`crowd.ts`). If a decision wrongly allows two resources that must be apart on the same node, it
- * is a matter of milliseconds whether they really run there together. So it is not enough to check
- * where resources run.
+ * (`crowd.ts`). If the manager wrongly assigns two resources to the same node although a rule
+ * separates them, whether they actually overlap there depends on a few milliseconds. It is
+ * therefore not enough to check where resources run.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import type { ManagerStatus, ServiceEntry } from "../../ha/mod.ts";
 export type CrowdRule =
   & {
     readonly resources: readonly number[];
-    /** The rule's name in the file; absent if it does not matter. */
+    /** The rule's name in the rules file; absent if it does not matter. */
     readonly name?: string;
   }
   & (
@@ -31,7 +31,10 @@ export interface Ruled {
   readonly nodes: readonly NodeId[];
 }
 
-/** The first decision that a strict rule forbids; null if there is none. */
+/**
+ * Describes the first resource placement by the manager that a strict rule forbids; null if there
+ * is none.
+ */
 export function forbidden(
   { services }: ManagerStatus,
   { rules, ids, nodes }: Ruled,

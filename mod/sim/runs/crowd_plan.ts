@@ -1,6 +1,6 @@
 /**
- * Draws the plan of a crowd (`crowd.ts`) from a seed: many resources of several types under rules,
- * and a manager that dies in the middle of its work.
+ * Generates, from a seed, the plan for a crowded run (`crowd.ts`): many resources of several types
+ * under rules, and a manager that dies in the middle of its work.
  *
  * @module
  */
@@ -23,13 +23,13 @@ const LONGEST_MS = 15_000;
 /** An agent that cannot stop what it started. */
 const STUCK = "sim:Stuck";
 /**
- * How many times, for each pair of resources that must run apart, one is sent to the node that the
- * other is just leaving.
+ * How many times, for each pair of resources that must run on different nodes, one is sent to the
+ * node that the other is just leaving.
  */
 const CHASES = 6;
 const DC_FAULTS = ["crash", "crash-in-step", "power", "power-in-step", "isolate", "pause"] as const;
 
-/** Draws the plan of a crowd. */
+/** Generates a random plan for a run with many resources under rules. */
 export function drawCrowd(seed: number, shape: ClusterShape): RunPlan {
   const prng = new Prng(seed * 64 + shape.nodes * 2 + (shape.witness ? 1 : 0));
   const safetyMs = prng.between(...SAFETY_MS);
@@ -38,7 +38,8 @@ export function drawCrowd(seed: number, shape: ClusterShape): RunPlan {
   const machines = own.chance(0.7) ? own.between(1, MACHINES_MAX) : 0;
   const world = {
     ...drawWorld(prng, new Prng(seed * 4 + 3)),
-    // Low rates, because a resource that failed on every node is abandoned, and then tests nothing.
+    // Keep the failure rates low: a resource that has failed on every node is abandoned, and then
+    // no longer tests anything.
     ...{ migrationFails: 0.1, migrationHalf: 0.1 },
     processStartFails: prng.chance(0.2) ? 0.03 : 0.001,
   };
@@ -76,7 +77,7 @@ export function drawCrowd(seed: number, shape: ClusterShape): RunPlan {
   };
 }
 
-/** Chooses a random fault of the manager. */
+/** Chooses a random fault to inject into the manager. */
 export function drawDcFault(
   prng: Prng,
   { from, to, longest }: { readonly from: Millis; readonly to: Millis; readonly longest: Millis },
@@ -86,8 +87,8 @@ export function drawDcFault(
     // another fault or a command.
     at: prng.between(from, (from + to) / 2),
     phase: prng.pick(DC_PHASES) ?? "lock",
-    // Strike while the decision is being committed (a few milliseconds) or while it is being
-    // carried out (a few hundred milliseconds).
+    // Inject the fault while the manager's decision is being committed (a few milliseconds) or
+    // while it is being carried out (a few hundred milliseconds).
     delay: prng.chance(0.5) ? prng.between(0, 12) : prng.between(0, 800),
     fault: prng.pick(DC_FAULTS) ?? "crash",
     ms: Math.round(longest * prng.fraction() * prng.fraction()),
@@ -142,15 +143,15 @@ function drawRules(prng: Prng, resources: number, nodes: number): CrowdRule[] {
       rules.push({ rule: kind, resources: members, strict: prng.chance(0.5) });
     }
   }
-  // On three or more nodes, also keep two resources apart. One of them can always move to a free
-  // node.
+  // On three or more nodes, also add a rule that keeps two resources on different nodes. There is
+  // then always a free node that one of them can move to.
   if (nodes >= 3 && left.length >= 2) rules.push({ rule: "apart", resources: draw(2) });
   return rules;
 }
 
 /**
- * Creates commands at random times for each pair of resources that must be apart: one moves away,
- * and the other is sent to the node that the first is leaving.
+ * Creates commands at random times for each pair of resources that must run on different nodes: one
+ * moves away, and the other is sent to the node that the first is leaving.
  */
 function drawChases(
   prng: Prng,
@@ -169,7 +170,7 @@ function drawChases(
   });
 }
 
-/** Chooses random orderly shutdowns of every kind, and transfers of the leadership. */
+/** Chooses random orderly shutdowns of every kind, and leadership transfers. */
 function drawMembers(prng: Prng, nodes: number, safetyMs: Millis): RunPlan["members"] {
   return Array.from({ length: prng.chance(0.6) ? prng.between(1, 4) : 0 }, () => {
     const [at, to] = [prng.between(CALM_MS, safetyMs), prng.between(0, nodes - 1)];
@@ -215,7 +216,7 @@ function drawMigrations(
   });
 }
 
-/** Formats one fault of a manager as text. */
+/** Formats a manager fault as text. */
 export function printDcFault({ at, phase, delay, fault, ms, calls }: DcFault): string {
   return `at ${
     (at / 1000).toFixed(2)

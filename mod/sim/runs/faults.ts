@@ -43,7 +43,10 @@ export type Fault =
     | { readonly fault: "slow"; readonly node: number; readonly delay: number; readonly ms: Millis }
     | { readonly fault: "disk-hung"; readonly node: number; readonly ms: Millis }
     | { readonly fault: "disk-failing"; readonly node: number; readonly ms: Millis }
-    /** A bit flips in a database that is not in use; with `seal`, its seal file is damaged too. */
+    /**
+     * A bit flips in a database that is not in use; with `seal`, the companion file that is used to
+     * detect rollbacks is damaged too.
+     */
     | { readonly fault: "damage"; readonly node: number; readonly seal: boolean }
     /** The database is copied, and the copy is put back `ms` later. */
     | { readonly fault: "rollback"; readonly node: number; readonly ms: Millis }
@@ -69,7 +72,7 @@ export type Fault =
     | { readonly fault: "sick"; readonly resource: number; readonly node: number }
   );
 
-/** Faults of the databases, which are drawn separately from all others. */
+/** Database faults, which are drawn separately from all other faults. */
 type StoreKind = "damage" | "rollback" | "full" | "io-error" | "lie";
 type Kind = Exclude<Fault["fault"], StoreKind>;
 const STORE_KINDS = ["damage", "rollback", "full", "io-error", "lie", "lie"] as const;
@@ -127,7 +130,8 @@ export function drawFaults(prng: Prng, options: FaultOptions): Fault[] {
   const faults: Fault[] = [];
   for (let i = 0; i < options.count; i++) {
     const at = prng.between(options.from, options.to);
-    // Some faults come together, so that a second one hits while the first still has consequences.
+    // Schedule some faults close together, so that the second one hits while the cluster is still
+    // recovering from the first.
     const near = faults.at(-1);
     const when = near !== undefined && prng.chance(0.4) ? near.at + prng.between(0, 6000) : at;
     faults.push({ ...drawOne(prng, drawKind(), options), at: Math.min(when, options.to) } as Fault);
@@ -136,9 +140,9 @@ export function drawFaults(prng: Prng, options: FaultOptions): Fault[] {
 }
 
 /**
- * Chooses random faults of databases. A disk that lies, which means that it acknowledges writes but
- * loses them, does harm only when the database is read again. In a pair with a witness, the node
- * with this disk may by then be the only one that had all committed data, and only an administrator
+ * Chooses random database faults. A disk that lies (acknowledges writes but loses them) does no
+ * harm until the database is read again. In a two-node cluster with a witness, the node with this
+ * disk may at that point be the only one that had all committed data, and only an administrator
  * could get the cluster going again. So no disk lies in a cluster with a witness; scenarios cover
  * that case.
  */

@@ -13,7 +13,7 @@ import type { Admin } from "../admin.ts";
 import type { Checks } from "../checks.ts";
 import type { SimCluster, SimNode } from "../cluster.ts";
 
-/** Time before a request without an answer is retried. */
+/** Time before an unanswered request is retried. */
 const PATIENCE_MS = 3000;
 
 export class Forced {
@@ -63,9 +63,9 @@ export class Forced {
       return this.#admin.order(`confirm-dead ${name}`);
     }
     if (runtime.node.config.view().role === "leader") {
-      // The survivor leads. If it is the only member (a power cut may have lost the answer to the
-      // request) or has the witness's vote, nothing is left to do. Otherwise it has not noticed yet
-      // that the others are gone.
+      // The surviving node is the leader. If it is the only member (a power cut may have lost the
+      // answer to the request) or has the witness's vote, nothing is left to do. Otherwise it has
+      // not noticed yet that the others are gone.
       const alone = runtime.spec.members.length === 1;
       return alone || witnessVotes(runtime.spec) ? this.#end() : undefined;
     }

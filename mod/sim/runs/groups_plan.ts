@@ -1,6 +1,6 @@
 /**
- * Draws the plan of a run with groups of resources and dependencies between the groups. The cluster
- * is small, so that thousands of seeds can be run.
+ * Generates the plan for a run with resource groups and dependencies between the groups. The
+ * cluster is small, so that thousands of seeds can be run.
  *
  * @module
  */
@@ -20,7 +20,7 @@ const MACHINES_MAX = 2;
 const LONGEST_MS = 8000;
 const OFF_MS = 20_000;
 
-/** Draws a plan with groups from a seed. */
+/** Generates a plan with resource groups from a seed. */
 export function drawGroups(seed: number, shape: ClusterShape): RunPlan {
   const prng = new Prng(seed * 64 + shape.nodes * 2 + (shape.witness ? 1 : 0) + 5_000_003);
   const safetyMs = prng.between(...SAFETY_MS);
@@ -62,7 +62,7 @@ export function drawGroups(seed: number, shape: ClusterShape): RunPlan {
   };
 }
 
-/** Deals all resources, in random order, to groups with these numbers of members. */
+/** Randomly distributes all resources among groups of the given sizes. */
 function deal(prng: Prng, counts: readonly number[]): readonly (readonly number[])[] {
   const left = Array.from({ length: counts.reduce((sum, count) => sum + count, 0) }, (_, at) => at);
   return counts.map((count) =>
@@ -79,8 +79,8 @@ function rulesOf(resources: readonly number[], at: number): CrowdRule[] {
 }
 
 /**
- * Chooses random dependencies: each group may start after the one before it, be kept apart from it,
- * or both.
+ * Chooses random dependencies: each group may start after the one before it, run on a different
+ * node from it, or both.
  */
 function drawDependencies(prng: Prng, groups: readonly (readonly number[])[]): CrowdRule[] {
   return groups.slice(1).flatMap((group, at): CrowdRule[] => {
@@ -90,8 +90,8 @@ function drawDependencies(prng: Prng, groups: readonly (readonly number[])[]): C
     if (prng.chance(0.7)) {
       rules.push({ rule: "after", resources: [...before, ...group], strict: prng.chance(0.8) });
     }
-    // As with a rule that names a group, a resource that is kept apart from one member is kept
-    // apart from all members.
+    // As with a rule that names a group, a resource that must not share a node with one group
+    // member must not share one with any of them.
     if (isApart) {
       rules.push({ rule: "apart", resources: [...before.slice(0, 1), ...group.slice(0, 1)] });
     }
@@ -106,7 +106,7 @@ function drawPowerCut(prng: Prng, nodes: number): Fault[] {
   return [{ at, fault: "power", node: prng.between(0, nodes - 1), ms: OFF_MS }];
 }
 
-/** Chooses random orderly shutdowns of hosts. */
+/** Chooses random orderly host shutdowns. */
 function drawStops(prng: Prng, nodes: number, safetyMs: Millis): RunPlan["members"] {
   if (!prng.chance(0.3)) return [];
   const how = prng.pick(["stop", "restart", "reboot", "poweroff"] as const) ?? "stop";

@@ -1,5 +1,5 @@
 /**
- * An administrator who adds a spare host to the cluster, removes it again, and moves the
+ * An administrator who adds a spare host to the cluster, removes it again, and transfers
  * leadership. Each goal is pursued until it is reached, as a real administrator would do: a node is
  * drained before it is removed, and if its resources cannot be moved, it is confirmed dead once its
  * host is off.
@@ -14,7 +14,7 @@ import type { Admin } from "../admin.ts";
 import { memberAt, type SimCluster, type SimNode } from "../cluster.ts";
 import { restartDaemon } from "./restart.ts";
 
-/** Time before a request without an answer is retried. */
+/** Time before an unanswered request is retried. */
 const PATIENCE_MS = 3000;
 /**
  * How long the resources of a leaving node may take to move away and stop. Then the node is removed
@@ -52,8 +52,8 @@ export class Membership {
   readonly #stops = new WeakMap<NodeRuntime, ShutdownHow>();
   #tags = 0;
   /**
-   * How often a leader stopped but could not hand over, or a node stopped and left no majority
-   * behind.
+   * How many times a leader stopped without being able to hand over leadership, or a node stopped
+   * and left no majority behind.
    */
   stranded = 0;
 
@@ -76,7 +76,8 @@ export class Membership {
     const { incarnation } = node;
     const how = incarnation === null ? undefined : this.#stops.get(incarnation);
     if (fact.fact === "config.yielded" && how !== undefined) {
-      // Do not stop the daemon during the step in which it reports this fact, but after that step.
+      // Stop the daemon from a later simulation event, not while it is still reporting that it has
+      // given up leadership.
       this.#cluster.world.after(0, () => {
         if (node.incarnation !== incarnation) return;
         if (this.#strands(node)) this.stranded++;
@@ -139,8 +140,8 @@ export class Membership {
   }
 
   /**
-   * True if the stopping node leads and has no follower, or if the remaining nodes are not a
-   * majority.
+   * True if the stopping node is the leader and has no follower, or if the remaining nodes are not
+   * a majority.
    */
   #strands(node: SimNode): boolean {
     const members = this.#cluster.all.filter(({ spec }) => spec !== null);

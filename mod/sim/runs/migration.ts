@@ -6,7 +6,9 @@ import type { World } from "../world.ts";
 
 const SEND_MS = [20, 400] as const;
 
-/** Sends a virtual machine's memory to its copy, which waits at `port` on the target host. */
+/**
+ * Sends a virtual machine's memory to its copy, which is listening on `port` on the target host.
+ */
 export function migrate(
   world: World,
   { plant, processes }: { readonly plant: SimPlant; readonly processes: HostProcesses },

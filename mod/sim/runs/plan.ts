@@ -24,7 +24,7 @@ export interface RunPlan {
   readonly clients: number;
   /** Number of clients that all write the same files. */
   readonly contenders: number;
-  /** Number of clients whose operations are recorded. */
+  /** Number of clients whose operations are recorded for the linearizability checker. */
   readonly registers: number;
   /**
    * Number of programs that write files on the mounts. If this and `lockers` are 0, nothing is
@@ -36,11 +36,11 @@ export interface RunPlan {
   readonly safetyMs: number;
   readonly faults: readonly Fault[];
   /**
-   * Commands of an administrator, with their times: changes of a resource's desired state, moves
-   * and others.
+   * Administrator commands, with their times: changes to a resource's wanted state, moves, and so
+   * on.
    */
   readonly orders: readonly { readonly at: number; readonly order: string }[];
-  /** Members that join, leave or stop, and transfers of the leadership. */
+  /** Members that join, leave or stop, and leadership transfers. */
   readonly members: readonly MemberOrder[];
   /** Number of hosts in addition to the initial members. */
   readonly spares: number;
@@ -61,8 +61,8 @@ export interface RunPlan {
   /** Properties of the resources, by index. */
   readonly properties: readonly Readonly<Record<string, string>>[];
   /**
-   * The shutdown policy, which decides what happens to resources whose host shuts down; null: the
-   * default policy.
+   * The shutdown policy, which decides what happens to resources whose host shuts down; null
+   * selects the default policy.
    */
   readonly policy: string | null;
 }
@@ -98,18 +98,20 @@ export function drawPlan(seed: number, shape: ClusterShape): RunPlan {
   const clients = prng.between(2, 30);
   const contenders = prng.chance(0.5) ? prng.between(2, 6) : 0;
   const wanted = drawOrders(prng, { resources, safetyMs, nodes: shape.nodes });
-  // If a node of a pair stops, the other node needs an election, which it wins with the witness's
-  // vote or once the stopped node is back. So such a run is not calm.
+  // If one node of a two-node cluster stops, the other node needs an election, which it wins with
+  // the witness's vote or once the stopped node is back. Such a run therefore cannot be expected to
+  // be free of elections.
   const isQuiet = shape.nodes > 2 || members.every(({ order }) => order !== "stop");
   const calm = members.length > 0 && isQuiet && seed % 8 === 0;
   const worst = new Prng(seed * 4 + 3_000_003);
   const isForced = spares === 0 && !calm && worst.chance(0.08);
-  // HA can be armed again only if every node holds its lease, and a survivor that continues alone
-  // has lost the others.
+  // Never disarm HA in a run that ends with one node continuing alone: HA can be rearmed only if
+  // every node holds its lease, and the other nodes are gone for good.
   const modes = isForced ? [] : drawModes(new Prng(seed * 4 + 4_000_003), safetyMs);
   const orders = [...wanted, ...modes].sort((a, b) => a.at - b.at);
   const rest = {
-    // Never with fence devices, because one could switch on a host that is lost for good.
+    // Never force a node to continue alone in a run with fence devices, because one of them could
+    // power on a host that is supposed to be lost for good.
     force: isForced && shape.switches !== true ? worst.between(0, shape.nodes - 1) : null,
     seed,
     shape,
@@ -129,12 +131,12 @@ export function drawPlan(seed: number, shape: ClusterShape): RunPlan {
     properties: Array.from({ length: resources }, () => ({ max_restart: "2", max_relocate: "2" })),
     policy: null,
   };
-  // A calm run also has no packet loss. A lost TCP segment is sent again only after up to 400 ms,
-  // and a pair has no majority in that time.
+  // A run without faults has no packet loss either. A lost TCP segment can take up to 400 ms to be
+  // retransmitted, and a two-node cluster has no majority during that time.
   return calm ? { ...rest, world: { netLoss: 0 }, faults: [] } : { ...rest, world, faults };
 }
 
-/** Chooses random commands of an administrator. */
+/** Chooses random administrator commands. */
 function drawOrders(
   prng: Prng,
   { resources, safetyMs, nodes }: {
@@ -146,7 +148,7 @@ function drawOrders(
   if (resources === 0) return [];
   let at = CALM_MS;
   return Array.from({ length: prng.between(0, 8) }, () => {
-    // Some commands come in a burst, so that one arrives while another still has consequences.
+    // Some commands come in a burst, so that one arrives while another is still being carried out.
     if (!prng.chance(0.4)) at = prng.between(CALM_MS, safetyMs);
     else at = Math.min(safetyMs, at + prng.between(0, 400));
     const id = drawnResource(prng.between(0, resources - 1));
@@ -176,7 +178,8 @@ function drawModes(prng: Prng, safetyMs: number): RunPlan["orders"] {
 }
 
 /**
- * Chooses random parameters of the simulated world; those of the log come from the generator `log`.
+ * Chooses random parameters of the simulated world; those for the replicated log are drawn from the
+ * separate generator `log`.
  */
 export function drawWorld(prng: Prng, log: Prng): Partial<WorldOptions> {
   return {
@@ -203,8 +206,8 @@ function drawPrograms(prng: Prng): Pick<RunPlan, "scribes" | "lockers"> {
 }
 
 /**
- * Chooses random changes of the members. Half of all clusters of three or more nodes have members
- * that join and leave, and half of all clusters transfer the leadership.
+ * Chooses random membership changes. Half of all clusters of three or more nodes have members
+ * that join and leave, and half of all clusters have leadership transfers.
  */
 function drawMembers(prng: Prng, shape: ClusterShape, safetyMs: number): MemberOrder[] {
   const orders: MemberOrder[] = [];

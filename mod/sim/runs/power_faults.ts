@@ -10,7 +10,7 @@ import type { SimCluster } from "../cluster.ts";
 import { draw, type Range } from "../options.ts";
 import { SWITCH_MODES, type SwitchMode, switchSection } from "../host/power.ts";
 
-/** Time between two changes in the behaviour of a power switch. */
+/** Time between changes in the behaviour of a power switch. */
 const CHANGE_MS: Range = [1000, 9000];
 /**
  * The modes that a power switch may get during a run. `vacant` is not one of them: a switch that

@@ -108,7 +108,7 @@ export class Registers {
     this.#end = -Infinity;
   }
 
-  /** Number of clients without a final answer. */
+  /** Number of clients that are still waiting for a final answer. */
   open(): number {
     return this.#sessions.filter(({ input }) => input !== null).length;
   }
@@ -122,7 +122,8 @@ export class Registers {
     if (each.tag !== fact.tag || each.node !== node) return;
     each.node = null;
     if (fact.fact === "config.outcome") return this.#onOutcome(each, fact.outcome);
-    // Without a successful barrier a read is not valid, and the client asks again.
+    // A read is valid only if the node has confirmed with a majority that it is up to date (a
+    // barrier). Otherwise the client retries.
     if (fact.ok) this.#done(each, this.#look(node, each.key));
   }
 
@@ -204,7 +205,7 @@ export class Registers {
   #onOutcome(each: Session, outcome: Outcome): void {
     if (outcome.ok) return this.#done(each, { done: true });
     const { code } = outcome.problem;
-    // No node remembers the request: it may have been applied or not.
+    // No node remembers the request: it may or may not have been applied.
     if (code === "config.expired-request") return this.#done(each, null);
     const refused = code === "config.version-mismatch" || code === "config.exists" ||
       code === "config.not-found";

@@ -22,8 +22,8 @@ export function restartDaemon({ world }: SimCluster, node: SimNode): void {
     return runtime.request({ request: "ha.shutdown", tag: TAG, how: "restart" });
   }
   if (config.view().leader !== node.id) return end();
-  // Stop the daemon even if the transfer fails: a leadership that no other node can take over ends
-  // with this daemon.
+  // Try to transfer leadership first, but stop the daemon even if no other node can become the
+  // leader.
   node.answers.set(TAG, () => void world.after(0, end));
   runtime.request({ request: "config.transfer", tag: TAG, to: null });
 }

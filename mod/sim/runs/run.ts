@@ -33,24 +33,24 @@ export interface RunResult {
   readonly snapshots: number;
   /** Number of databases that were lost and recovered from the other nodes. */
   readonly recoveries: number;
-  /** How many times a program has increased the number in a file under a lock. */
+  /** How many times a program has incremented the number in a file under a lock. */
   readonly sections: number;
-  /** How often a fault hit an HA manager in the middle of its work. */
+  /** How many times a fault hit an HA manager in the middle of its work. */
   readonly struck: number;
-  /** Operations on the registers and their answers, for a checker of linearizability. */
+  /** The clients' recorded operations and their results, for the linearizability checker. */
   readonly history: readonly Recorded[];
 }
 
 /** How long a healed cluster may take to settle. */
 const LIVENESS_MS = 60_000;
 /**
- * Maximum packet loss of a healed network. With more, leaders would change too fast to transfer a
- * state that is sent in hundreds of tiny chunks, as here.
+ * Maximum packet loss of a healed network. With higher loss, the leader would change too often for
+ * a snapshot transfer to finish, because the simulation sends snapshots in hundreds of tiny chunks.
  */
 const HEALED_LOSS_MAX = 0.02;
 /** Number of clients that start once one node continues alone. */
 const CLIENTS_ALONE = 3;
-/** Time between two checks for clients that have waited too long. */
+/** How often to check for clients that have waited too long. */
 const NUDGE_MS = 500;
 
 /** Runs a plan and returns the result. `hear` receives each line of the log. */
@@ -75,9 +75,9 @@ class Run {
   readonly #membership: Membership;
   readonly #forced: Forced;
   readonly #crowd: Crowd;
-  /** The highest term at the time when the cluster had formed. */
+  /** The highest term right after the cluster formed. */
   #calmTerm = 0;
-  /** How often a leader handed over the leadership; each time may start a new term. */
+  /** Number of leadership handovers; each one may start a new term. */
   #handed = 0;
   #starts = 0;
   #takeovers = 0;
@@ -265,7 +265,8 @@ class Run {
       // A resource that failed on every node has been abandoned, which is a valid final state.
       const given = shown?.state === "error" || this.#crowd.excuses(id, ha?.resources ?? []);
       if (wanted && !given && runs !== 1 && able > 0) {
-        return `${id} runs on ${runs} nodes, but is shown as ${shown?.state}: ${shown?.reason}`;
+        return `${id} is running on ${runs} nodes, but is shown as ${shown?.state}: ` +
+          `${shown?.reason}`;
       }
       if (!wanted && runs !== 0) return `${id} is running, but should be stopped`;
     }
@@ -300,7 +301,7 @@ class Run {
     return Math.max(...terms);
   }
 
-  /** Checks that, if nothing failed, only leaders that handed over have caused new terms. */
+  /** Checks that, in a run without faults, new terms were caused only by leadership handovers. */
   #verifyCalm(): void {
     const risen = this.#term() - this.#calmTerm;
     const handed = this.#handed;

@@ -19,8 +19,8 @@ import { Writers } from "./writers.ts";
 /** How long a healed cluster may take to settle. */
 const LIVENESS_MS = 60_000;
 /**
- * How long a healed cluster may take to settle if its witness is not a disk. It may have to drop
- * the witness before the witness can return.
+ * How long a healed cluster may take to settle if its witness is not a disk. This is longer,
+ * because the cluster may first have to remove the witness's vote and then grant it again.
  */
 const REMOTE_LIVENESS_MS = 180_000;
 const LOOK_MS = 500;
@@ -33,22 +33,22 @@ export interface TieBreakResult {
   readonly takeovers: number;
   /** Number of takeovers for which a preemption on the disks was the proof of death. */
   readonly byStorage: number;
-  /** How often a node got the witness vote. */
+  /** How many times a node got the witness vote. */
   readonly votes: number;
-  /** How often a node lost its registration on a disk. */
+  /** How many times a node lost its registration on a disk. */
   readonly losses: number;
-  /** How often a node saw that a target had forgotten all registrations. */
+  /** How many times a node saw that a target had forgotten all registrations. */
   readonly forgotten: number;
   readonly pills: number;
   /**
-   * How often a node was preempted without ABORT, or another node had to wait because commands of a
-   * preempted node might still take effect.
+   * How many times a node was preempted without ABORT, or another node had to wait because commands
+   * of a preempted node might still take effect.
    */
   readonly unproven: number;
   readonly written: number;
   readonly refused: number;
   /**
-   * Number of faults of nodes, network and disks, by kind. Wrong disk blocks are counted twice:
+   * Number of node, network and disk faults, by kind. Wrong disk blocks are counted twice:
    * when the fault is set (`disk torn`) and when it takes effect (`block torn`).
    */
   readonly struck: Readonly<Record<string, number>>;
@@ -74,7 +74,7 @@ class TieBreakRun {
   readonly #admin: Admin;
   readonly #witness: WitnessMoves;
   readonly #ids: readonly ResourceId[];
-  /** The counters of the result. */
+  /** The counters that are reported in the run's result. */
   readonly #counts = {
     takeovers: 0,
     byStorage: 0,
@@ -275,7 +275,7 @@ class TieBreakRun {
       if (runtime.board.position?.writable !== true) return `${name} cannot write`;
       if (!runtime.node.ha.view().guard.held) return `${name} does not hold its lease`;
       if (this.#plan.shape.home === true && runtime.spec.witness === null) {
-        return `${name} has no witness, although both nodes reach it`;
+        return `${name} has no witness, although both nodes can reach it`;
       }
       const [worst] = runtime.node.storage.view().degraded;
       if (worst !== undefined) return `${name}: ${worst}`;
@@ -287,7 +287,7 @@ class TieBreakRun {
       const runs = this.#cluster.site.plant.running().get(id)?.size ?? 0;
       const known = shown.find((each) => each.id === id);
       // A resource that failed on every node has been abandoned, which is a valid final state.
-      if (runs !== 1 && known?.state !== "error") return `${id} runs on ${runs} nodes`;
+      if (runs !== 1 && known?.state !== "error") return `${id} is running on ${runs} nodes`;
     }
     return null;
   }

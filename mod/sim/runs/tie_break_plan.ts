@@ -1,6 +1,6 @@
 /**
- * Draws the plan of a run that tests shared disks from a seed: faults of nodes and network
- * (`faults.ts`), and faults of the disks.
+ * Generates, from a seed, the plan for a run that tests shared disks: node and network faults
+ * (`faults.ts`), and disk faults.
  *
  * @module
  */
@@ -52,7 +52,7 @@ export type TieBreakShape = ClusterShape & { readonly disks: number; readonly ha
 
 /**
  * A resource, and the indexes of the shared disks that it uses; an empty list means all of them.
- * `storage`: another node may take it over once its node can no longer write to them.
+ * If `storage` is true, another node may take it over once its node can no longer write to them.
  */
 export interface DiskResource {
   readonly storage: boolean;
@@ -67,7 +67,9 @@ export interface TieBreakPlan {
   readonly resources: readonly DiskResource[];
   readonly faults: readonly Fault[];
   readonly diskFaults: readonly DiskFault[];
-  /** An administrator's changes of the witness. There are none if the disks vote as a group. */
+  /**
+   * The witness changes that an administrator makes. There are none if the disks vote as a group.
+   */
   readonly moves: readonly WitnessMove[];
   /** True if the targets support PREEMPT AND ABORT. */
   readonly aborts: boolean;
@@ -91,8 +93,9 @@ export function drawTieBreak(seed: number, shape: TieBreakShape): TieBreakPlan {
   const lasting = prng.chance(0.5);
   const resources = Array.from({ length: prng.between(1, 3) }, (): DiskResource => {
     const own = Array.from({ length: disks }, (_, at) => at).filter(() => prng.chance(0.6));
-    // Recovery by storage proof needs a target that keeps its registrations: a preemption counts as
-    // proof of death only as long as the target remembers it.
+    // Let a resource rely on preemption on the disks for its takeover only if the target keeps its
+    // registrations: a preemption counts as proof of death only for as long as the target remembers
+    // it.
     return { storage: lasting && prng.chance(0.7), disks: own };
   });
   const window = { from: CALM_MS, to: safetyMs };
@@ -128,8 +131,9 @@ export function drawTieBreak(seed: number, shape: TieBreakShape): TieBreakPlan {
   };
   const more = drawMore(new Prng(seed * 64 + nodes * 8 + disks + 32), { shape, ...window });
   const { lost } = more;
-  // A lost node is preempted immediately only if its resources recover by storage proof, and that
-  // proof needs targets that keep their registrations.
+  // A lost node is preempted immediately only if its resources rely on preemption for their
+  // takeover. That requires targets that keep their registrations, so a run with a lost node omits
+  // the faults that erase them.
   const kept = lost === null
     ? diskFaults
     : diskFaults.filter(({ fault }) => !WIPES.includes(fault));
@@ -161,7 +165,7 @@ function drawHabits(seed: number): Partial<WorldOptions> {
 /** How long a witness is gone in some runs: longer than the cluster takes to drop it. */
 const OUTAGE_MS = 80_000;
 
-/** Draws a plan for a pair whose witness is not a disk. */
+/** Draws a plan for a two-node cluster whose witness is not a disk. */
 export function drawRemote(seed: number, shape: TieBreakShape): TieBreakPlan {
   const prng = new Prng(seed * 64 + 61);
   const isLong = prng.chance(0.3);
@@ -202,7 +206,7 @@ export function drawRemote(seed: number, shape: TieBreakShape): TieBreakPlan {
   };
 }
 
-/** Chooses random changes of the witness, which are most dangerous near a fault of a node. */
+/** Chooses random witness changes, which are most dangerous around the time of a node fault. */
 function drawMoves(
   seed: number,
   { disks, faults, from, to }: {
@@ -224,7 +228,7 @@ function drawMoves(
 }
 
 /**
- * Additional faults of a run: wrong disk blocks, targets without ABORT, and a node that is lost.
+ * Additional faults in a run: wrong disk blocks, targets without ABORT, and a node that is lost.
  */
 interface More {
   readonly aborts: boolean;
@@ -272,12 +276,12 @@ function byTime<T extends { readonly at: Millis }>(faults: readonly T[]): T[] {
   return [...faults].sort((a, b) => a.at - b.at);
 }
 
-/** Formats one change of the witness as text. */
+/** Formats a witness change as text. */
 export function printMove({ at, disk }: WitnessMove): string {
   return `at ${(at / 1000).toFixed(2)} s: witness ${disk === null ? "none" : `disk ${disk}`}`;
 }
 
-/** Formats one fault of a disk as text. */
+/** Formats a disk fault as text. */
 export function printDiskFault({ at, fault, disk, node, ms }: DiskFault): string {
   const where = node === null ? "for all" : `for node=${node}`;
   return `at ${(at / 1000).toFixed(2)} s: disk ${disk} ${fault} ${where} ms=${ms}`;

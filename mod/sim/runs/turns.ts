@@ -1,24 +1,25 @@
 /**
- * The allowed transitions between the manager's decisions. The runs of `crowd.ts` are checked
- * against them, and each transition occurs in a scenario (`tests/sim/turns_test.ts`).
+ * The allowed transitions between the states that the manager assigns to resources and nodes. The
+ * runs of `crowd.ts` are checked against them, and each transition occurs in a scenario
+ * (`tests/sim/turns_test.ts`).
  *
  * @module
  */
 import type { ManagerStatus, ServiceEntry } from "../../ha/mod.ts";
 
 /**
- * The state that the manager has decided for a resource. `forgotten`: there is no decision about
- * the resource (any more).
+ * The state that the manager has assigned to a resource. `forgotten` means that the manager's
+ * status does not list the resource, or no longer does.
  */
 export type Turned = ServiceEntry["state"] | "forgotten";
 
 /**
- * The states that may follow each state of a resource, unless the decisions themselves are lost.
+ * The states that may follow each state of a resource, unless the manager's status itself is lost.
  */
 export const TURNS: Readonly<Record<Turned, readonly Turned[]>> = {
   forgotten: ["started", "stopped"],
   stopped: ["started", "forgotten"],
-  // The manager never decides this state. Users see it instead of `started` until the resource is
+  // The manager never assigns this state. Users see it instead of `started` until the resource is
   // running.
   request_start: [],
   started: ["request_stop", "relocate", "fence", "freeze", "error"],
@@ -42,8 +43,8 @@ export function leap(before: ManagerStatus, after: ManagerStatus): string | null
   for (const id of new Set([...before.services.keys(), ...after.services.keys()])) {
     const from = before.services.get(id)?.state ?? "forgotten";
     const to = after.services.get(id)?.state ?? "forgotten";
-    // Two transitions at once: the manager finds a running resource without a decision (`started`),
-    // and decides to stop it.
+    // Two transitions at once: the manager finds a running resource that its status does not list,
+    // adopts it as `started`, and decides to stop it.
     if (from === "forgotten" && to === "request_stop") continue;
     if (from !== to && !TURNS[from].includes(to)) return `${id} went from ${from} to ${to}`;
   }

@@ -1,7 +1,7 @@
 /**
- * An administrator who gives the witness vote of a pair to another disk, or removes the witness,
- * whatever else happens in the meantime. The change is first requested in one step, which must be
- * refused, then step by step as the daemon does it, and retried until it succeeds.
+ * An administrator who gives the witness vote of a two-node cluster to another disk, or removes the
+ * witness, whatever else happens in the meantime. The change is first requested in one step, which
+ * must be refused, then step by step as the daemon does it, and retried until it succeeds.
  *
  * @module
  */
@@ -9,7 +9,10 @@ import type { Millis } from "../../base/time.ts";
 import type { NodeRuntime } from "../../runtime/mod.ts";
 import type { SimCluster } from "../cluster.ts";
 
-/** A command to make the disk with this index the witness; null: to remove the witness. */
+/**
+ * A command to make the disk with this index the witness or, if the index is null, to remove the
+ * witness.
+ */
 export interface WitnessMove {
   readonly at: Millis;
   readonly disk: number | null;
@@ -30,10 +33,10 @@ export class WitnessMoves {
     this.nudge();
   }
 
-  /** Continues with the change of the witness. Called periodically. */
+  /** Continues the witness change. Called periodically. */
   nudge(): void {
     const wanted = this.#wanted;
-    // Ask any node, because an administrator does not know which one leads.
+    // Ask any node, because an administrator does not know which one is the leader.
     const found = this.#cluster.nodes.filter(({ runtime }) =>
       runtime?.board.position?.writable === true
     );

@@ -2,7 +2,8 @@
  * Simulates the writes of resources to shared disks. Each running resource repeatedly writes its
  * token to each of its disks, over its host's path to the disk. A later start gets a higher token.
  * Once a write with a higher token has reached a disk, no write with a lower token may reach it:
- * this is what storage proof guarantees to resources that may still run on two nodes.
+ * this is what preemption on the disks guarantees for a resource that may still be running on two
+ * nodes.
  *
  * @module
  */
@@ -16,7 +17,7 @@ const WRITE_MS: Millis = 37;
 export class Writers {
   readonly #cluster: SimCluster;
   readonly #checks: Checks;
-  /** Paths of the disks of each resource. */
+  /** The disk paths of each resource. */
   readonly #disks: ReadonlyMap<ResourceId, readonly string[]>;
   readonly #tokens = new Map<string, number>();
   readonly #newest = new Map<string, number>();

@@ -29,7 +29,7 @@ import { isSwitchMode, SWITCH_MODES } from "../host/power.ts";
 import { expected, faultsOf, managerOf, shown } from "./scenario_look.ts";
 import { Programs, renewKey } from "./scenario_mount.ts";
 
-/** A line of a scenario that cannot be read or whose expectation was not met. */
+/** Thrown for a scenario line that cannot be parsed or whose expectation was not met. */
 export class ScenarioFault extends Error {
   override name = "ScenarioFault";
 }
@@ -91,8 +91,8 @@ interface StageOptions {
   readonly home: boolean;
   readonly watchdog: boolean;
   /**
-   * Option `streams`, for example `streams=ha`: only messages of the named cores are logged. Null
-   * if the option is not set, so that messages of all cores are logged.
+   * Option `streams`, for example `streams=ha`: only messages from the named cores are logged. Null
+   * if the option is not set, in which case messages from all cores are logged.
    */
   readonly streams: readonly string[] | null;
   readonly spares: number;
@@ -103,8 +103,8 @@ interface StageOptions {
   /** Option `no-abort`: the disk's target does not support PREEMPT AND ABORT. */
   readonly aborts: boolean;
   /**
-   * Option `facts`: the log also contains the reasons of routine messages, and of the facts that
-   * the cores tell each other. Each node logs the same kind of reason only once.
+   * Option `facts`: the log also contains the reasons behind routine messages, and behind the
+   * notifications that the cores send each other. Each node logs the same kind of reason only once.
    */
   readonly facts: boolean;
   /** Option `log=N`: a node keeps N applied log entries, and sends snapshots in small chunks. */
@@ -308,7 +308,7 @@ class Stage {
     return null;
   }
 
-  /** Adds a line to the log; the line belongs to no node. */
+  /** Adds a log line that does not belong to any node. */
   #note(line: string): null {
     this.#lines.push(`${" ".repeat(7)} = ${line}`);
     return null;
@@ -326,7 +326,10 @@ class Stage {
     return null;
   }
 
-  /** What a node answers to a command of the scenario; null if the fact is not an answer. */
+  /**
+   * Formats a node's response to a scenario command; null if the notification is not such a
+   * response.
+   */
   #answered(fact: Fact): string | null {
     if (fact.fact === "config.outcome" && fact.tag === "scenario") {
       const { outcome } = fact;
@@ -362,7 +365,8 @@ class Stage {
     if (!isResourceId(id)) return `"${id}" is not a resource id`;
     const pairs = properties.map((each) => each.split("=") as [string, string]);
     this.#admin.set(id, Object.fromEntries(pairs));
-    // With storage proof the resource may still run on its old node, where it can no longer write.
+    // If its takeover relies on preemption on the disks, the resource may still be running on its
+    // old node, where it can no longer write.
     const recoverOn = new Map(pairs).get("recover_on");
     if (recoverOn === "storage") this.#checks.writers.add(id);
     else if (recoverOn !== undefined) this.#checks.writers.delete(id);

@@ -12,7 +12,7 @@ import type { HostSize } from "../host/load.ts";
 import { switchSection } from "../host/power.ts";
 import { restartDaemon } from "../runs/restart.ts";
 
-/** Time between two steps of a join. */
+/** Time between the steps of a join. */
 const NUDGE_MS = 100;
 
 /** The parts of a scenario on which its commands act. */
@@ -129,8 +129,8 @@ export class Hands {
       case "rot":
         return store.damage(`tree row ${argument} fails its CRC-32`), null;
       case "trouble": {
-        // Sets the node's last words, which a real daemon builds from its recent events: `trouble
-        // NODE TEXT…`.
+        // Sets the message that the node writes to the shared disk before its lease expires, which
+        // a real daemon builds from its recent events: `trouble NODE TEXT…`.
         const words = encodeText(args.join(" "));
         return node.runtime?.request({ request: "storage.distress", words }), null;
       }

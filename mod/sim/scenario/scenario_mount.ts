@@ -1,4 +1,9 @@
-/** Programs on the mounts of a scenario's hosts, and the renewal of the cluster's key. @module */
+/**
+ * Scenario commands for programs that use the mounted configuration tree, and for renewing the
+ * cluster key.
+ *
+ * @module
+ */
 import { encodeText, toHex } from "../../base/codec/bytes.ts";
 import { requestId } from "../../base/id.ts";
 import {
@@ -20,7 +25,7 @@ import { programOn } from "../runs/lockers.ts";
 const NEXT_KEY = new Uint8Array(32).fill(0x5a);
 const NONCE = new Uint8Array(12).fill(3);
 
-/** Logs how an operation of a program ended. */
+/** Logs the outcome of a program's file operation. */
 type Say = (node: SimNode, what: string) => void;
 
 interface Held {
@@ -38,10 +43,10 @@ export class Programs {
   }
 
   /**
-   * Starts an operation of a program. `make` creates a directory, `unlock` sets a directory's
-   * modification time to 0, `save` writes and closes a file, `hold` writes a file but keeps it
-   * open, and `drop` sends RELEASE for that file without FLUSH, as after a write through a memory
-   * mapping. Returns null if the operation has started, otherwise why it cannot.
+   * Starts a file operation in a simulated program. `make` creates a directory, `unlock` sets a
+   * directory's modification time to 0, `save` writes and closes a file, `hold` writes a file but
+   * keeps it open, and `drop` sends RELEASE for that file without FLUSH, as after a write through a
+   * memory mapping. Returns null if the operation has started, or else the reason why it could not.
    */
   begin(verb: string, node: SimNode, [path = "", ...words]: readonly string[]): string | null {
     const program = programOn(node, ++this.#pids);

@@ -7,7 +7,10 @@
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 
 const DAY_MS = 24 * 3_600_000;
-/** A little less than a week, so that the comparison falls on the same night each week. */
+/**
+ * The interval between comparisons: a little less than a week, so that the comparison falls on the
+ * same night each week.
+ */
 const EVERY_MS = 6.5 * DAY_MS;
 /** The night hours when reading both copies in full is least disruptive. */
 const QUIET = { from: 1, to: 5 } as const;
@@ -25,23 +28,23 @@ export function needsComparison(
 
 /** Counts the DRBD events that end a comparison. */
 export interface ComparisonCounts {
-  /** How often DRBD has compared the last block. */
+  /** How many times DRBD has reached the end of a comparison. */
   readonly completed: number;
-  /** How often the connection was lost, or pentad was not monitoring DRBD's events. */
+  /** How many times the connection was lost, or pentad was not monitoring DRBD's events. */
   readonly interrupted: number;
 }
 
 /**
  * Returns the outcome of a comparison that began when the counts were `before`. DRBD's state alone
- * is not enough: it is the same before the comparison appears, after it has finished, and after an
+ * is not enough: it is the same before the comparison starts, after it has finished, and after an
  * interruption.
  */
 export function comparisonOutcome(
   before: ComparisonCounts,
   now: ComparisonCounts,
 ): "running" | "completed" | "interrupted" {
-  // A new connection copies the blocks that differ, so their count is lost even if the last block
-  // was compared.
+  // When DRBD reconnects, it resynchronizes the blocks that differ and their count is lost. So an
+  // interruption invalidates the result, even if the comparison reached the end.
   if (now.interrupted > before.interrupted) return "interrupted";
   return now.completed > before.completed ? "completed" : "running";
 }

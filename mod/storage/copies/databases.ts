@@ -20,28 +20,35 @@ export interface InstanceIdentity {
   readonly isDurable: boolean;
 }
 
-/** True if the instance still has the data that it had when it was recorded. */
+/**
+ * True if the instance still has the data that it had when it was recorded as current: it writes
+ * transactions to disk, or has not restarted since.
+ */
 function isSame(held: string | undefined, identity: InstanceIdentity | undefined): boolean {
   return held !== undefined && identity !== undefined &&
     (held === DURABLE || held === identity.run);
 }
 
-/** Returns the value that is stored for an instance in the record. */
+/**
+ * Returns the value that is stored when an instance is recorded as current: a fixed marker if it
+ * writes transactions to disk, otherwise the ID of its server's current run.
+ */
 function heldBy({ run, isDurable }: InstanceIdentity): string {
   return isDurable ? DURABLE : run;
 }
 
 /**
- * The result of a claim: the instance may become the writer once a majority has stored `next`, or
- * it is refused.
+ * The answer to an instance's request to become the writer: either it may do so once a majority has
+ * stored the updated record `next`, or it is refused.
  */
 export type Claim =
   | { readonly next: ReplicatedDatabase; readonly refusal: null }
   | { readonly next: null; readonly refusal: string };
 
 /**
- * Decides whether the instance of the node `self` may become the writer. The record is stored
- * again even if `self` was the writer before, which invalidates every change that is still in flight.
+ * Decides whether the instance of the node `self` may become the writer. The cluster's record of
+ * the database is rewritten even if `self` was already the writer. That raises its version, so any
+ * earlier change that is still in flight fails.
  */
 export function judgeClaim(
   database: ReplicatedDatabase | null,
@@ -78,7 +85,7 @@ export interface Follower extends InstanceIdentity {
   readonly isComplete: boolean;
 }
 
-/** What the writer sees when it decides. */
+/** The state that the writer uses to choose its next step. */
 export interface WriterScene extends InstanceIdentity {
   readonly self: string;
   readonly now: number;
@@ -92,11 +99,16 @@ export interface WriterScene extends InstanceIdentity {
 
 /** What the writer does next. */
 export type WriterStep =
-  /** Store this record unless it has changed in the meantime. */
+  /**
+   * Store `next` as the database's record, unless the stored record has changed in the meantime.
+   */
   | { readonly step: "store"; readonly next: ReplicatedDatabase; readonly why: string }
-  /** Store the same record again, which invalidates every change that is still in flight. */
+  /**
+   * Rewrite the database's record unchanged. That raises its version, so any earlier change that is
+   * still in flight fails.
+   */
   | { readonly step: "renew" }
-  /** From now on, confirm nothing that these followers do not have. */
+  /** From now on, confirm a transaction only once these followers have it. */
   | { readonly step: "wait-for"; readonly nodes: readonly string[] }
   /** Kill the instance immediately, because it must not write. */
   | { readonly step: "end"; readonly why: string };
@@ -113,8 +125,8 @@ export function nextOfWriter(
       why: `${self} is accepting writes, but a majority has not made it the writer`,
     };
   }
-  // The pending change could name a follower that the writer is no longer waiting for when it is
-  // stored.
+  // Invalidate the unanswered change first. If it were stored later, it could mark a follower as
+  // current after the writer has stopped waiting for that follower.
   if (isUncertain) return { step: "renew" };
   const current = Object.keys(database.current).filter((node) => node !== self).toSorted();
   const lost = current.filter((node) => !isSame(database.current[node], followers.get(node)));
@@ -179,8 +191,8 @@ export type FollowerStep =
    */
   | { readonly step: "follow"; readonly isSecond: boolean }
   /**
-   * Do not run: the instance has transactions that an administrator has abandoned, but that must be
-   * preserved.
+   * Keep the instance stopped. An administrator chose to continue without its newest transactions,
+   * but they must not be overwritten.
    */
   | { readonly step: "keep-apart" };
 

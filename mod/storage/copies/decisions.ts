@@ -1,7 +1,7 @@
 /**
  * Applies the rules of `judge.ts` on one node: decides which record of a disk's copies to store,
- * and what to tell DRBD once it is stored. Pure: each decision pauses where it needs the host or a
- * majority, and continues with the result.
+ * and what to tell DRBD once it is stored. Pure: each decision is a generator that yields whenever
+ * it needs the host or a majority of the cluster to act, and resumes with the result.
  *
  * @module
  */
@@ -20,7 +20,8 @@ import { copiesSeen, isOverruled, judgeAlone, judgePromotion, judgeResync } from
 const PATIENCE_MS = 10_000;
 
 /**
- * Events that need permission first: DRBD asks about the first three, and pentad about the last.
+ * Operations on a replicated disk that need the daemon's permission. DRBD asks before it continues
+ * without its peer or starts a resynchronization, and pentad asks before it promotes a copy.
  */
 export type CopyEvent =
   | "fence-peer"
@@ -37,13 +38,16 @@ export interface CopyQuestion {
   readonly about: string;
 }
 
-/** A disk as this node knows it, and the version of its file; 0 if there is none. */
+/**
+ * A replicated disk as this node knows it, and the version of the configuration file that describes
+ * it (0 if there is no such file).
+ */
 export interface KnownDisk {
   readonly disk: ReplicatedDisk | null;
   readonly version: number;
 }
 
-/** The node state that decisions read. */
+/** The state of this node that is needed to decide which copy of a disk may be used. */
 export interface CopyNode {
   /** The name of the node. */
   readonly self: string;
@@ -52,7 +56,10 @@ export interface CopyNode {
   now(): number;
 }
 
-/** A change to a disk's file, made only if the file still has this version. */
+/**
+ * A change to the configuration file that describes a disk, made only if the file still has this
+ * version.
+ */
 export interface DiskChange {
   readonly version: number;
   readonly disk: ReplicatedDisk;
@@ -60,7 +67,7 @@ export interface DiskChange {
 }
 
 /**
- * What a decision waits for:
+ * The steps that a {@link CopyDecision} generator yields to its caller:
  *
  * - `change`: resumes with true if a majority has stored the change.
  * - `barrier`: resumes once this node knows everything that was committed earlier; aborts if no
@@ -89,17 +96,23 @@ export type CopyStep<Question extends CopyQuestion> =
     readonly text: string;
   };
 
-/** A command of drbdadm(8). */
+/** A drbdadm(8) command. */
 export type DrbdVerb = "connect" | "disconnect" | "secondary";
 
-/** A decision in progress. */
+/**
+ * A generator that decides what to do about a disk's copies. It yields each step that the caller
+ * must perform, and resumes with the result.
+ */
 export type CopyDecision<Question extends CopyQuestion, Result = void> = Generator<
   CopyStep<Question>,
   Result,
   boolean
 >;
 
-/** When a disk began to need a DRBD command or last received one, and how many it has received. */
+/**
+ * Retry state for a disk on which DRBD is stuck: when it got stuck or was last sent a drbdadm
+ * command, and how many commands it has been sent.
+ */
 interface Idle {
   readonly since: number;
   readonly commands: number;
@@ -115,7 +128,7 @@ export class CopyDecisions<Question extends CopyQuestion> {
   #since = new Map<string, number>();
   /** The disks that have a pending request from a writer. */
   #asked: ReadonlySet<string> = new Set();
-  /** The disks that need a command, because DRBD will not make progress on its own. */
+  /** The disks that need a drbdadm command, because DRBD will not make progress on its own. */
   readonly #idle = new Map<string, Idle>();
   /** The disks whose copies are known to have diverged. */
   readonly #split = new Set<string>();
@@ -140,8 +153,9 @@ export class CopyDecisions<Question extends CopyQuestion> {
   }
 
   /**
-   * A reply is resent for as long as the process is alive, because another process may have read
-   * it: all processes that ask about a disk share its pipe.
+   * Replies to one request. The reply is resent for as long as the requesting process is alive,
+   * because another process may have consumed it: all processes that ask about a disk share its
+   * pipe.
    */
   *#answer(question: Question): CopyDecision<Question> {
     const { about, id } = question;
@@ -155,8 +169,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
   }
 
   /**
-   * Returns the exit status to reply with, once a majority has stored the record that it depends
-   * on.
+   * Returns the exit status to reply with, after a majority has stored any change to the disk's
+   * record that the reply depends on.
    */
   *#judge(name: string, { event, id }: Question): CopyDecision<Question, number | null> {
     const { self } = this.#node;
@@ -208,8 +222,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
     // The disk can be used as soon as one copy is complete.
     const isNew = disk.isNew && state.own !== "UpToDate";
     if (seen === null && isNew === disk.isNew) return;
-    // DRBD's events may arrive after its request. They then still show a connection, although this
-    // node has just been allowed to continue alone.
+    // DRBD's events can lag behind: they may still show a connection just after this node was
+    // allowed to continue alone. So query DRBD again before marking another copy as current.
     const gains = seen?.current.some((node) => !disk.current.includes(node)) === true;
     if (gains && !(yield { step: "confirm", name })) return;
     const reason = isNew === disk.isNew ? "as reported by DRBD" : "the first copy is complete";
@@ -221,9 +235,9 @@ export class CopyDecisions<Question extends CopyQuestion> {
    * Retries what DRBD does not retry on its own: a connection that it has abandoned, and a request
    * whose process has died. Without a reply, the writer would stay blocked until its peer is back.
    *
-   * A frozen writer that the record no longer names has been replaced by its peer. DRBD reconnects
-   * the two only once the frozen writer has released the disk, which it cannot do while a program
-   * is using the device.
+   * If a writer is blocked and its copy is no longer recorded as current, its peer has replaced it.
+   * DRBD reconnects the two only once the blocked writer has released the disk, which it cannot do
+   * while a program is using the device.
    */
   *#mend(
     name: string,
@@ -232,14 +246,14 @@ export class CopyDecisions<Question extends CopyQuestion> {
     const { self } = this.#node;
     const isReplaced = isFrozen && !disk.current.includes(self);
     const isForgotten = isFrozen && !this.#asked.has(name);
-    // Diverged copies reconnect once the old one is replaced, if this node is waiting for a
-    // connection.
+    // If the copies have diverged, only the node with the current copy listens for a connection, so
+    // that the two reconnect as soon as the old copy is replaced.
     const mayConnect = !isSplit || disk.current.join() === self;
     const isIdle = isStandAlone ? mayConnect && (!isFrozen || isForgotten) : isForgotten;
     if (!isIdle && !isReplaced) return void this.#idle.delete(name);
     const now = this.#node.now();
     const { since, commands } = this.#idle.get(name) ?? { since: now, commands: 0 };
-    // The clock may have been set back.
+    // Use the absolute difference, because the clock may have been set back.
     const isDue = Math.abs(now - since) >= PATIENCE_MS;
     this.#idle.set(name, isDue ? { since: now, commands: commands + 1 } : { since, commands });
     if (!isDue) return;
@@ -272,7 +286,7 @@ export class CopyDecisions<Question extends CopyQuestion> {
   }
 }
 
-/** A disk's DRBD state and its record. */
+/** A disk's state according to DRBD, and the cluster's record of its copies. */
 interface Shown {
   readonly state: DrbdState;
   readonly disk: ReplicatedDisk;
@@ -296,7 +310,7 @@ function isBlank({ isReached, own, peer }: DrbdState): boolean {
   return isReached && own === "Inconsistent" && peer === "Inconsistent";
 }
 
-/** False while a new disk could still be refused because of the sizes of its devices. */
+/** False while a new disk could still be rejected because its backing devices differ in size. */
 function isSizeSettled(disk: ReplicatedDisk): boolean {
   if (disk.size !== null) return true;
   return disk.nodes.every((node) => disk.offered[node] !== undefined) &&

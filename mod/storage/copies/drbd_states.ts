@@ -25,10 +25,13 @@ export interface DrbdState extends CopyView {
 
 type Fields = Readonly<Record<string, string>>;
 
-/** The fields of the objects that a resource consists of: itself, device, connection, peer device. */
+/**
+ * The fields of each object that DRBD reports for a resource: the resource itself, its device, its
+ * connection and its peer device.
+ */
 type Objects = ReadonlyMap<string, Fields>;
 
-/** A marker among the objects of a resource whose copies have diverged. */
+/** Key of an extra entry in a resource's state, which marks that its copies have diverged. */
 const SPLIT = "split-brain";
 
 export class DrbdStates {
@@ -53,7 +56,8 @@ export class DrbdStates {
     }
     if (object === "peer-device") {
       const from = before.get(object)?.replication;
-      // Any other event follows a gap in the output, or ends the connection.
+      // An event other than "change" means that events were missed or the connection has ended, so
+      // it counts as interrupting a comparison.
       this.#count(name, from, event === "change" ? fields.replication ?? from : undefined);
     }
     if (event === "destroy") {

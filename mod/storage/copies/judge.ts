@@ -17,8 +17,8 @@ export const ANSWERS = { goOn: 4, beOld: 6 } as const;
 export type CopyAnswer = typeof ANSWERS[keyof typeof ANSWERS];
 
 /**
- * A reply to DRBD, to be sent only once a majority has stored `first`; null if DRBD must wait
- * for another record.
+ * A reply to DRBD, to be sent only once a majority has stored `first`; the answer is null if DRBD
+ * must wait until the disk's record changes.
  */
 export interface Judgement<Copies, Answer> {
   readonly first: Copies | null;
@@ -49,8 +49,8 @@ export function judgeAlone<Copies extends DiskCopies>(
 
 /**
  * Answers pentad itself, before it makes the node `self` the writer. DRBD calls no handler while
- * both nodes are connected, and would promote a copy that has only just become complete. If such a
- * writer were left alone by an orderly disconnect, and then died, neither copy could be used.
+ * both nodes are connected, and would promote a copy that has only just become complete. If the
+ * peer of such a writer disconnected cleanly and the writer then died, neither copy could be used.
  *
  * Returns null if the promotion must wait: the copies are equal, and the other node is about to
  * record that. A refusal would count as a failed start, and leave the disk with no node to run on.
@@ -71,16 +71,16 @@ export function judgePromotion(
  * without asking if it loses the target in the meantime. So the record is first changed to name
  * only the source.
  *
- * DRBD may overwrite a copy that is current: if both are equal except for writes that nobody
- * acknowledged, after the crash of a writer. The node with that copy then yields its place in the
- * record to the source.
+ * DRBD may overwrite a copy that is current. This happens after a writer crashes, when the copies
+ * differ only in writes that were never acknowledged. The node with that copy then records the
+ * source as current instead of itself.
  *
  * A copy that an administrator has abandoned is never the source. After a restart, its node
  * connects it before learning of that decision; any reply but `true` makes DRBD drop the
  * connection.
  *
- * A source that is not current waits until the target has yielded its place. The target never does
- * so if its handler was killed, which DRBD treats as a yes. So a request that `isOverdue` is
+ * A source that is not current waits until the target has recorded it as current. The target never
+ * does so if its handler was killed, which DRBD treats as a yes. So a request that `isOverdue` is
  * refused, and both nodes ask again with the next connection.
  */
 export function judgeResync<Copies extends DiskCopies & { readonly rejected?: readonly string[] }>(
@@ -117,7 +117,8 @@ export interface CopyView {
 const CURRENT = "UpToDate";
 
 /**
- * Returns the record that follows from what DRBD on the node `self` sees; null if it is unchanged.
+ * Returns the record of which copies are current, updated from the state that DRBD reports on the
+ * node `self`; null if it is unchanged.
  *
  * Only a node whose copy is current may mark the other copy as current. After a resynchronization,
  * the target reports that both copies are equal a few seconds too early: if the connection is lost

@@ -22,7 +22,7 @@ import {
 } from "../../base/cluster/scheduled_copy.ts";
 import { formatMillis } from "../../base/time.ts";
 
-/** What a node sees when it decides. */
+/** The state that a node uses to choose its next step for a scheduled copy. */
 export interface CopyScene {
   readonly self: string;
   /** This node's wall clock: milliseconds since 1970. */
@@ -36,8 +36,8 @@ export interface CopyScene {
   /** The complete snapshots on this host. */
   readonly snapshots: readonly SnapshotId[];
   /**
-   * `asked`: the resource's driver is waiting for permission to start. `claimed`: in addition, a
-   * majority has stored the record at this node's request since the wait began.
+   * `asked`: the resource's driver is waiting for permission to start. `claimed`: it is still
+   * waiting, and since it asked, a majority has stored this node's claim to the data.
    */
   readonly start: "none" | "asked" | "claimed";
 }
@@ -45,8 +45,8 @@ export interface CopyScene {
 /** What a node does next. */
 export type ScheduledStep =
   /**
-   * Store this record unless it has changed in the meantime. `claims`: the purpose is to let the
-   * resource start here.
+   * Store the copy's updated record, unless the stored one has changed in the meantime. `claims` is
+   * true if the purpose is to let the resource start here.
    */
   | {
     readonly step: "store";
@@ -61,8 +61,8 @@ export type ScheduledStep =
   /** Restore the data from a snapshot. */
   | { readonly step: "restore"; readonly id: SnapshotId }
   /**
-   * Move the data out of the path; keep it unless it is known to be elsewhere. `covers`: snapshots
-   * of that data, which it makes redundant.
+   * Move the data away from the copy's path, and keep it unless it is known to exist elsewhere.
+   * `covers` lists older snapshots of that data, which are then redundant and are deleted.
    */
   | {
     readonly step: "set-aside";
@@ -71,12 +71,12 @@ export type ScheduledStep =
   }
   /** Keep a snapshot for the administrator, because no node has taken over its content. */
   | { readonly step: "keep"; readonly id: SnapshotId; readonly covers: readonly SnapshotId[] }
-  /** Take a snapshot, and then store {@link withTaken}. */
+  /** Take a snapshot, and then record it with {@link withTaken}. */
   | { readonly step: "take"; readonly id: SnapshotId; readonly isFinal: boolean }
   /**
-   * Receive this snapshot from the source, and then store {@link withReceived}. `bases`: this
-   * host's snapshots, newest first; the source sends only the changes since a snapshot that both
-   * have.
+   * Receive this snapshot from the source, and then record it with {@link withReceived}. `bases`
+   * lists this host's snapshots, newest first; the source sends only the changes since a snapshot
+   * that both have.
    */
   | {
     readonly step: "receive";
@@ -107,16 +107,17 @@ function nextOfSource(copy: ScheduledCopy, scene: CopyScene): ScheduledStep | nu
     return { step: "fail", why };
   }
   if (copy.hasRun && runsOn !== null && runsOn !== self) {
-    // The resource stopped here before the cluster placed it on the other node.
+    // The cluster has placed the resource on another node, so it has already stopped here. Make the
+    // data read-only and take a final snapshot, unless that is already done.
     if (copy.isFinal) return null;
     if (data === "writable") return { step: "close" };
     return { step: "take", id: freshId(copy, scene), isFinal: true };
   }
   const opened = { ...copy, isFinal: false, accepted: null };
   if (start === "asked") {
-    return store({ ...opened, hasRun: true }, `${self} starts the resource`, true);
+    return store({ ...opened, hasRun: true }, `${self} is starting the resource`, true);
   }
-  if (copy.isFinal) return store(opened, `${self} continues as the source`);
+  if (copy.isFinal) return store(opened, `${self} remains the source`);
   if (data === "read-only") return { step: "open" };
   if (start === "claimed") return { step: "answer", refusal: null };
   const isDue = own === null || own.id === copy.origin || now >= own.at + copy.everyMs ||
@@ -154,7 +155,7 @@ function judgeTakeover(copy: ScheduledCopy, { self, now, isSourceAlive }: CopySc
     const age = now - own.at;
     const isWhole = isFinal && own.id === copy.snapshots[source]?.id;
     const isAccepted = accepted?.node === self && compareSnapshots(own.id, accepted.id) >= 0;
-    // A clock that was set back says nothing about the age.
+    // A negative age means that the clock was set back, so the snapshot's real age is unknown.
     const isPermitted = !isSourceAlive && age >= 0 && age <= maxLossMs;
     if (isWhole || isAccepted || isPermitted) {
       const loss = isWhole
@@ -186,7 +187,8 @@ function ageText(age: number): string {
 }
 
 /**
- * The record after a node has taken over from its snapshot; `isWhole` means that no data was lost.
+ * Returns the copy's record after a node has become the source, starting from its own snapshot;
+ * `isWhole` means that no data was lost.
  */
 function takenOver(
   copy: ScheduledCopy,
@@ -194,7 +196,8 @@ function takenOver(
   origin: SnapshotId,
   isWhole: boolean,
 ): ScheduledCopy {
-  // A newer snapshot contains data that no node took over, so it must never be used.
+  // A snapshot newer than the one that the new source starts from contains abandoned writes, so it
+  // must never be used.
   const snapshots = Object.fromEntries(
     Object.entries(copy.snapshots).map(([node, held]) => {
       const isNewer = held !== null && compareSnapshots(held.id, origin) > 0;
@@ -228,8 +231,8 @@ function abandonedHere(copy: ScheduledCopy, { self, snapshots }: CopyScene): rea
 }
 
 /**
- * Returns the record with a snapshot that this node has taken as the source; null if it is no
- * longer the source, or has a newer one.
+ * Adds a snapshot that this node has taken as the source to the copy's record. Returns null if the
+ * node is no longer the source, or has a newer snapshot.
  */
 export function withTaken(
   copy: ScheduledCopy,
@@ -255,7 +258,10 @@ export function timeHere(
   return Math.max(0, askedAt - Math.max(0, sourceNow - takenAt));
 }
 
-/** Returns the record with a snapshot that this node has received; null if it must not be used. */
+/**
+ * Adds a snapshot that this node has received to the copy's record. Returns null if the snapshot
+ * must not be used.
+ */
 export function withReceived(
   copy: ScheduledCopy,
   self: string,
@@ -266,7 +272,7 @@ export function withReceived(
     : withSnapshot(copy, self, held);
 }
 
-/** True if a snapshot comes from the current source, and newer than the one that the node had. */
+/** True if a snapshot comes from the current source and is newer than the one that the node had. */
 function isNewer(copy: ScheduledCopy, self: string, id: SnapshotId): boolean {
   const own = copy.snapshots[self] ?? null;
   return partsOf(id).term === copy.term && (own === null || compareSnapshots(id, own.id) > 0);
@@ -279,8 +285,8 @@ function withSnapshot(copy: ScheduledCopy, node: string, held: HeldSnapshot | nu
 /**
  * Returns the snapshots on this host that can be deleted. A snapshot named in the copy's record is
  * kept, because it is a node's latest state or the base of that node's next transfer. So is a
- * snapshot newer than this node's recorded one: it may still be recorded, if only the reply was
- * lost.
+ * snapshot newer than this node's recorded one: the request to record it may have succeeded even
+ * though no reply arrived.
  */
 export function dispensable(
   { origin, snapshots }: ScheduledCopy,

@@ -1,5 +1,5 @@
 /**
- * Distress messages: when the lease of a node runs short, it writes its latest problem to the
+ * Distress messages: when a node's lease is about to expire, it writes its latest problem to the
  * shared disks, because it may never get to tell the others. They read the message once the node
  * has been silent for so long that nothing more can follow. After its return, the node itself reads
  * and removes it.
@@ -41,9 +41,14 @@ interface DiskState {
 export class DistressMessages {
   readonly #context: StorageContext;
   readonly #procedures: Procedures;
-  /** Null until the daemon has asked for distress messages. */
+  /**
+   * The message to write if the lease is about to expire; null until the daemon has supplied one.
+   */
   #words: Uint8Array | null = null;
-  /** A node that has just started has no lease, but is not in distress. */
+  /**
+   * True once this node has held a lease. A node that has just started has none, but is not in
+   * distress.
+   */
   #hadLease = false;
   readonly #disks = new Map<string, DiskState>();
   /** When each silent node went silent; other nodes have no entry. */
@@ -54,7 +59,10 @@ export class DistressMessages {
     this.#procedures = procedures;
   }
 
-  /** Remembers this node's latest problem, in case its lease runs short. */
+  /**
+   * Remembers this node's latest problem, to be written to the disks if its lease is about to
+   * expire.
+   */
   keep(words: Uint8Array): void {
     if (words.length <= DISTRESS_BYTES_MAX) this.#words = words;
   }
@@ -67,7 +75,10 @@ export class DistressMessages {
     }
   }
 
-  /** Starts any call that is due on each disk that has time for it. */
+  /**
+   * Starts any read or write of a distress message that is due, on each disk that has time for it
+   * before its next pulse.
+   */
   tick(luns: readonly Lun[], witness: { readonly isRacing: boolean }): void {
     if (this.#words === null) return;
     this.#hadLease ||= this.#context.content.guardMarginMs > 0;
@@ -100,7 +111,8 @@ export class DistressMessages {
     if (mayWrite && this.#mustWrite(disk)) return this.#write(lun, uuid, disk);
     const { leaseMs, deadMs, beatMs } = this.#context.timing;
     for (const [node, since] of this.#silent) {
-      // Until its lease ends, the node may still write.
+      // Wait until the silent node's lease has expired, because until then it may still write a
+      // message.
       const isOver = after(since, leaseMs - deadMs + beatMs) <= this.#context.now();
       // A message is stale if it comes from an earlier incarnation than the node's newest pulse.
       const boot = lun.pulse.seen().get(node)?.slot.boot;
@@ -111,7 +123,7 @@ export class DistressMessages {
     return null;
   }
 
-  /** True if this node has a new message, and its lease is running short. */
+  /** True if this node has a new message, and its lease is about to expire. */
   #mustWrite({ written, writtenAt }: DiskState): boolean {
     const { timing: { beatMs }, livesByVote } = this.#context;
     const hasNews = this.#words !== written && this.#words?.length !== 0;
@@ -120,9 +132,9 @@ export class DistressMessages {
   }
 
   /**
-   * True if less than a third of the lease is left. Between two voters, the tie-break begins before
-   * that, and removes the loser from the disk. In that case, the message is written two heartbeat
-   * intervals earlier, but never during or just before the tie-break.
+   * True if less than a third of the lease is left. With two voters that would be too late, because
+   * the tie-break begins earlier and locks the loser out of the disk. The message is then written
+   * up to two heartbeat intervals before the tie-break, but never during it or just before it.
    */
   #isShort(): boolean {
     const { content: { guardMarginMs: leftMs }, timing: { leaseMs, deadMs, beatMs }, inTieBreak } =

@@ -75,8 +75,9 @@ export type Opening =
 
 /** Opens the disk at `path` and reads its label. */
 export function* openDisk(path: string, context: StorageContext): Procedure<Opening> {
-  // A lone node needs no witness. The one that it finds may be another cluster's: after a restore,
-  // until this node has removed the location that was in the backup.
+  // Accept a witness's content as it is only if the witness has no vote and this node has peers. A
+  // lone node needs no witness, and after a restore from a backup it may still point to the witness
+  // of another cluster.
   const anew = context.spec.witness === null && context.peers().length > 0;
   const opened = yield { call: "open", path, anew };
   if (opened.result !== "opened") return failed(failureText(opened));
@@ -106,8 +107,8 @@ export interface Registration {
   readonly key: string;
   readonly state: ReservationState;
   /**
-   * True if the key is older than everything that runs here: it was registered while nothing ran,
-   * or replaced the key of an earlier incarnation with no other node in between.
+   * True if the key predates every resource running here: it was registered while none was running,
+   * or replaced the key of an earlier incarnation that no other node had removed.
    */
   readonly antedates: boolean;
   /** True if this daemon's key was still registered, and the new one replaced it. */
@@ -121,8 +122,8 @@ export interface EnrolOptions {
   /** The key under which this daemon was registered before, or null. */
   readonly old: string | null;
   /**
-   * True if nothing ran here at some moment since `old` was last seen: the removal of that key then
-   * does not affect the resources that are running now.
+   * True if, at some point since the key `old` was last seen, no resource was running here. The
+   * removal of that key then does not affect the resources that are running now.
    */
   readonly outlived: boolean;
   /** Why the key `old` is missing; null if that is not known yet. */
@@ -136,7 +137,7 @@ export interface EnrolOptions {
   /** The new key gets the next free generation after this one. */
   readonly generation: number;
   readonly uuid: string;
-  /** Called as soon as the registration is certain; later steps on the disk may still fail. */
+  /** Called as soon as the registration is confirmed; later steps on the disk may still fail. */
   readonly onRegistered: (registration: Registration) => void;
 }
 
@@ -144,8 +145,8 @@ export interface EnrolOptions {
 export function* enrol(context: StorageContext, ask: EnrolOptions): Procedure<Enrolment> {
   const before = yield* readReservations();
   if (!isState(before)) return failed(failureText(before));
-  // If our key is known to be gone, a key that appears later proves nothing: a delayed command
-  // registered it.
+  // If our key is known to be gone, ignore any key of ours that appears later: only a delayed
+  // command can have registered it.
   const ours = ask.gone === null ? oursAmong(context, ask.old, before) : [];
   const stayed = yield* stay(context, ask, { before, ours });
   if (stayed !== null) return stayed;
@@ -178,7 +179,8 @@ function* stay(
   ask: EnrolOptions,
   { before, ours }: { readonly before: ReservationState; readonly ours: readonly string[] },
 ): Procedure<Enrolment | null> {
-  // A daemon keeps its key, so that a path that was down is still registered when it comes back.
+  // Reuse this daemon's key, so that a path to the disk that was down is still registered when it
+  // comes back.
   const key = ask.old ?? freshKey(context, ask, before);
   let replaced = false;
   for (const old of ours) {
@@ -223,7 +225,8 @@ function* enter(
   const { idle } = context.standing;
   if (gone !== null && gone !== "there") {
     // Once we are registered again, the target accepts writes that the kernel sends late. They
-    // could overwrite what other nodes have written since, so let the target refuse them first.
+    // could overwrite what other nodes have written since, so wait for them now, while the target
+    // still refuses them.
     const drained = yield { call: "drain" };
     if (drained.result !== "done") return failed(failureText(drained));
   }
@@ -237,8 +240,8 @@ function* enter(
     const may = context.mayRegister({ ...ask.loss(), absence: gone });
     if (!may) return yield* waits(context, { absence: gone, state });
   }
-  // The new key did not replace the keys in `ours`: `stay()` would have replaced them if this host
-  // held them.
+  // Registering the new key cannot have replaced our earlier keys (`ours`), because they belong to
+  // another session. So if they are gone now, another node may have removed them.
   const vanished = ours.length > 0 && !ours.some((each) => state.keys.includes(each));
   if (vanished && !context.standing.idle) {
     yield { call: "unregister", key };
@@ -315,7 +318,10 @@ function oursAmong(
   return classifyKeys(keys, { cluster: context.spec.id, self: context.self, key: null }).former;
 }
 
-/** Finds out why our key is missing. `there`: it is back. Null: the disk did not answer. */
+/**
+ * Finds out why our key is missing. Returns `there` if the key has reappeared, and null if the disk
+ * did not respond.
+ */
 function* absenceOf(
   context: StorageContext,
   { old, gone, before, uuid }: EnrolOptions,
@@ -335,8 +341,8 @@ function* absenceOf(
   const slot = yield { call: "read", offset, length: BLOCK_BYTES };
   if (slot.result !== "bytes") return null;
   const found = decodePulse(slot.bytes, { node: context.self, uuid });
-  // A pulse slot shows that an earlier incarnation was registered here; a damaged block may have
-  // been such a slot.
+  // This node is new to the disk only if its pulse slot is blank. Any content, even if damaged, may
+  // have been written by an earlier incarnation that was registered here.
   if (found.found === "blank") return "new";
   return isForgotten(first) ? "forgotten" : "ejected";
 }

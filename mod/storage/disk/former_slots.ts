@@ -14,7 +14,8 @@ import { slotRanges } from "./pulse.ts";
 
 /**
  * The nodes that were removed from the cluster, in ascending order. Ids are assigned in ascending
- * order too, so an id above those of all members may belong to a node that joined after this spec.
+ * order too, so an id above those of all members may belong to a node that joined after this
+ * cluster spec was written.
  */
 function formerMembers({ members }: ClusterSpec): NodeId[] {
   const ids = new Set<number>(members.map(({ id }) => id));
@@ -36,7 +37,8 @@ export function* clearFormerSlots(spec: ClusterSpec): Procedure<void> {
       const at = slotOffset(node) - offset;
       return !isBlank(read.bytes.subarray(at, at + BLOCK_BYTES));
     };
-    // Adjacent slots are cleared by one write, because each write replaces the whole witness.
+    // Adjacent slots are cleared by one write, because every write to such a witness rewrites its
+    // entire contents.
     const runs: { readonly first: NodeId; count: number }[] = [];
     for (const node of nodes.filter(isUsed)) {
       const last = runs.at(-1);

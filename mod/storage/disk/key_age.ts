@@ -5,12 +5,12 @@ import type { StorageContext } from "../context.ts";
 /** Records the start of our key's uninterrupted registration on a disk. */
 export class Kept {
   #at: Instant = NEVER;
-  /** True if the key is older than everything that runs here. */
+  /** True if the key was registered before any resource now running here was started. */
   #antedates = false;
 
   /**
-   * True if the key has been registered since `at`; if `at` is null, since before everything that
-   * runs here was started.
+   * True if the key has been registered since `at`; if `at` is null, since before any resource now
+   * running here was started.
    */
   since(at: Instant | null): boolean {
     return at === null ? this.#antedates : this.#at <= at;

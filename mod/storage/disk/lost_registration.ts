@@ -36,7 +36,7 @@ export class Doubt {
 
   /**
    * True if the target refused our last write. While our registration is in doubt, this node does
-   * not write, so no newer answer replaces this one.
+   * not write, so this value stays unchanged.
    */
   get refused(): boolean {
     return this.#refused;

@@ -1,6 +1,7 @@
 /**
  * One shared disk as this node sees it: its state (opening, ready, lost or unregistered) and the
- * pulse cycle that monitors it. The disk runs one procedure of its own at a time (`#busy`).
+ * pulse cycle that monitors it. It runs only one of its own sequences of disk calls at a time
+ * (`#busy`).
  *
  * @module
  */
@@ -54,8 +55,8 @@ export interface LunListener {
    */
   onPulsed(lun: Lun, issuedAt: Instant): void;
   /**
-   * Called when another node removed our registration. `raced`: while we were trying to remove the
-   * registration of that node.
+   * Called when another node removed our registration. `raced` is true if this happened while we
+   * were trying to remove the registration of that node.
    */
   onEjected(lun: Lun, raced: boolean): void;
   /** True if the witness disks show that no other node took over this node's resources. */
@@ -63,8 +64,8 @@ export interface LunListener {
   /** Called for each valid slot of another node that was read. */
   onSlot(slot: PulseSlot): void;
   /**
-   * Called when the disk does not answer, or lost all registrations: a vote won there no longer
-   * counts.
+   * Called when the disk does not answer, or lost all registrations: a tie-break won on this disk
+   * no longer counts.
    */
   onInterrupted(lun: Lun, because: Reason): void;
   /** True if another configured disk already has this uuid. */
@@ -93,7 +94,7 @@ export class Lun {
   #group: readonly string[] = [];
   #sizeBytes = 0;
   #reservation: ReservationState | null = null;
-  /** The last state in which our key was registered, and when it was read. */
+  /** The last reservation state in which our key was registered, and when it was read. */
   #sound: { readonly state: ReservationState; readonly at: Instant } | null = null;
   /** The key under which this daemon is registered, or was when the disk was lost. */
   #key: string | null = null;
@@ -195,8 +196,8 @@ export class Lun {
   }
 
   /**
-   * True if no node can have won against us here: this witness has no vote, or we are one of two
-   * voters and a majority of the witness disks kept our key.
+   * True if no other node can have won a tie-break against us: this witness has no vote, or we are
+   * one of two voters and a majority of the witness disks kept our key.
    */
   #isKept(): boolean {
     return (this.isWitness && !this.#hasVote) || this.#listener.isKept(this.#lostAt);
@@ -225,7 +226,10 @@ export class Lun {
     return this.#context.now() - this.#answeredAt <= ANSWER_BEATS_MAX * this.paceMs;
   }
 
-  /** True if one more call fits before the next pulse cycle: it takes less time than a whole cycle. */
+  /**
+   * True if there is time for one more disk call before the next pulse is due, assuming that the
+   * call takes no longer than the last pulse cycle did.
+   */
   get hasTime(): boolean {
     const idle = !this.#busy && !this.#retired && this.answers && this.#state !== "lost";
     const cycleMs = this.#answeredAt - this.#cycledAt;
@@ -290,7 +294,7 @@ export class Lun {
     this.#detail = "the cluster uses another witness";
   }
 
-  /** Starts the procedure that is due: opening the disk, a pulse cycle or a self-test. */
+  /** Starts whichever task is due: opening the disk, a pulse cycle or a self-test. */
   tick(): void {
     if (this.#busy || this.#context.now() < this.deadline()) return;
     const key = this.liveKey;
@@ -301,7 +305,10 @@ export class Lun {
     this.#run(opens ? this.#open() : this.#cycle());
   }
 
-  /** When the next self-test is due; never during a tie-break, in which every call counts. */
+  /**
+   * When the next self-test is due; never during a tie-break, when any extra disk call would cause
+   * a delay.
+   */
   get #testDue(): Instant {
     const idle = this.liveKey !== null && !this.#context.inTieBreak;
     return idle ? this.#test.deadline : NEVER;
@@ -334,7 +341,10 @@ export class Lun {
     this.hurry();
   }
 
-  /** Called when our key was missing in two consecutive reads, whichever procedure made them. */
+  /**
+   * Called when our key was missing in two consecutive reads, regardless of which task made those
+   * reads.
+   */
   ejected(state: ReservationState, { raced = false } = {}): void {
     if (this.#state !== "ready") return;
     this.observe(state);
@@ -470,8 +480,8 @@ export class Lun {
     yield* this.#judge(state, refused);
     if (landed && this.#state === "ready" && isProtected(state, this.#key)) {
       this.#words = words;
-      // The other nodes do not count a `presence` pulse as a sign of life, so it proves nothing
-      // about us either.
+      // The other nodes do not count a `presence` pulse as a sign of life, so it must not renew our
+      // lease either.
       if (!isPresence) this.#listener.onPulsed(this, issuedAt);
     }
   }
@@ -496,7 +506,7 @@ export class Lun {
     if (!this.#doubt.add({ forgotten: all, refused: there })) return;
     if (there) return this.#reopen();
     if (!this.#doubt.forgotten) return this.ejected(state);
-    // The target lost all registrations, so no other node won.
+    // The target lost all registrations, so our key was not removed by another node.
     this.#absence = "forgotten";
     const because = reason("storage.forgotten", { disk: this.path });
     this.#listener.onInterrupted(this, because);

@@ -55,8 +55,8 @@ export class PendingAborts {
   }
 
   /**
-   * True if writes of a removed node may still arrive. After `fenceWaitMs` this no longer counts, as
-   * on a target without ABORT.
+   * True if writes of a removed node may still arrive. After `fenceWaitMs`, such writes are assumed
+   * to have finished, as on a target without PREEMPT AND ABORT.
    */
   get any(): boolean {
     const { timing: { fenceWaitMs } } = this.#context;

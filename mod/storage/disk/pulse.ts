@@ -4,8 +4,8 @@
  * A slot that was already there when it was first read says nothing about the present; only a
  * *change* does. So its first content is remembered but not reported. A shutdown marker is the
  * exception. It is reported once the slot has stayed unchanged for `settleMs`, and dated to when it
- * was first read: by then a newer incarnation of that node that could not write here would have
- * lost its lease as well.
+ * was first read: after that long, a newer incarnation of that node that could not write here would
+ * have lost its lease as well.
  *
  * @module
  */
@@ -16,8 +16,8 @@ import { BLOCK_BYTES } from "../layout/block.ts";
 import { type Echo, type Letter, PRESENCE, type PulseSlot, slotOffset } from "../layout/layout.ts";
 
 /**
- * Number of this node's pulses whose issue time is remembered; an echo of an older one proves
- * nothing.
+ * Number of recent pulses for which this node remembers the issue time. An acknowledgement of an
+ * older one cannot renew the lease.
  */
 export const ISSUES_MAX = 256;
 
@@ -70,8 +70,9 @@ export class DiskPulse {
     this.#issues.delete(this.#seq - ISSUES_MAX);
     const echoes: Echo[] = [];
     for (const { slot, moved } of this.#seen.values()) {
-      // Echo only what counts as a sign of life here, because the writer takes the echo as proof
-      // for its lease. A shutdown marker does not count, nor does a `presence` on a witness.
+      // Acknowledge only pulses that this node counts as signs of life, because their writer uses
+      // the acknowledgement to renew its lease. A shutdown marker does not count, nor does a
+      // `presence` on a witness.
       if (moved && slot.words === "none" && !isPresence(slot)) {
         echoes.push({ node: slot.node, boot: slot.boot.slice(0, 8), seq: slot.seq });
       }
@@ -116,16 +117,16 @@ export class DiskPulse {
   }
 
   /**
-   * The number of disk locks in the newest of our pulses that `node` is known to have read; null if
-   * it has read none.
+   * The number of disk locks (this node's weight in a tie-break) in the newest of our pulses that
+   * `node` is known to have read; null if it has read none.
    */
   locksKnownTo(node: NodeId): number | null {
     return this.#locksEchoed.get(node) ?? null;
   }
 
   /**
-   * Accepts an echo only for a pulse of this daemon, once per pulse number, and only while its
-   * issue time is remembered.
+   * Processes a peer's acknowledgement of one of our pulses. It counts only for a pulse that this
+   * daemon wrote, only once per pulse, and only while the pulse's issue time is remembered.
    */
   #echo(slot: PulseSlot): StorageFact | null {
     const ours = this.#boot.slice(0, 8);

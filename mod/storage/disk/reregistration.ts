@@ -34,8 +34,8 @@ export interface Loss {
    */
   readonly lostAt: Instant;
   /**
-   * True while the other voter of a pair is silent, so that the witness disks decide which of the
-   * two continues.
+   * True while the other voter of a pair is silent, in which case the witness disks decide which of
+   * the two continues.
    */
   readonly inTieBreak: boolean;
   /**
@@ -49,13 +49,16 @@ export interface Loss {
 /** Decides whether this node may register again. */
 export class Standing {
   /**
-   * True if all processes of all resources were seen to be gone, and the lease has not expired
+   * True if this node was confirmed to have no resource processes, and the lease has not expired
    * since.
    */
   #cleared = false;
   #clearedAt: Instant = EPOCH;
   #busy = 0;
-  /** True if something has run here since all processes were last seen to be gone. */
+  /**
+   * True if any resource has run here since this node was last confirmed to have no resource
+   * processes.
+   */
   #ran = false;
   /** The time up to which no other node can have declared this one dead. */
   #soundAt: Instant = EPOCH;
@@ -80,17 +83,19 @@ export class Standing {
     return this.#isBare || (this.#cleared && this.#busy === 0 && this.#unbroken);
   }
 
-  /** True if something is known to run here, or has run here and may still be running. */
+  /** True if a resource is known to be running here, or has run here and may still be running. */
   get busy(): boolean {
     return this.#busy > 0 || (this.#ran && !this.idle);
   }
 
-  /** True if all processes were seen to be gone, and nothing has run since. */
+  /**
+   * True if this node was confirmed to have no resource processes, and no resource has run since.
+   */
   get #isBare(): boolean {
     return this.#cleared && !this.#ran;
   }
 
-  /** When all processes were last seen to be gone. */
+  /** When this node was last confirmed to have no resource processes. */
   get clearedAt(): Instant {
     return this.#clearedAt;
   }
@@ -107,7 +112,10 @@ export class Standing {
     else if (this.#soundSince === NEVER) this.#soundSince = this.#soundAt;
   }
 
-  /** Called on `ha.clear`, and on `ha.empty` of this daemon: no resource processes remain. */
+  /**
+   * Called when the HA core reports that this node has no resource processes (`ha.clear`, or
+   * `ha.empty` from this incarnation).
+   */
   onEmpty(now: Instant): void {
     this.#cleared = true;
     this.#clearedAt = now;
@@ -136,8 +144,8 @@ export class Standing {
   }
 
   /**
-   * Called while this node holds the witness vote. `sole`: the witness register also says that only
-   * this node may commit.
+   * Called while this node holds the witness vote. `sole` is true if the witness register also says
+   * that only this node may commit.
    */
   onVote(now: Instant, sole: boolean): void {
     this.#votedUntil = latest(this.#votedUntil, now);
@@ -152,9 +160,9 @@ export class Standing {
     if (this.idle) return !inTieBreak || this.#clearedAt >= lostAt;
     if (!this.isSound(now, timing)) return false;
     if (absence !== "ejected") return true;
-    // The node that removed the key did not win, or removed it before anything that runs here now
-    // was started. Either way, the removal does not affect the resources that are running now,
-    // because no other node can have declared this one dead since.
+    // The node that removed the key did not win the tie-break, or removed the key before anything
+    // that runs here now was started. Either way, the removal does not affect the resources that
+    // are running now, because no other node can have declared this one dead since.
     return kept || (this.#clearedAt >= lostAt && this.#unbroken);
   }
 
@@ -166,8 +174,8 @@ export class Standing {
   /**
    * True if no other node can have declared this one dead. Either a majority without the witness
    * heard a heartbeat that we sent recently enough; a node that had declared us dead withdrew that
-   * when it heard this heartbeat. Or the register lets only this node commit, and without a commit
-   * none of our resources can be moved.
+   * when it heard this heartbeat. Or the witness register lets only this node commit, and without a
+   * commit none of our resources can be moved.
    */
   isSound(now: Instant, timing: Timing): boolean {
     return now - this.#soundAt < timing.deadMs - ALIVE_BEATS_MIN * timing.beatMs;

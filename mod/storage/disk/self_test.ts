@@ -49,7 +49,8 @@ export function* testRefusal(state: ReservationState): Procedure<TestStep | null
   if (!isReserved(state)) return null;
   const result = yield { call: "try-write" };
   if (isConflict(result)) return { what: REFUSES, seen: "yes", detail: "RESERVATION CONFLICT" };
-  // Any other failure does not show whether the target refuses our writes.
+  // A failure other than a reservation conflict does not show whether the target refuses our
+  // writes.
   if (result.result !== "done") return null;
   return { what: REFUSES, seen: "no", detail: "the disk would have accepted such a write" };
 }
@@ -109,7 +110,7 @@ export class SelfTest {
     const aborts = yield* asksAbort(context, { key, taken: state.keys });
     if (typeof aborts === "string") return null;
     const told = yield { call: "traits" };
-    // Try again soon, unless the target cannot report its traits at all.
+    // Try again soon, unless the target cannot report its capabilities at all.
     if (told.result !== "traits" && !isUnsupported(told)) return aborts;
     const steps = [
       this.#refusal,
@@ -142,7 +143,9 @@ export class SelfTest {
   }
 }
 
-/** Summarises the results of several disks in a clause for the status page; empty for none. */
+/**
+ * Summarises the results of several disks in a clause for the status page; empty if there are none.
+ */
 export function testsText(
   tests: readonly (Pick<DiskTest, "verdict"> & { readonly ageMs: number } | null)[],
 ): string {

@@ -55,7 +55,7 @@ interface Signature {
   readonly offsets: readonly number[];
 }
 
-/** The first match wins, so containers come before what they may contain. */
+/** The first match wins, so container formats come before the formats that they may contain. */
 const SIGNATURES: readonly Signature[] = [
   sign("GPT", "EFI PART", [512, 4096, -512, -4096]),
   sign("LUKS", "LUKS\xba\xbe", [0]),
@@ -147,7 +147,10 @@ export interface FormatInput {
   readonly group?: readonly string[];
 }
 
-/** The register of a new disk: only the node that formats it may commit alone. */
+/**
+ * Returns the witness register for a new disk. It allows only the node that formats the disk to
+ * commit configuration changes on its own.
+ */
 export function initialRegister(self: NodeId): WitnessRegister {
   return { version: 1, term: 0, vote: null, subterm: 0, set: [self], lastTerm: 0, lastIndex: 0 };
 }

@@ -42,7 +42,10 @@ export const DISK_NODE_MAX = 1023;
 export const AREA_BYTES = (SLOT_BLOCK + DISK_NODE_MAX + 1) * BLOCK_BYTES;
 /** Maximum number of disks that may decide a tie-break together. */
 export const GROUP_MAX = 7;
-/** Maximum number of letters in one slot: one for every other member. */
+/**
+ * Maximum number of letters (messages to other nodes) in one pulse slot: one for every other
+ * member.
+ */
 export const MAIL_MAX = MEMBERS_MAX;
 
 /** The label of a disk: the content of block 0. */
@@ -84,8 +87,8 @@ export interface Letter {
 
 /**
  * The `cause` of a pulse on a witness whose vote the writer does not hold. It shows that the writer
- * reaches the witness, but is not a sign of life. If it were one, nodes would have to poll the
- * witness at every beat.
+ * reaches the witness, but is not a sign of life. If it counted as one, nodes would have to poll
+ * the witness at every beat so as not to miss it.
  */
 export const PRESENCE = "presence";
 
@@ -97,19 +100,21 @@ export interface PulseSlot {
   readonly guardMarginMs: number;
   readonly diskLocks: number;
   readonly words: LastWords;
-  /** Reason code of the shutdown marker. Without a marker: empty or {@link PRESENCE}. */
+  /** Reason code of the shutdown marker. If there is no marker, it is empty or {@link PRESENCE}. */
   readonly cause: string;
   readonly echoes: readonly Echo[];
   readonly mail: readonly Letter[];
 }
 
 /**
- * The last words of a node whose lease runs short: what had gone wrong there. They are
- * informational only, and no decision depends on them.
+ * The last words of a node whose lease is about to expire, describing what went wrong there. They
+ * are informational only, and do not affect the cluster's behaviour.
  */
 export interface Distress {
   readonly boot: BootId;
-  /** Encrypted, because the disk or the witness may belong to a third party. */
+  /**
+   * The message text. It is encrypted, because the disk or the witness may belong to a third party.
+   */
   readonly words: Uint8Array;
 }
 
@@ -123,13 +128,16 @@ export interface Ballot {
   readonly key: string;
 }
 
-/** The register as stored on one disk. */
+/** The witness register as stored on one disk. */
 export interface StoredRegister {
   readonly ballot: Ballot;
   readonly register: WitnessRegister;
 }
 
-/** The ballot of a register that was written without one. */
+/**
+ * The default ballot (the value that orders writes across several disks), for a witness register
+ * that was written without one.
+ */
 export const NO_BALLOT: Ballot = { epoch: 0, key: "0".repeat(16) };
 
 const LABEL_FIELDS = {

@@ -43,22 +43,25 @@ export const CLAIM_ROUNDS = 3;
 export interface Scales {
   readonly self: NodeId;
   readonly peer: NodeId;
-  /** The latest count of our disk locks that the peer is known to have received. */
+  /**
+   * The latest count of our disk locks (the weight of our running resources in the tie-break) that
+   * the peer is known to have received.
+   */
   readonly ours: number;
   readonly theirs: number;
   /** True if this node already holds the witness vote. */
   readonly held: boolean;
 }
 
-/** The node that may claim first, and why. */
+/** The node that may claim the witness vote first, and why. */
 export interface Verdict {
   readonly first: NodeId;
   readonly why: "holds" | "locks" | "tie";
 }
 
 /**
- * Picks the node that claims first: the holder of the vote, else the one with more disk locks, else
- * the one with the lower node id.
+ * Picks the node that claims the witness vote first: its current holder, else the one with more
+ * disk locks (the weight of its running resources), else the one with the lower node id.
  */
 export function judge({ self, peer, ours, theirs, held }: Scales): Verdict {
   if (held) return { first: self, why: "holds" };
@@ -84,7 +87,10 @@ export function verdictText(
   return `${name} goes first: both hold ${count(more)}, and it has the lower node id`;
 }
 
-/** The text that follows the verdict if a target lacks ABORT. */
+/**
+ * Returns the warning that is appended to the predicted tie-break result if a target lacks PREEMPT
+ * AND ABORT.
+ */
 export function slowText(path: string, ms: Millis): string {
   return `, but running services stop first: ${path} has no PREEMPT AND ABORT, and the vote counts only ` +
     `${ms} ms after a claim`;
@@ -143,8 +149,8 @@ export function* claim(context: StorageContext, ask: ClaimOptions): Procedure<Cl
   let ejected = false;
   let { aborts } = ask;
   /**
-   * The target's generation counter when the completed wait began. If it is unchanged, no node has
-   * registered since.
+   * The target's generation counter when this node began to wait for the preempted nodes' pending
+   * writes; null until that wait is over. If it is unchanged, no node has registered since.
    */
   let waited: number | null = null;
   for (let round = 0; round <= CLAIM_ROUNDS; round++) {
@@ -210,14 +216,17 @@ function* lookTwice(context: StorageContext, key: string): Procedure<Look> {
     : { end: "ejected", state: again };
 }
 
-/** The result of preempting a node. `proven`: none of its writes can reach the disk any more. */
+/**
+ * The result of preempting a node. `proven` is true if none of its writes can reach the disk any
+ * more.
+ */
 export type EjectEnd =
   | { readonly end: "gone"; readonly proven: boolean }
   | { readonly end: "failed"; readonly why: string };
 
 /**
- * Preempts every key of `node`. The result is never proven on a target without ABORT, nor while a
- * PREEMPT AND ABORT is pending.
+ * Preempts every key of `node`. On a target without PREEMPT AND ABORT, or while such a command is
+ * pending, the result does not prove that the node's writes have stopped.
  */
 export function* ejectNode(
   context: StorageContext,

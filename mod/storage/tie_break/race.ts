@@ -4,9 +4,10 @@
  * each. If both reach a majority, the first disk that both reach decides for both.
  *
  * With several witness disks, the winner then reads the register from a majority of them, to which
- * no other node can write any more, and takes a ballot higher than all it has read. It writes
- * everything after that under this ballot. So a write that a previous holder left incomplete is
- * either adopted, because the next write is based on it, or superseded for good.
+ * no other node can write any more, and picks a ballot (a number that orders writes) higher than
+ * any that it has read. It writes everything after that under this ballot. So a write that a
+ * previous holder left incomplete is either adopted, because the next write is based on it, or
+ * superseded for good.
  *
  * @module
  */
@@ -31,7 +32,10 @@ export type RaceEnd =
     readonly end: "held";
     readonly won: readonly Won[];
     readonly register: WitnessRegister | null;
-    /** The ballot for further writes to the register; null if a single disk carries the vote. */
+    /**
+     * The ballot that orders this node's further writes to the witness register across disks; null
+     * if a single disk carries the vote.
+     */
     readonly ballot: Ballot | null;
     readonly ejected: boolean;
   }
@@ -75,7 +79,7 @@ export function* race(
       continue;
     }
     missed += 1;
-    // The remaining disks cannot make a majority, so stop before preempting a node for nothing.
+    // The remaining disks cannot make a majority, so stop instead of preempting a node needlessly.
     if (seats.length - missed < needed) return end;
   }
   const read = yield* readAll(won.map(({ seat }) => seat));

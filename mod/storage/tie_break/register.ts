@@ -47,7 +47,10 @@ export interface Seat {
   readonly pending: PendingAborts;
   /** The path of the disk, for messages. */
   readonly path: string;
-  /** True while this node still has the registration that this seat was created for. */
+  /**
+   * True while this node still has the same registration on the disk as when this object was
+   * created.
+   */
   readonly stands: () => boolean;
 }
 
@@ -58,22 +61,22 @@ export interface SwapRequest {
   readonly register: WitnessRegister;
 }
 
-/** The disks on which a swap takes place. */
+/** The disks on which a compare-and-swap of the witness register is performed. */
 export interface SwapPlace {
   readonly seats: readonly Seat[];
   /** The number of disks to which the register must be written. */
   readonly needed: number;
   readonly isHeld: () => boolean;
   /**
-   * The ballot under which this node holds the vote; null if a single disk carries the vote, or
-   * this node does not hold it.
+   * The ballot (which orders writes across several disks) under which this node holds the witness
+   * vote; null if a single disk carries the vote, or this node does not hold it.
    */
   readonly ballot: Ballot | null;
 }
 
 /**
- * The result of a swap. `register` is what was written or, if the swap was refused, the current
- * content; null if that is unknown.
+ * The result of a compare-and-swap of the witness register. `register` is what was written or, if
+ * the swap was refused, the current content; null if that is unknown.
  */
 export interface SwapEnd {
   readonly ok: boolean;
@@ -82,14 +85,17 @@ export interface SwapEnd {
   readonly why: string;
 }
 
-/** The register of one disk, and the raw bytes from which it was decoded. */
+/** The witness register on one disk, and the raw bytes from which it was decoded. */
 export interface SeatRegister {
   readonly seat: Seat;
   readonly found: Decoded<StoredRegister>;
   readonly bytes: Uint8Array | null;
 }
 
-/** Reads the register of one disk; if the disk does not answer, the register counts as damaged. */
+/**
+ * Reads the witness register from one disk; if the disk does not answer, the register counts as
+ * damaged.
+ */
 export function* readSeat(seat: Seat): Procedure<SeatRegister> {
   const result = yield* on(seat.index, readBlock());
   if (typeof result === "string") {
@@ -119,8 +125,8 @@ function compareBallots(a: Ballot, b: Ballot): number {
 }
 
 /**
- * Replaces the register block `there` while this node is registered, and verifies the write.
- * Returns null on success, else why the write does not count.
+ * Overwrites the witness register, whose current content is `there`, while this node is registered,
+ * and verifies the write. Returns null on success, else why the write does not count.
  */
 export function* writeSeat(
   { seat, bytes: there }: SeatRegister,
@@ -140,7 +146,8 @@ function* writeBlock(
   let written = yield { call: "compare-and-write", offset: OFFSET, expect: there, bytes };
   if (isUnsupported(written)) {
     // An earlier write of ours that got no answer may still be in flight, and would replace this
-    // one. It could name a node that lacks what was committed since.
+    // one. That could give the right to commit to a node that lacks the changes committed since, so
+    // wait for it first.
     const drained = yield { call: "drain" };
     if (drained.result !== "done") return failureText(drained);
     if (!stands()) return "this node's registration has changed";

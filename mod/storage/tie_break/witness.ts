@@ -1,6 +1,6 @@
 /**
- * The witness vote of this node: when to claim it, hold it and release it. `witness_disks.ts`
- * selects the disks that carry the vote; `race.ts` claims it.
+ * This node's handling of the witness vote: when to claim it, hold it and release it.
+ * `witness_disks.ts` selects the disks that carry the vote; `race.ts` claims it.
  *
  * @module
  */
@@ -70,7 +70,10 @@ export class Witness {
     return this.#held;
   }
 
-  /** True while this node claims the vote, or is about to: then every call counts. */
+  /**
+   * True while this node claims the vote, or is about to: other disk calls must not delay the
+   * claim.
+   */
   get isRacing(): boolean {
     const { timing: { beatMs } } = this.#context;
     return this.#claiming || this.deadline() <= after(this.#context.now(), beatMs / 4);
@@ -146,8 +149,8 @@ export class Witness {
   }
 
   /**
-   * Called when the number of our disk locks changes. While the peer is online, it learns the
-   * number from our heartbeats.
+   * Called when the number of our disk locks (the weight of our running resources in the tie-break)
+   * changes. While the peer is online, it learns the number from our heartbeats.
    */
   onLocks(): void {
     if (this.#peerState === "online") this.#oursKnown = this.#context.content.diskLocks;
@@ -170,7 +173,7 @@ export class Witness {
     this.#drop((uuid) => this.panel()?.order.includes(uuid) === true);
   }
 
-  /** Called when a swap has written the register. */
+  /** Called when this node has updated the witness register. */
   onRegister(register: WitnessRegister): void {
     this.#register = register;
     const peer = opponent(this.#context);
@@ -254,14 +257,14 @@ export class Witness {
     const scales = this.#scales();
     const idle = this.#retired || this.#claiming;
     if (scales === null || this.#peerState !== "down" || idle) return NEVER;
-    // One claim is enough: a peer that registers again has won nothing, and the register says which
-    // nodes may commit.
+    // Do not claim a vote that this node already holds. The peer gains nothing by registering
+    // again, because the witness register determines which nodes may commit.
     if (this.#held) return NEVER;
     const panel = this.panel();
     if (panel === null) return NEVER;
     const seated = this.#seated(panel);
-    // If another node removed our key from a witness disk, we lost the race, and start no other
-    // until nothing runs here.
+    // If another node removed our key from a witness disk, we lost the race, and do not claim the
+    // vote again until no resource is running here.
     if (seated.some(({ absence }) => absence === "ejected")) return NEVER;
     if (!seated.some(({ liveKey, reservation }) => liveKey !== null && reservation !== null)) {
       return NEVER;
@@ -270,7 +273,9 @@ export class Witness {
     return latest(claimAt(scales, this.#silentSince, headStartMs), this.#notBefore);
   }
 
-  /** Which node would win if the network and the pulse failed now, and why. */
+  /**
+   * Describes which node would win the tie-break if the network and the pulse failed now, and why.
+   */
   verdict(): string {
     const scales = this.#scales();
     if (scales === null) return "no tie-break: the witness votes only between two voters";
@@ -284,7 +289,7 @@ export class Witness {
         return `${name} cannot continue alone: ${shortText(live.length, panel)}`;
       }
       const path = seated[0]?.path ?? "the witness disk";
-      return `${name} cannot continue alone: that node is not registered on ${path}`;
+      return `${name} cannot continue alone: it is not registered on ${path}`;
     }
     const strangers = live.flatMap((lun) => this.#context.strangerOn(lun) ?? []);
     if (live.length - strangers.length < panel.needed) {
@@ -307,7 +312,7 @@ export class Witness {
   #seats(panel: Panel): Seat[] {
     return this.#seated(panel).flatMap((lun) => {
       const { liveKey: key, uuid } = lun;
-      // A single witness disk is always asked, because there is no other.
+      // If there is only one witness disk, try it even if it has not responded recently.
       if (key === null || uuid === null || (panel.order.length > 1 && !lun.answers)) return [];
       return [seatOf(lun, uuid, key)];
     });
@@ -357,8 +362,9 @@ export class Witness {
       this.#failed("the other node claimed the vote first");
       const lun = this.#lun(end.seat);
       if (lun?.has(end.seat.key) === true) return lun.ejected(end.state, { raced: true });
-      // The loss of this registration was noticed before, and counted as the loss of a single disk.
-      // For a node that was racing, it decides the tie-break.
+      // The removal of our key from this disk was noticed earlier, and tolerated because it
+      // affected only one disk. But this node was competing for that disk, so it has lost the
+      // tie-break.
       if (lun?.absence === "ejected" && !this.beaten) this.#lose(lun);
       return;
     }
@@ -405,8 +411,8 @@ export class Witness {
   }
 
   /**
-   * Removes the loser from all other disks: those without the vote, and those that the race left
-   * out. Only the winner does this.
+   * Removes the tie-break loser's registration from all other disks: those that are not witness
+   * disks, and those that the tie-break skipped. Only the winner does this.
    */
   #clearRest(): void {
     const peer = opponent(this.#context);
@@ -458,8 +464,8 @@ export class Witness {
   }
 
   /**
-   * Releases the vote if the peer is back and the commit set includes it, because nothing depends
-   * on the vote then.
+   * Releases the vote if the peer is back and commits require both nodes again, because nothing
+   * then depends on the vote.
    */
   #releaseUnneeded(peer: NodeId): void {
     if (!this.#held || this.#peerState !== "online") return;

@@ -1,8 +1,8 @@
 /**
  * Decides whether the witness has a vote. A witness that is not a disk has a vote while both voters
- * reach it. In a two-node cluster, an unreachable witness is worse than no witness: if one node
+ * can reach it. In a two-node cluster, an unreachable witness is worse than no witness: if one node
  * dies, the other has only one of three votes, and must stop its services too. Without a witness it
- * has one of two, and may keep its resources running. So a witness that one of the voters does not
+ * has one of two, and may keep its resources running. So a witness that one of the voters cannot
  * reach is removed from the cluster spec, as an administrator would do, and is added again
  * automatically.
  *
@@ -18,13 +18,16 @@ import type { Lun } from "../disk/lun.ts";
 export const ABSENT_MS: Millis = 60_000;
 /** A witness that lost its vote gets it back once both voters have reached it for this long. */
 export const BACK_MS: Millis = 30_000;
-/** A voter that has not been seen at the witness for this many polls counts as not reaching it. */
+/**
+ * A voter that has not been seen at the witness for this many polls counts as unable to reach it.
+ */
 const LOOKS_MAX = 3;
 /** Number of heartbeat intervals between two requests for the same change. */
 const AGAIN_BEATS = 10;
 
 /**
- * Adds the witness to the cluster spec and removes it, depending on whether both voters reach it.
+ * Adds the witness to the cluster spec and removes it, depending on whether both voters can reach
+ * it.
  */
 export class Attendance {
   readonly #context: StorageContext;
@@ -64,12 +67,13 @@ export class Attendance {
     if (this.#togetherSince === NEVER) this.#togetherSince = now;
     const { spec, timing } = this.#context;
     const named = spec.witness?.disk ?? null;
-    // `home` is not the witness that counts: an administrator restored an older location, for
-    // example.
+    // True if the witness at the configured location (`home`) is not the one that the cluster spec
+    // names, for example because an administrator restored an older location.
     const isOther = named !== null && home.uuid !== null && home.uuid !== named;
     this.#look(home, partner, isOther);
-    // A shared disk that acts as the witness is left alone, because an administrator chose it. While
-    // this node has not reached a disk since it started, that disk may be the witness.
+    // A shared disk that acts as the witness is left alone, because an administrator chose it. A
+    // disk that this node has not been able to read since it started may be that witness, so it is
+    // treated the same way.
     if (luns.some((lun) => lun !== home && named !== null && (lun.uuid ?? named) === named)) return;
     if (named !== null && !isOther) this.#votedAt = now;
     if (now < this.#notBefore) return;
@@ -88,7 +92,10 @@ export class Attendance {
     }
   }
 
-  /** `isOther`: the cluster spec names another witness, which no node reaches. */
+  /**
+   * Tracks whether both voters can reach the witness. `isOther` is true if the cluster spec names a
+   * different witness, which no node can reach.
+   */
   #look(home: Lun, partner: NodeId, isOther: boolean): void {
     const now = this.#context.now();
     const seen = home.pulse.movedAt(partner);

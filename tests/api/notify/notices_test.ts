@@ -71,7 +71,7 @@ Deno.test("each resource and each node is news of its own", () => {
   const failed = (id: string) => ({
     ...LOST,
     code: "ha.error",
-    what: `${id} is in the state error: x`,
+    what: `${id} is in state error: x`,
   });
   const said = played((second) => [
     failed("exec:a"),

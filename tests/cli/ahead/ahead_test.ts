@@ -102,7 +102,7 @@ Deno.test("node maintenance off says what comes back at once, and --stay leaves 
     assert.equal((await cli(["node", "maintenance", "nodeB", "--stay"])).code, 2);
     const moved = await cli([...off, "--dry-run"]);
     assert.equal(moved.code, 10, moved.err);
-    assert.match(moved.out, /exec:web moves back from nodeA to nodeB/);
+    assert.match(moved.out, /exec:web is moving back from nodeA to nodeB/);
     assert.equal((await cli([...off, "--stay", "--dry-run"])).code, 0);
   });
 });

@@ -67,8 +67,8 @@ Deno.test("a reboot is well where the others have a majority and take over, and 
   assert.deepEqual(told(found, "fail"), []);
   assert.deepEqual(told(found, "warn"), []);
   const whats = found.map(({ what }) => what).join("\n");
-  assert.match(whats, /without this node, 2 votes remain, and 2 are needed/);
-  assert.match(whats, /exec:web moves to nodeB/);
+  assert.match(whats, /without this node, the number of votes drops to 2, and 2 are needed/);
+  assert.match(whats, /exec:web would move to nodeB/);
   assert.match(whats, /is the leader, and will hand over/);
   assert.match(whats, /pentad node drain nodeA --reboot/);
 });
@@ -155,7 +155,7 @@ Deno.test("check reboot and check upgrade ask the daemon, and end with 0, 3, 5 o
       assert.deepEqual([schema, what, ok], ["pentad.check-ready/1", "reboot", true]);
       assert.ok([0, 3].includes(good.code), good.err);
       const moves = findings.find((each: Finding) => each.check === "resources");
-      assert.equal(moves?.what, "exec:web moves to nodeB");
+      assert.equal(moves?.what, "exec:web would move to nodeB");
       const upgrade = await cli(["check", "upgrade", file]);
       assert.ok([0, 3].includes(upgrade.code), upgrade.err);
       assert.match(upgrade.out, /the file is pentad 9.9.9/);
@@ -165,7 +165,7 @@ Deno.test("check reboot and check upgrade ask the daemon, and end with 0, 3, 5 o
       assert.equal(bad.code, 7);
       assert.match(
         bad.out,
-        /fail.*votes.*without this node, 1 votes remain, and 2 are needed.*fix: /,
+        /fail.*votes.*without this node, the number of votes drops to 1, and 2 are needed.*fix: /,
       );
       assert.equal((await cli(["check", "upgrade", `${folder}/none`])).code, 1);
       const odd = { ...said, formats: { ...FORMATS, beat: FORMATS.beat + 1 } };

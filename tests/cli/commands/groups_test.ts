@@ -185,12 +185,12 @@ Deno.test("--dry-run of changes to a group writes nothing", async () => {
     const near = ["--members", "exec:c,exec:d", "--dry-run"];
     const add = await cli(["ha", "add", "group:web", ...near]);
     assert.equal(add.code, 10, add.err);
-    assert.match(add.out, /rule "group-web": the other resources are there/);
+    assert.match(add.out, /rule "group-web": the rule's other resources are on that node/);
     const bad = await cli(["ha", "add", "group:web", "--members", "exec:b,exec:c", "--dry-run"]);
     refused(bad, "ha.bad-group", /exec:b/);
     const stop = await cli(["ha", "stop", "group:shop", "--dry-run"]);
     assert.equal(stop.code, 10, stop.err);
-    assert.match(stop.out, /exec:a[^]*stops after exec:b/);
+    assert.match(stop.out, /exec:a[^]*will stop after exec:b/);
     assert.equal((await cli(["ha", "relocate", "group:shop", "nodeB", "--dry-run"])).code, 10);
     assert.equal((await cli(["ha", "remove", "group:shop", "--dry-run"])).code, 10);
     const keeps = await cli(["ha", "remove", "group:shop", "--keep-members", "--dry-run"]);

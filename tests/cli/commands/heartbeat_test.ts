@@ -25,7 +25,7 @@ Deno.test("heartbeat timing --proven judges each profile", async () => {
     assert.match(all.out, /^72 h 00 m .* 700 ms late, between this node and nodeB/);
     assert.match(all.out, /standard\t1 m 0 s\t5.0 s\tfewer than one in 24 h 02 m/);
     assert.match(all.out, /fast\t4.2 s\t1.0 s\tpossible: 1 close call, late by 500 ms or more/);
-    assert.match(all.err, /shorter than a week/);
+    assert.match(all.err, /less than a week/);
     assert.equal(json(await proven("--last", "2d", "--json")).fastest, "quiet");
   });
 });

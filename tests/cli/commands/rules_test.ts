@@ -49,7 +49,7 @@ Deno.test("ha rules --dry-run says what would move, or why it would be refused, 
     const far = [...add, "--nodes", "nodeB", "--strict", "1"];
     const ran = await cli([...far, "--dry-run"]);
     assert.equal(ran.code, 10, ran.err);
-    assert.match(ran.out, /exec:web moves from nodeA to nodeB: rule "far"/);
+    assert.match(ran.out, /exec:web is moving from nodeA to nodeB: rule "far"/);
     const mild = await cli([...add, "--nodes", "nodeA", "--dry-run"]);
     assert.equal(mild.code, 0, mild.err);
     refused(await cli([...add, "--nodes", "nodeZ", "--dry-run"]), "ha.bad-rule", /nodeZ/);

@@ -51,7 +51,7 @@ Deno.test("newDisk() has volumes made where the user wants them", () => {
 Deno.test("newDisk() says what is wrong", () => {
   const cases: readonly (readonly [readonly string[], DiskRequest, RegExp])[] = [
     [["a", "b", "c"], { from: ["/dev/sdb"] }, /--on NODE,NODE/],
-    [PAIR, { from: ["a=/dev/sdb"] }, /each of two different nodes/],
+    [PAIR, { from: ["a=/dev/sdb"] }, /on two different nodes/],
     [PAIR, { size: "1G", on: "a,a" }, /two different nodes/],
     [PAIR, { from: ["a=/dev/sdb", "d=/dev/sdb"] }, /no node "d"/],
     [PAIR, { from: ["sdb"] }, /specify the disk size/],

@@ -35,7 +35,7 @@ function answer(node: FakeNode, how: (disk: ReplicatedDisk) => ReplicatedDisk): 
 
 Deno.test("pentad disk add waits for both copies, and makes a resource of the disk", async () => {
   await withDaemon(async ({ node, cli }) => {
-    assert.match(done(await cli([...ADD, "--dry-run"])).err, /nodeB will keep a copy/);
+    assert.match(done(await cli([...ADD, "--dry-run"])).err, /nodeB will store a copy/);
     assert.equal(node.read(diskPath("data")), null);
     answer(node, (disk) => ({ ...disk, isNew: false, current: disk.nodes }));
     assert.equal(done(await cli(ADD)).out, "/dev/drbd200\n");
@@ -105,7 +105,7 @@ Deno.test("pentad disk grow, verify, use and replace change what the nodes read"
     assert.deepEqual(stored().current, ["nodeA"]);
     done(await cli([...use, "--accept-loss"]));
     assert.deepEqual([stored().current, stored().rejected], [["nodeB"], ["nodeA"]]);
-    assert.match(done(await cli(["disk", "show", "data"])).out, /nodeA.*kept apart/);
+    assert.match(done(await cli(["disk", "show", "data"])).out, /nodeA.*quarantined/);
     const replaced = await cli(["--wait", "1", "disk", "replace", "data", "--on", "nodeA"]);
     assert.equal(replaced.code, EXIT.timeout);
     assert.deepEqual([stored().rejected, stored().overwritten], [[], ["nodeA"]]);

@@ -115,7 +115,7 @@ Deno.test("a loss is accepted only in words that say what it is", async () => {
     await refused("storage.no-snapshot", use("constructor", true));
     await use("nodeB", true);
     assert.deepEqual(copyIn(node)?.accepted, { node: "nodeB", id: "1-1" });
-    assert.match(said.join(""), /nodeB may continue without the data that nodeA wrote after/);
+    assert.match(said.join(""), /nodeB may now take over without the data that nodeA wrote after/);
   });
 });
 

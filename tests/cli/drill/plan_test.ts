@@ -35,7 +35,7 @@ Deno.test("obstacleIn(): a drill begins only in a healthy cluster", () => {
     [(status) => status.quorate = false, /no quorum/],
     [(status) => status.config = { ...status.config, writable: false }, /no quorum/],
     [(status) => status.ha = { ...status.ha, mode: "disarmed" }, /disarmed[^]*pentad ha arm/],
-    [nodeB({ state: "down" }), /nodeB is down: one node at a time/],
+    [nodeB({ state: "down" }), /nodeB is down: only one node may be down at a time/],
     [nodeB({ state: "maintenance" }), /nodeB is in maintenance/],
     [(status) => {
       status.resources = status.resources.map((each) => ({ ...each, state: "fence" }));
@@ -131,7 +131,7 @@ Deno.test("Timeline: each thing that goes wrong has a remedy", () => {
   assert.match(said(never), /exec:web did not start on another node; nodeB has not come back/);
   assert.match(resultOf(never, never.lessons()), /^did not go as expected: exec:web/);
   const slow = followed({}, [1300, silent], [30_000, takenOver], [40_000, restarted]);
-  assert.match(said(slow), /the proof that nodeB is dead took 30\.0 s instead of 4\.2 s/);
+  assert.match(said(slow), /proving that nodeB is dead took 30\.0 s instead of 4\.2 s/);
   const quorum: Change = (status) => {
     silent(status);
     status.quorate = false;
@@ -152,7 +152,7 @@ Deno.test("Timeline: each thing that goes wrong has a remedy", () => {
   assert.equal(said(idler), "nodeB did not fail");
   const hung = { restarts: false, resetMs: 4150 };
   const idle = followed(hung, [1300, silent], [4400, takenOver], [15_100, () => {}]);
-  assert.match(said(idle), /the watchdog of nodeB did not reset it/);
+  assert.match(said(idle), /nodeB was not reset by its watchdog/);
   const reset = followed(hung, [1300, silent], [4400, takenOver], [9000, restarted]);
   assert.equal(said(reset), "");
 });

@@ -71,7 +71,7 @@ Deno.test("adopt --dry-run says what would happen, and writes nothing", async ()
     assert.match(out, /ip:front\tkeep running\nexec:front-alive\tstart once all others/);
     assert.match(
       err,
-      /nothing was changed.*\n1\. on all hosts but the one.*\n2\. then on that one/,
+      /nothing was changed.*\n1\. on all hosts but the one.*\n2\. then on that host/,
     );
     assert.ok(!node.tree.has("ha/resources.cfg"));
     assert.equal(node.document.ha.mode, "armed");

@@ -255,7 +255,7 @@ const SAMPLES: readonly Sample[] = [
         '<resource_ref id="v1"/><resource_ref id="v2"/><resource_ref id="v3"/></resource_set></rsc_colocation>',
     }),
     placement: { "ip:v1": "n3", "ip:v2": "n3", "ip:v3": "n3" },
-    says: { "by-ping": "none: it depends on a time, or on an attribute that agents set" },
+    says: { "by-ping": "none: it depends on the time, or on an attribute that agents set" },
   },
   {
     means: "crmsh: a template, and limits that count for all operations",

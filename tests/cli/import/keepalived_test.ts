@@ -151,7 +151,7 @@ const SAMPLES: readonly Sample[] = [
     placement: { "ip:VI_1": "lb2", "systemd:web-1": "lb2" },
     says: {
       notify_master: "written: systemd:web-1, unit web@1",
-      notify_backup: "built in: it runs only where the address is",
+      notify_backup: "built in: the unit runs only on the node that has the address",
       "start after": "written: ordering VI_1-order: resources ip:VI_1,systemd:web-1, strict 1",
     },
   },

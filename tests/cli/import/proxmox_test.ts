@@ -170,8 +170,8 @@ const SAMPLES: readonly Sample[] = [
     says: {
       "virtual machine 100":
         "written: nodes/pve/qemu-server/100.conf; only a host with qm can open " +
-        "local-lvm:vm-100-disk-0 (/dev/pve/vm-100-disk-0); nothing starts it until",
-      "an empty file": "none: nothing is defined",
+        "local-lvm:vm-100-disk-0 (/dev/pve/vm-100-disk-0); it will not start until",
+      "an empty file": "none: the file defines nothing",
       "lvmthin: local-lvm": "none: pentad has no storage definitions",
     },
   },

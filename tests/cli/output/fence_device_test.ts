@@ -79,7 +79,7 @@ Deno.test("a fence device that fails is a warning, unless its node is down", asy
     const fence_devices = [{ name: "board", node: "nodeB", why: "login failed" }];
     const status = { ...document, ha: { ...document.ha, fence_devices } };
     const found = warningsOf(status).filter(({ code }) => code === "ha.fence-device");
-    assert.match(found[0]?.what ?? "", /board cannot control the power of nodeB: login failed/);
+    assert.match(found[0]?.what ?? "", /board cannot control power to nodeB: login failed/);
     const nodes = document.nodes.map((each) => ({ ...each, state: "down" }));
     const codes = warningsOf({ ...status, nodes }).map(({ code }) => code);
     assert.ok(!codes.includes("ha.fence-device"));

@@ -44,7 +44,7 @@ Deno.test("wrong usage is 2, with one suggestion where something is near", async
     [["join", "a b"], /is not \[root@\]HOST/],
     [["join", "h:99999"], /is not \[root@\]HOST/],
     [["join", "h", "--ticket", "t"], /omit HOST/],
-    [["status", "--socket", ""], /socket's path is empty/],
+    [["status", "--socket", ""], /socket path is empty/],
   ];
   for (const [args, why] of table) refused(await cli(args), "cli.usage", why);
   const both = await cli(["config", "set", "f", "x", "--file", "f"]);
@@ -259,7 +259,7 @@ Deno.test("an answer that is no pentad's is told as that, not as a bug", async (
 
 Deno.test("a daemon of another version that leaves out what we need is told as that, not as a bug", async () => {
   const other =
-    /the daemon runs pentad 0\.0\.9, but this program is \d.*restart pentad.*[^]*node\.strange-answer/;
+    /the daemon is running pentad 0\.0\.9, but this program is \d.*restart pentad.*[^]*node\.strange-answer/;
   for (
     const [version, told] of [["0.0.9", other], [manifest.version, /TypeError[^]*bug/]] as const
   ) {

@@ -88,7 +88,7 @@ Deno.test("printStatus() names a resource that runs with an old definition, and 
   const resources = status.resources.map((each) => ({ ...each, detail: `${OUTDATED}; and more` }));
   assert.match(
     page({ ...status, resources }),
-    /\n- ha\.outdated {2}exec:web still runs on nodeA with its old definition .*pentad ha start exec:web\n/,
+    /\n- ha\.outdated {2}exec:web is still running on nodeA with its old definition .*pentad ha start exec:web\n/,
   );
   assert.deepEqual(warningsOf({ ...status, resources }), warningsOf(status));
 });
@@ -171,7 +171,7 @@ Deno.test("a full disk is named on the other nodes too, with what becomes of the
     .filter(({ code }) => code === "heartbeat.silent");
   assert.equal(
     lone?.what,
-    "nodeB has failed: cannot write the database: its disk is full; its resources stay down until " +
+    "nodeB has failed: cannot write the database: its disk is full; its resources will stay down until " +
       "it is back: without a third vote, the remaining node cannot take over",
   );
   assert.match(lone.fix, /^on nodeB: free up space on the disk/);
@@ -186,7 +186,7 @@ Deno.test("a full disk is named on the other nodes too, with what becomes of the
     warningsOf({ ...own, votes: { ...pair, expected } })[0]?.what ?? "";
   assert.match(
     what(3),
-    /; its resources were killed, and the other nodes take them over if a majority is up$/,
+    /; its resources were killed, and the other nodes will take them over if a majority is up$/,
   );
   assert.match(what(2), /stay down until this node is back: without a third vote, the remaining/);
   assert.match(what(1), /stay down until this node is back$/);
@@ -383,7 +383,7 @@ Deno.test("a link that is out on this host is told as that, and nobody else is b
   assert.equal(theirs[0]?.what, "nodeB is reachable on 1/2 links, not at 192.0.2.2:5405");
   const all = { ...other({ state: "down" }), quorate: false, interfaces: [first] };
   assert.deepEqual(codes(all), ["heartbeat.no-carrier", "config.no-quorum"]);
-  assert.equal(warningsOf(all)[1]?.fix, "repair the network of this host");
+  assert.equal(warningsOf(all)[1]?.fix, "repair this host's network");
   const gone = { ...all, interfaces: [{ ...first, name: null }] };
   assert.deepEqual(codes(gone)[0], "heartbeat.no-address");
 });
@@ -416,7 +416,7 @@ Deno.test("warningsOf() tells a clock that differs by more than beats can explai
   assert.deepEqual(codes(other({ clock_s: 5 })), []);
   const [clock] = warningsOf(other({ clock_s: -7200 }));
   assert.equal(clock?.code, "node.clock");
-  assert.match(clock?.what ?? "", /^the clock of nodeB is 2 h 00 m behind the clock of this node/);
+  assert.match(clock?.what ?? "", /^the clock on nodeB is 2 h 00 m behind this node's clock/);
 });
 
 Deno.test("warningsOf() names both nodes, the link and the share of a cable that loses heartbeats", () => {

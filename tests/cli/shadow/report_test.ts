@@ -206,7 +206,7 @@ Deno.test("where no rule prefers a node, the report says that any will do", () =
       /^no rule prefers one of these nodes, so pentad picks the one with the lowest load$/,
     ],
     [leaves, [PREFERS_SECOND], /^systemd:web → n2/],
-    [returns, [], /^no rule prefers another node, so pentad leaves it where it runs$/],
+    [returns, [], /^no rule prefers another node, so pentad leaves it where it is$/],
   ] as const;
   for (const [looks, rules, says] of cases) {
     const { incidents } = shadowReport([clusterJournal("n1", looks, rules)], {

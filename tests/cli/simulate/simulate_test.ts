@@ -216,7 +216,7 @@ Deno.test("simulate() says what cannot be read, and plays the rest", () => {
 
 const REFUSED: readonly (readonly [object, RegExp])[] = [
   [{ nodes: [] }, /nodes: /],
-  [{ nodes: [...THREE, { name: "pve1" }] }, /a name occurs twice/],
+  [{ nodes: [...THREE, { name: "pve1" }] }, /a name appears twice/],
   [{ extra: 1 }, /extra/],
   [{ resources: [{ id: "web" }] }, /resources\.0\.id: must be kind:name/],
   [{ events: [{ event: "power", node: "pve9", to: "off" }] }, /events\.0: there is no node "pve9"/],
@@ -247,7 +247,7 @@ const REFUSED: readonly (readonly [object, RegExp])[] = [
   [{ nodes: [{ name: "pve1", load: 7 }] }, /nodes\.0\.load/],
   [
     { events: Array(2).fill({ event: "delay", seconds: 3000 }) },
-    /events\.1: its time is later than 3600 seconds/,
+    /events\.1: it must occur in the first 3600 seconds/,
   ],
 ];
 for (const [more, expected] of REFUSED) {
@@ -300,7 +300,7 @@ Deno.test("a dry run of a rolling reboot plays a node that has something to move
     };
     const ran = await cli(["node", "drain", "--all", "--reboot", "--dry-run"]);
     assert.equal(ran.code, 10, ran.err);
-    assert.match(ran.out, /exec:web moves from nodeB to nodeA: nodeB is in maintenance/);
+    assert.match(ran.out, /exec:web is moving from nodeB to nodeA: nodeB is in maintenance/);
   });
 });
 
@@ -317,7 +317,7 @@ Deno.test("the cluster as it is: simulate, --dry-run and ok-to-stop change nothi
     };
     for (const verb of ["migrate", "relocate"]) {
       const moved = await dry(10, "ha", verb, "exec:web", "nodeB");
-      assert.match(moved, /exec:web moves from nodeA to nodeB: an administrator requested it/);
+      assert.match(moved, /exec:web is moving from nodeA to nodeB: an administrator requested it/);
     }
     assert.match(await dry(10, "node", "maintenance", "nodeA"), /nodeA is in maintenance/);
     assert.match(await dry(10, "ha", "stop", "exec:web"), /wanted state of exec:web is stopped/);
@@ -339,7 +339,7 @@ Deno.test("the cluster as it is: simulate, --dry-run and ok-to-stop change nothi
     node.document = { ...witnessed, votes: { present: 2, expected: 2, needed: 2 } };
     const alone = await cli(["node", "ok-to-stop", "nodeA"]);
     assert.equal(alone.code, 7);
-    assert.match(alone.err, /the other nodes would have 1 votes, but 2 are needed/);
+    assert.match(alone.err, /the other nodes would have only 1 of the 2 votes needed/);
     node.document = witnessed;
     assert.match((await cli(["simulate", "--power-off", "nodeZ"])).err, /the cluster has no node/);
     assert.equal(node.text("ha/resources.cfg"), before);
@@ -362,7 +362,7 @@ Deno.test("ok-to-stop waits until it is known whether a silent node lives", asyn
       get: () => seen.length > 1 ? seen.shift() : seen[0],
     });
     const stop = await cli(["node", "ok-to-stop", "nodeB"]);
-    assert.match(stop.err, /the other nodes would have 1 votes, but 2 are needed/);
+    assert.match(stop.err, /the other nodes would have only 1 of the 2 votes needed/);
     assert.match(done(await cli(["node", "ok-to-stop", "nodeC"])).err, /can be stopped/);
   });
 });
@@ -385,7 +385,7 @@ Deno.test("the cluster as it is: the dead stay dead in a simulation, and a learn
       set({}, { state });
       const stop = await cli(["node", "ok-to-stop", "nodeB"]);
       assert.equal(stop.code, 7, state);
-      assert.match(stop.err, /the other nodes would have \d votes, but \d are needed/);
+      assert.match(stop.err, /the other nodes would have only \d of the \d votes needed/);
       done(await cli(["node", "ok-to-stop", "nodeC"]));
     }
     const lost = await cli(["simulate", "--power-off", "nodeB"]);

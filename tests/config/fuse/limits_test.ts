@@ -99,7 +99,7 @@ Deno.test("better: a warning is said at 80 %, once until there was room again", 
   assert.deepEqual(seat.sayings, []);
   system.put("a", new Uint8Array(80));
   system.put("a", new Uint8Array(90));
-  assert.deepEqual(seat.sayings, ["the tree is at 80 % of its maximum number of bytes"]);
+  assert.deepEqual(seat.sayings, ["the tree has reached 80 % of its limit on bytes"]);
   system.put("a", new Uint8Array(76));
   system.put("a", new Uint8Array(85));
   assert.equal(seat.sayings.length, 1);

@@ -120,6 +120,6 @@ onHosts("a host that cannot take part says why", async (hosts) => {
 onHosts("data that a snapshot would leave out is named", async (hosts) => {
   await hosts.must("a", "btrfs subvolume create /mnt/shop; btrfs subvolume create /mnt/shop/inner");
   await hosts.until("a says why", () => hosts.copy.faults.a !== undefined);
-  assert.equal(hosts.copy.faults.a, 'another subvolume is inside "/mnt/shop": shop/inner');
+  assert.equal(hosts.copy.faults.a, '"/mnt/shop" contains a nested subvolume: shop/inner');
   assert.equal(hosts.copy.snapshots.a, null);
 });

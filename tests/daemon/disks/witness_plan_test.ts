@@ -89,7 +89,7 @@ Deno.test("planWitness() takes disks together that were labelled together, and o
   const short = refused(pair(disks.slice(0, 2)), ["/dev/a"]);
   assert.match(
     short,
-    /^storage\.witness-unfit: the disk c{32}, which belongs .*, is not a disk of this/,
+    /^storage\.witness-unfit: the disk c{32}, which belongs .*, is not one of this/,
   );
   const lost = [...disks.slice(0, 2), disk(C, { group, state: "lost", detail: "io" })];
   assert.match(refused(pair(lost), ["/dev/a"]), /"\/dev\/c" is lost: io/);

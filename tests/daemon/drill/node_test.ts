@@ -63,7 +63,7 @@ Deno.test("refusalOf(): a node dies only if the others can do without it, and it
   const alone = [self, { ...other, state: "down" }];
   const cases: readonly (readonly [Partial<Drill>, Partial<Circumstances>, RegExp | null])[] = [
     [{}, {}, null],
-    [{}, { now: NOW + 61_000 }, /older than a minute/],
+    [{}, { now: NOW + 61_000 }, /more than a minute old/],
     [{}, { now: NOW - 61_000 }, /clocks/],
     [{}, { isBusy: true }, /another drill/],
     [{}, { overview: { quorate: false, ha, nodes } }, /no quorum/],

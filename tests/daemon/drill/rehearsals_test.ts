@@ -47,7 +47,7 @@ Deno.test("Rehearsals: one node of a majority rehearses when it is due, and not 
   rehearsals.look();
   assert.equal(runs.count, 1);
   await Promise.resolve();
-  assert.deepEqual(heard, ["the rehearsal of a takeover failed: no memory"]);
+  assert.deepEqual(heard, ["the takeover rehearsal failed: no memory"]);
   clock.now += DAY_MS;
   rehearsals.look();
   assert.equal(runs.count, 2, "it has stored no result, so it is still due");

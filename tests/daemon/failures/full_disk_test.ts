@@ -159,7 +159,9 @@ for (const names of [["nodeA", "nodeB"], ["nodeA", "nodeB", "nodeC"]]) {
       await untilOut(full, state);
       await full.until("all has ended", ({ resources: [web] }) => web?.node === null);
       await other.until("it is missed", ({ nodes: [first] }) => first?.state === "down");
-      const becomes = isPair ? /stay down until this node is back/ : /other nodes take them over/;
+      const becomes = isPair
+        ? /stay down until this node is back/
+        : /other nodes will take them over/;
       assert.match((await full.cli("status")).stdout, becomes);
       const named = /nodeA has failed: cannot write the database: its disk is full/;
       assert.match((await other.cli("status")).stdout, named);

@@ -137,7 +137,7 @@ Deno.test("a node says what it cannot clean up, and serves again once the comman
     assert.match(guard.left ?? "", /"exec:web" is not cleaned up: .*no engine/);
     assert.match(
       (await node.cli("status")).stdout,
-      /! ha\.guard-stuck {2}nothing starts on this node/,
+      /! ha\.guard-stuck {2}nothing will start on this node/,
     );
     await node.run("ha", "set", "exec:web", "--cleanup", "true");
     await node.until("it serves again", ({ guard, resources: [web] }) => (

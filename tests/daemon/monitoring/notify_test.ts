@@ -78,8 +78,8 @@ Deno.test("a resource that fails is told once to each target, though the manager
       });
     const [post] = await until("the webhook", () => failed().length > 0 && failed());
     assert.notEqual(post?.node, manager.name);
-    await until("the mail", () => text(files.mail).includes("exec:bad is in the state error"));
-    await until("the script", () => text(files.script).includes("exec:bad is in the state error"));
+    await until("the mail", () => text(files.mail).includes("exec:bad is in state error"));
+    await until("the script", () => text(files.script).includes("exec:bad is in state error"));
     const alive = cluster.nodes.find((node) => node !== manager) ?? a;
     for (let told = ""; !/"box".*"chat".*"pager"/.test(told);) {
       // deno-lint-ignore no-await-in-loop -- what is recorded is not sent again

@@ -46,8 +46,8 @@ Deno.test("parseXml() reads text, references, CDATA and both quotes, and skips t
 for (
   const [what, text, why] of [
     ["an element that is not closed", "<a><b></b>", /<a> is not closed/],
-    ["a wrong end", "<a>\n<b></a>", /<\/a> has no matching start tag in line 2/],
-    ["no element", "  ", /there is no element/],
+    ["a wrong end", "<a>\n<b></a>", /<\/a> has no matching start tag on line 2/],
+    ["no element", "  ", /there is no root element/],
     ["two roots", "<a/><b/>", /a second root/],
     ["text outside", "oops<a/>", /there is text outside/],
     ["an attribute twice", '<a x="1" x="2"/>', /"x" appears twice/],

@@ -194,7 +194,7 @@ for (
     ["agent: maybe", /neither 1 nor 0/],
     ["lock: create", /locked by "create"/],
     ["lock: clone", /being copied/],
-    ["cpu: kvm64,flags=+nested-virt", /works only with cpu host here/],
+    ["cpu: kvm64,flags=+nested-virt", /works only with CPU type host here/],
     ["smbios1: uuid=7", /not a UUID/],
     ["template: 1", /clone the template/],
     ["name: a\u0001", /control character/],

@@ -87,5 +87,5 @@ Deno.test("readDatacenter() reads how loads are balanced, and the network of mig
   assert.deepEqual(wrong.rebalancing, readDatacenter("").rebalancing);
   assert.equal(wrong.migrationNetwork, null);
   assert.deepEqual(wrong.faults.map(({ line }) => line), [1, 2]);
-  assert.match(wrong.faults[0]?.why ?? "", /"200" is not one of the numbers from 0 to 100/);
+  assert.match(wrong.faults[0]?.why ?? "", /"200" is not a number from 0 to 100/);
 });

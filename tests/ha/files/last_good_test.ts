@@ -146,7 +146,7 @@ const CASES: readonly (readonly [string, string, readonly string[], string])[] =
     "two of one name: neither is guessed",
     `${GOOD}\nexec: a\n\tcommand other\n`,
     [A, B],
-    '8 exec:a keeps its last good definition: "exec:a" is defined twice, in lines 1 and 8',
+    '8 exec:a keeps its last good definition: "exec:a" is defined twice, on lines 1 and 8',
   ],
   [
     "a container is told, and holds up nothing",

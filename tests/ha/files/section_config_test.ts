@@ -56,7 +56,7 @@ const FAULTY: readonly (readonly [string, string, readonly string[], boolean])[]
   [
     "two sections of one name",
     "exec: web\n\nexec: web\n",
-    ['3 "exec:web" is defined twice, in lines 1 and 3', '3 "exec:web" is defined twice'],
+    ['3 "exec:web" is defined twice, on lines 1 and 3', '3 "exec:web" is defined twice'],
     false,
   ],
   ["an odd property", "exec: web\n\t<<<<<<<\n", ['2 "<<<<<<<": the line is not a property'], false],

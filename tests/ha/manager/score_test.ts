@@ -82,7 +82,7 @@ Deno.test("choose() says the whole table and counts what it placed", () => {
   assert.equal(none.node, null);
   assert.equal(
     formatReason(none.because),
-    "no node can run exec:web: nodeA was tried; nodeB was tried; nodeC was tried",
+    "no node can run exec:web: nodeA was already tried; nodeB was already tried; nodeC was already tried",
   );
 });
 

@@ -92,7 +92,11 @@ const REFUSED: readonly (readonly [string, GroupEdit, RegExp])[] = [
     { edit: "dissolve", name: "x" },
     /^ha.no-such-resource: .*, only group:shop/,
   ],
-  ["who is not in it", leave("d"), /"exec:d" is not a member of group:shop, which has exec:a,/],
+  [
+    "who is not in it",
+    leave("d"),
+    /"exec:d" is not a member of group:shop, whose members are exec:a,/,
+  ],
   ["who leaves one alone", leave("a,b"), /needs at least two members; .* --keep-members/],
 ];
 for (const [what, edit, expected] of REFUSED) {

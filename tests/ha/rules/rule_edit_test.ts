@@ -58,7 +58,7 @@ const REFUSED: readonly (readonly [string, RuleEdit, RegExp, string?])[] = [
   [
     "a conflict that others have by it",
     near("x", "exec:b,exec:c"),
-    /^ha.rule-conflict: "x" and "\w+" and "\w+": the rules require exec:a and exec:b both to run together/,
+    /^ha.rule-conflict: "x" and "\w+" and "\w+": the rules require exec:a and exec:b to run on the same node, but/,
     `${FILE}resource-affinity: near\n\tresources exec:a,exec:c\n\taffinity positive\n`,
   ],
   ["a file that is broken", { edit: "remove", id: "x" }, /^ha.bad-file: .*line 1: /, "what\n"],

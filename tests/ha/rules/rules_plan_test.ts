@@ -244,7 +244,9 @@ Deno.test("plan() says of every order that is about nothing that it is dropped",
   const dead = [1, 2, 3].map((node) => ({ order: "confirm-dead", node: nodeId(node) } as const));
   const { said } = plan({ ...scene, commands: [...orders, ...dead] });
   assert.deepEqual(
-    said.filter(({ text }) => text.includes("is ignored")).map(({ because }) => because.args.why),
+    said.filter(({ text }) => text.includes("command ignored")).map(({ because }) =>
+      because.args.why
+    ),
     [
       "its state is error",
       "it has not been placed yet",

@@ -327,7 +327,7 @@ Deno.test("the archive's Workers answer beside the database's own, refuse as it 
         () => pool.ask("undo", { database, txn: other, request: "00000000000000ff" }),
       );
       const more = pool.ask("show", { database, txn: made, spec });
-      await assert.rejects(more, refusedWith("api.busy", /32 requests for the history/));
+      await assert.rejects(more, refusedWith("api.busy", /32 history requests/));
       await held[0]?.cancel();
       const plans = await Promise.all(line);
       assert.ok(plans.every(({ plan }) => plan === "propose"));

@@ -213,7 +213,7 @@ for (const sector of [512, 4096]) {
         const label = decodeLabel(Deno.readFileSync(path).subarray(0, BLOCK_BYTES));
         assert.ok(label.found === "ok" && label.value.uuid === uuid);
         const other = { ...ASK, cluster: clusterId("cd".repeat(16)) };
-        await assert.rejects(formatDisk(port, path, other), /belongs|has the label of the cluster/);
+        await assert.rejects(formatDisk(port, path, other), /belongs|is labelled for the cluster/);
       }),
   });
 }

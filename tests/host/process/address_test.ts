@@ -239,7 +239,7 @@ test("a monitor tells an address that was taken away, and a link that is down", 
   assert.equal((await a.start(VIP, action)).failure, null);
   await ip("link", "set", "eth0", "down");
   const down = await a.health(VIP, action);
-  assert.deepEqual(down, { state: "failed", why: 'the link of "eth0" is down' });
+  assert.deepEqual(down, { state: "failed", why: 'the link on "eth0" is down' });
   await ip("link", "set", "eth0", "up");
   await ip("address", "del", `${address}/24`, "dev", "eth0");
   const gone = await a.health(VIP, action);

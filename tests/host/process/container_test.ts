@@ -128,7 +128,10 @@ withEngine("a container is as healthy as its image and the administrator say", a
     options: "--health-cmd 'test -e /tmp/healthy' --health-retries 1 --health-interval disable",
   });
   assert.equal((await node.start(ID, shop)).failure, null);
-  assert.match(JSON.stringify(await node.health(ID, shop)), /failed.*its check: exit status 1/);
+  assert.match(
+    JSON.stringify(await node.health(ID, shop)),
+    /failed.*its check failed: exit status 1/,
+  );
   Deno.writeTextFileSync(mark, "");
   assert.deepEqual(await node.health(ID, shop), { state: "running" });
   await assert.rejects(engine.podman("healthcheck", "run", "shop"));

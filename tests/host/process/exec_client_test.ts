@@ -171,7 +171,10 @@ Deno.test("what could not be cleaned up here is not started here", async () => {
   await withEngine(async ({ node, action }) => {
     const cleanup = ["dokcer", "compose", "kill"];
     const { failure, scope } = await node.start(ID, { ...action("start", "app"), cleanup });
-    assert.match(failure ?? "", /cleanup cannot run here: "dokcer" is not an executable program/);
+    assert.match(
+      failure ?? "",
+      /cleanup command cannot run here: "dokcer" is not an executable program/,
+    );
     assert.equal(scope, "node");
     assert.deepEqual(node.held(), []);
   });

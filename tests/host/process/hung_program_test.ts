@@ -26,7 +26,7 @@ Deno.test("a program whose file system hangs ends with the time limit, and takes
     assert.deepEqual(seen, {
       state: "running",
       why: "it runs, but its check cannot run here: " +
-        `the file system of "${PROGRAM}" did not respond within 10 ms`,
+        `the file system that contains "${PROGRAM}" did not respond within 10 ms`,
     });
     const { failure } = await runOperation(
       { ...spec, role: "look", output: "all" },

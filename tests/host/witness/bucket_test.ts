@@ -148,7 +148,7 @@ test("names what is wrong with the home", async (server) => {
   server.aheadMs = 3_600_000;
   const skewed = await open(home);
   assert.ok(!(skewed instanceof Hand));
-  assert.match(skewed.detail, /clock of this node differs from the object store's by 3(599|600) s/);
+  assert.match(skewed.detail, /node's clock differs from the object store's by 3(599|600) s/);
 });
 
 test("can be tried once, and leaves nothing there", async (server) => {

@@ -12,7 +12,7 @@ import { writeExport } from "./export_writer.ts";
 import { point } from "../../options.ts";
 
 export function exportCommand(cli: Cli): CommandUnknownOpts {
-  return new Command("export").description("export the tree as files into an empty directory")
+  return new Command("export").description("export the tree as plain files to an empty directory")
     .argument("<directory>")
     .option("--at <point>", "state to export: a transaction, a time, or now", point, "now")
     .action(async (directory, { at }) => {
@@ -71,9 +71,9 @@ export function restoreCommand(cli: Cli): CommandUnknownOpts {
       cli.print.note(`cluster "${answer.cluster}" was restored to its state as of ${answer.at}`);
       cli.print.note(
         disarmed
-          ? "HA is disarmed: its resources do not start until you run pentad ha arm"
-          : "its resources start on this node now (to test a restore without starting them, " +
-            "use --disarmed)",
+          ? "HA is disarmed: no resources will start until you run pentad ha arm"
+          : "its resources are now starting on this node (to test a restore without starting " +
+            "them, use --disarmed)",
       );
       cli.print.note("next: pentad status; to let other nodes join, run pentad join ticket new");
     });

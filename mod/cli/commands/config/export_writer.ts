@@ -2,7 +2,7 @@
  * Writes an exported tree as files. The names in an export are not trusted: nothing is written
  * outside the directory, no link is followed, and no existing file is changed.
  *
- * A marker file exists in the directory while the export is being written, so a remaining marker
+ * A marker file exists in the directory while the export is being written, so a leftover marker
  * means that the export was interrupted. If the tree itself contains such a file (because an export
  * was copied into it), the marker gets another name.
  *
@@ -83,8 +83,8 @@ export async function writeExport(
     throw broken(`the data has ${files + made.size} entries instead of ${head.entries}`);
   }
   attempt(root, () => {
-    // Writing into a directory has changed its time, so set the times now, the deepest directories
-    // first.
+    // Creating a file changes its directory's modification time, so set the directory times last,
+    // deepest first.
     for (const { path, mode, mtime } of [...made.values()].reverse()) {
       Deno.chmodSync(`${root}/${path}`, mode);
       Deno.utimeSync(`${root}/${path}`, mtime, mtime);
@@ -105,8 +105,9 @@ function prepare(root: string, sudoer: Account | null): number {
   let mode = ROOT_MODE;
   try {
     const found = lookAt(root);
-    // Modes and groups are set by path. So if another user could replace a file with a link, the
-    // mode and group of another file would be changed.
+    // Refuse a location that other users can write to. Modes and groups are set by path, so a user
+    // who replaced a file with a link could make this command change the mode and group of an
+    // unrelated file.
     const place = found === null ? folderOf(root) : root;
     const fault = found?.isDirectory === false ? null : exchangeFault(place, sudoer);
     if (fault !== null) throw refuse(`is not a safe location: ${fault}`);
@@ -164,7 +165,7 @@ function writeEntry(
   }
 }
 
-/** Runs `what`, and reports an error of the file system as a problem. */
+/** Runs `what`, and reports a file system error as a ProblemError. */
 function attempt(root: string, what: () => void): void {
   try {
     what();

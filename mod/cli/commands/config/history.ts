@@ -1,5 +1,6 @@
 /**
- * `pentad config history, show, diff, undo`: earlier states of the tree, and its changes.
+ * `pentad config history, show, diff, undo`: earlier states of the replicated tree, and the changes
+ * made to it.
  *
  * @module
  */
@@ -30,7 +31,12 @@ export function historyCommand(cli: Cli): CommandUnknownOpts {
     "list the changes to the tree with author, time and reason, newest first",
   )
     .argument("[path]", "only this path and everything below it")
-    .option("--limit <n>", "number of changes", wholeNumber(1, LIMIT_MAX), LIMIT_DEFAULT)
+    .option(
+      "--limit <n>",
+      "maximum number of changes to list",
+      wholeNumber(1, LIMIT_MAX),
+      LIMIT_DEFAULT,
+    )
     .option(
       "--after <txn>",
       "list only changes before this transaction, for the next page",
@@ -67,7 +73,7 @@ function whatOf({ damaged, problem, diff }: HistoryEntry): string {
 
 export function showCommand(cli: Cli): CommandUnknownOpts {
   return new Command("show").description("show one transaction with its changes")
-    .argument("<txn>", "number of the transaction, such as 0x7f3e or 32574", txnSegment)
+    .argument("<txn>", "transaction number, such as 0x7f3e or 32574", txnSegment)
     .action(async (txn) => {
       const ask = { limitMs: cli.waitMs };
       const shown = await cli.client.get<TransactionDetail>(`/v1/history/${txn}`, ask);
@@ -112,8 +118,8 @@ export function diffCommand(cli: Cli): CommandUnknownOpts {
 
 export function undoCommand(cli: Cli): CommandUnknownOpts {
   return new Command("undo").description("undo a transaction with a new one")
-    .argument("<txn>", "number of the transaction, such as 0x7f3e or 32574", txnSegment)
-    .option("--dry-run", "only show what would change; exit code 10 if something would")
+    .argument("<txn>", "transaction number, such as 0x7f3e or 32574", txnSegment)
+    .option("--dry-run", "only show what would change; exit code 10 if there would be changes")
     .option("--reason <text>", "reason to record in the history", reason)
     .option("--request <id>", REQUEST_HELP, requestId)
     .action(async (txn, { dryRun = false, reason: why, request }) => {

@@ -53,7 +53,7 @@ function addCommand(cli: Cli): CommandUnknownOpts {
 }
 
 function promoteCommand(cli: Cli): CommandUnknownOpts {
-  return new Command("promote").description("give a learner its vote now, if it has caught up")
+  return new Command("promote").description("promote a learner to a voter now, if it has caught up")
     .argument("<node>")
     .action(async (node) => {
       await change(cli, "POST", `${addressOf(node)}/promote`);
@@ -77,9 +77,9 @@ function removeCommand(cli: Cli): CommandUnknownOpts {
 
 export function transferCommand(cli: Cli): CommandUnknownOpts {
   return new Command("transfer").description(
-    "transfer the leadership to another voter immediately",
+    "transfer leadership to another voter immediately",
   )
-    .argument("[node]", "the new leader; default: the voter that is most up to date")
+    .argument("[node]", "the new leader; default: the most up-to-date voter")
     .action(async (node) => {
       const answer = await cli.client.change<{ leader: string }>("POST", "/v1/config-leader", {
         json: { node: node ?? null },
@@ -96,7 +96,7 @@ export function forceCommand(cli: Cli): CommandUnknownOpts {
     .addOption(
       new Option(
         "--accept-risk <risk>",
-        "accept the losses; without this option, the command only lists them",
+        "accept possible data loss; without this option, the command only lists what would be lost",
       ).choices(["data-loss"]),
     )
     .option("--reason <text>", "reason to record in the history", "")
@@ -112,7 +112,7 @@ export function forceCommand(cli: Cli): CommandUnknownOpts {
         const why = `nothing was changed; this node's log ends at index ${lastIndex}`;
         throw new ProblemError("config.needs-consent", why);
       }
-      cli.print.note("this node continues alone, as the only member of the cluster");
+      cli.print.note("this node is now the only member of the cluster");
       cli.print.note(
         "next: pentad status, then pentad node confirm-dead for each former member that is off",
       );

@@ -48,7 +48,7 @@ export function configCommand(cli: Cli): CommandUnknownOpts {
 function readOption() {
   return new Option(
     "--read <where>",
-    "local: this node's copy, which may lag behind; quorum: the newest state, which needs a " +
+    "local: this node's copy, which may lag behind; quorum: the latest state, which needs a " +
       "majority",
   )
     .choices(["local", "quorum"] as const).default("local" as const);
@@ -99,7 +99,7 @@ function getCommand(cli: Cli): CommandUnknownOpts {
 function setCommand(cli: Cli): CommandUnknownOpts {
   return new Command("set").description("write a file, or replace its whole content")
     .argument("<path>")
-    .argument("[value]", "the content; without it, or with -, read standard input")
+    .argument("[value]", "the content; if omitted or -, it is read from standard input")
     .option("--file <file>", "read the content from this file")
     .option(
       "--expect <version>",
@@ -153,7 +153,7 @@ async function content(
   file: string | undefined,
 ): Promise<Uint8Array> {
   if (value !== undefined && file !== undefined) {
-    throw new ProblemError("cli.usage", "give a value or --file, not both");
+    throw new ProblemError("cli.usage", "specify either a value or --file, not both");
   }
   if (file !== undefined) {
     try {

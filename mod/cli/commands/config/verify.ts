@@ -1,4 +1,4 @@
-/** `pentad config verify`: verifies the whole database of this node. @module */
+/** `pentad config verify`: verifies this node's entire database. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { EXIT } from "../../../base/problem/problem.ts";
 import { rowsOf, type VerifyReport } from "../../../base/cluster/verify_report.ts";
@@ -7,7 +7,7 @@ import { safeText } from "../../output/print.ts";
 
 export function verifyCommand(cli: Cli): CommandUnknownOpts {
   return new Command("verify")
-    .description("verify the whole database of this node; needs no quorum")
+    .description("verify this node's entire database; works without quorum")
     .action(async () => {
       const report = await cli.client.change<VerifyReport>("POST", "/v1/config-verify", {
         limitMs: cli.waitMs,

@@ -27,7 +27,7 @@ export function watchCommand(cli: Cli): CommandUnknownOpts {
     .argument("<path...>", "paths to watch, with everything below them; / for the whole tree")
     .option(
       "--after <txn>",
-      "start after this transaction; 0: start with the oldest one",
+      "start after this transaction; use 0 to start with the oldest one",
       txnSegment,
     )
     .option("--content", "include the content of files, in base64 (with --json)")
@@ -51,8 +51,9 @@ export function watchCommand(cli: Cli): CommandUnknownOpts {
 function printEvent(cli: Cli, { event, data }: SseEvent): void {
   if (event === "begin") {
     const { after, applied } = JSON.parse(data) as { after: number; applied?: number };
-    // The given position may be from another cluster, or from before a restore. Then no changes are
-    // shown, which would look as if nothing changed, so tell the user.
+    // The `--after` transaction may lie in the future if it comes from another cluster, or from
+    // before a restore. Warn the user, because the empty output would suggest that nothing is
+    // changing.
     if (applied !== undefined && after > applied) {
       const [from, newest] = [after, applied].map(txnText);
       cli.io.err(

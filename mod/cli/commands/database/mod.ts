@@ -12,10 +12,13 @@ export function databaseCommand(cli: Cli): CommandUnknownOpts {
       "--agent <provider:type>",
       "heartbeat:redis, heartbeat:mariadb or heartbeat:pgsqlms (PostgreSQL)",
     )
-    .requiredOption("--on <nodes>", "its nodes: NODE,NODE; the first one has the data")
-    .option("--param <name=value...>", "parameters of the agent, the same on all nodes")
+    .requiredOption(
+      "--on <nodes>",
+      "nodes to run it on, as NODE,NODE; the first one must have the initial data",
+    )
+    .option("--param <name=value...>", "agent parameters, which apply to all nodes")
     .option("--address <ip/prefix>", "address that follows the writer; the resource is ip:NAME")
-    .option("--interface <name>", "network interface of the address")
+    .option("--interface <name>", "network interface for the address")
     .action(async (name, options) =>
       await (await import("../../database/add.ts")).addDatabase(cli, name, options)
     );
@@ -36,7 +39,8 @@ export function databaseCommand(cli: Cli): CommandUnknownOpts {
     );
   const overwrite = new Command("overwrite")
     .description(
-      "discard the data of an instance that was kept apart, and make it follow the writer",
+      "discard the data of an instance that has diverged from the writer, and make it a " +
+        "follower again",
     )
     .argument("<name>")
     .requiredOption("--on <node>", "the node whose instance is overwritten")

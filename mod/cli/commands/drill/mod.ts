@@ -21,11 +21,14 @@ export function drillCommand(cli: Cli): CommandUnknownOpts {
 function bootCommand(cli: Cli): CommandUnknownOpts {
   return new Command("boot")
     .description(
-      "boot another node's copy of a virtual machine, without a network, and then discard it; " +
-        "exit code 0: it starts, 3: it does not",
+      "test-boot a virtual machine from its disk copy on another node, without networking, " +
+        "and discard the changes; exit code 0: it boots, 3: it does not",
     )
     .argument("[machine]", "a running machine, such as vm:100; if omitted, show the latest results")
-    .option("--nightly <time>", "test every copy each night at this time: 03:00, or off")
+    .option(
+      "--nightly <time>",
+      "test every copy each night at this time, such as 03:00; off disables the tests",
+    )
     .action(async (machine, { nightly }) => {
       await (await import("../../drill/boot.ts")).testBoots(cli, { machine, nightly });
     });
@@ -52,7 +55,7 @@ function scheduleCommand(cli: Cli): CommandUnknownOpts {
       "rehearse a takeover regularly, and log the result as an event on every node",
     )
     .addArgument(
-      new Argument("[when]", "default: the current setting, or monthly")
+      new Argument("[when]", "how often to rehearse; default: the current setting, or monthly")
         .choices(["monthly", "weekly", "off", "show"] as const),
     )
     .option(
@@ -70,7 +73,7 @@ function failureCommand(cli: Cli, kind: DrillKind, what: string) {
   const { min, max } = DRILL_SECONDS;
   return new Command(kind)
     .description(`${what}; it comes back automatically`)
-    .argument("<node>", "any node except the one that runs this command")
+    .argument("<node>", "any node except the one on which you run this command")
     .option(
       "--for <seconds>",
       `how long the node stays down, from ${min} to ${max} (default: until its resources run ` +

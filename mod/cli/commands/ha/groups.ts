@@ -14,7 +14,10 @@ import { RESOURCE_HEAD, resourceRow } from "../../output/resources.ts";
 import { dryRun } from "../simulate.ts";
 import { addressOf, checkedId, groupNameIn, GROUPS, noteDisarmed, send } from "./orders.ts";
 
-/** How long to wait for the members of a group to stop before it is removed, without `--wait`. */
+/**
+ * How long to wait for a group's members to stop before removing the group, unless `--wait` sets
+ * another limit.
+ */
 const STOP_MS = 600_000;
 
 /** The options that define a group. */
@@ -68,7 +71,7 @@ export async function setGroup(cli: Cli, id: string, options: Options, dry: bool
     ...(remove !== undefined && { remove_members: remove }),
   };
   if (Object.keys(json).length === 0) {
-    throw new ProblemError("cli.usage", "there is nothing to change: give at least one option");
+    throw new ProblemError("cli.usage", "there is nothing to change: specify at least one option");
   }
   if (dry) {
     if (state !== undefined) {
@@ -108,8 +111,8 @@ export async function showGroup(cli: Cli, id: string): Promise<void> {
 }
 
 /**
- * `ha remove group:NAME`. The members stop in order first, because their order is forgotten
- * together with the group.
+ * `ha remove group:NAME`. The members are stopped first, while the group still defines the order in
+ * which they stop.
  */
 export async function removeGroup(
   cli: Cli,
@@ -138,14 +141,15 @@ export async function removeGroup(
   cli.print.note(`"${id}" and its members were removed`);
 }
 
-/** Throws if an option is used that groups do not have. */
+/** Throws if an option that does not apply to groups is used. */
 function mustBeForGroup(id: string, others: Options, more: readonly string[]): void {
   const [key] = Object.entries(others).find(([, value]) => value !== undefined) ?? [];
   if (key === undefined) return;
   const option = `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
   throw new ProblemError(
     "cli.usage",
-    `${option} has no effect on "${id}", which has only ${["--members", ...more].join(", ")}; to ` +
+    `${option} has no effect on "${id}", which accepts only ` +
+      `${["--members", ...more].join(", ")}; to ` +
       `change one of its resources, run pentad ha set ID ${option}`,
   );
 }

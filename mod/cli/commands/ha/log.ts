@@ -21,7 +21,7 @@ export function haLogCommand(cli: Cli): CommandUnknownOpts {
       "show the history of a resource: decisions, commands and failures, each with its cause",
     )
     .argument("<id>")
-    .option("--limit <n>", "how many of the newest decisions to show", wholeNumber(1, 1000))
+    .option("--limit <n>", "number of recent decisions to show", wholeNumber(1, 1000))
     .action(async (id, { limit }) => {
       const query = limit === undefined ? "" : `?limit=${limit}`;
       const storyOf = (each: string) => cli.client.get<Story>(`${addressOf(each)}/log${query}`);
@@ -60,8 +60,8 @@ async function printStory(cli: Cli, id: string, { lines, here, more, since }: St
 }
 
 /**
- * If the resource runs on another node, tells the user to look there, too: only that node knows of
- * restarts in place.
+ * If the resource runs on another node, tells the user to look there, too: restarts on the same
+ * node are logged only by that node.
  */
 async function noteOtherNode(cli: Cli, id: string): Promise<void> {
   const status = await cli.client.get<StatusDocument>("/v1/status").catch(() => null);

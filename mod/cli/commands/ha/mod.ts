@@ -49,12 +49,12 @@ import { RESOURCE_HEAD, resourceRows } from "../../output/resources.ts";
 /** The status of a resource, with its complete definition from `ha/resources.cfg`. */
 type FullResource = ResourceStatus & {
   readonly properties: Record<string, string>;
-  /** Missing if the daemon has an older version. */
+  /** Absent in responses from older daemons. */
   readonly remarks?: string;
 };
 interface ResourcesAnswer {
   readonly resources: readonly ResourceStatus[];
-  /** Missing if the daemon has an older version. */
+  /** Absent in responses from older daemons. */
   readonly faults?: readonly FileFault[];
   readonly misnamed?: readonly MisnamedStatus[];
   readonly groups?: readonly GroupMembers[];
@@ -191,7 +191,7 @@ function showCommand(cli: Cli): CommandUnknownOpts {
     });
 }
 
-/** The commands that restart a resource where it may run. */
+/** Returns the commands that a user must run to restart a resource. */
 function restartOf(id: string): string {
   return `pentad ha stop ${id}, then pentad ha start ${id}`;
 }
@@ -222,7 +222,7 @@ function addCommand(cli: Cli): CommandUnknownOpts {
     .argument(
       "<id>",
       "kind:name, such as exec:web; kinds: exec (command), ip (address), ocf (agent), systemd " +
-        "(unit), vm, container, ct (container of Proxmox VE), group (of other resources)",
+        "(unit), vm, container, ct (Proxmox VE container), group (of other resources)",
     )
     .option(...MEMBERS)
     .option("--dry-run", DRY_RUN)
@@ -266,7 +266,10 @@ function setCommand(cli: Cli): CommandUnknownOpts {
       }
       mustBeSingle(ofGroup);
       if (Object.keys(bodyOf(given)).length === 0) {
-        throw new ProblemError("cli.usage", "there is nothing to change: give at least one option");
+        throw new ProblemError(
+          "cli.usage",
+          "there is nothing to change: specify at least one option",
+        );
       }
       const { param, ...others } = given;
       const changes = param?.map(shellWord).join(" ");
@@ -329,7 +332,7 @@ function removeCommand(cli: Cli): CommandUnknownOpts {
         "--state ignored",
     )
     .argument("<id>")
-    .option("--keep-members", "group: remove only the group; its resources stay as they are")
+    .option("--keep-members", "group: remove only the group; its resources are left unchanged")
     .option("--dry-run", DRY_RUN)
     .action(async (id, { dryRun: dry, keepMembers }) => {
       if (groupNameIn(id) !== null) {
@@ -351,8 +354,8 @@ function removeCommand(cli: Cli): CommandUnknownOpts {
 }
 
 /**
- * Waits until the manager no longer tracks a removed resource, which is when no part of it is
- * running any more.
+ * Waits until the manager no longer tracks a removed resource, which happens once it has stopped
+ * completely.
  */
 async function gone(cli: Cli, id: string): Promise<void> {
   await untilDone(cli, async () => {
@@ -368,7 +371,7 @@ async function gone(cli: Cli, id: string): Promise<void> {
 /** Adds the options that only one kind of resource has. */
 function withKindProperties(command: Command) {
   return command
-    .option("--command <text>", "exec: command to run; container: replaces its image's command")
+    .option("--command <text>", "exec: command to run; container: overrides the image's command")
     .option("--address <ip[/prefix]>", "ip: the address; default: the name of the resource")
     .option("--cidr <bits>", "ip: prefix length in bits", wholeNumber(1, 128))
     .option(
@@ -378,7 +381,7 @@ function withKindProperties(command: Command) {
     .option("--agent <provider:type>", "ocf: agent, such as heartbeat:Filesystem")
     .option(
       "--param <name=value...>",
-      "ocf: parameters of the agent; with set, NAME= removes one, and the others are kept",
+      "ocf: agent parameters; in ha set, NAME= removes a parameter, and unlisted ones are kept",
     )
     .option(
       "--check-level <n>",
@@ -410,18 +413,17 @@ function withProperties(command: Command) {
     .addOption(new Option("--state <state>", "wanted state").choices(WANTED))
     .option(
       "--max-restart <n>",
-      "restarts on one node before the resource moves to another one; default: 1",
+      "number of restarts on one node before the resource moves to another; default: 1",
       tries,
     )
     .option(
       "--max-relocate <n>",
-      "moves to other nodes before the resource counts as failed; default: 1",
+      "number of moves to other nodes before the resource counts as failed; default: 1",
       tries,
     )
     .option(
       "--failback <0|1>",
-      "1 (default): return automatically to the previous node, or to one that a rule " +
-        "prefers; 0: stay",
+      "1 (default): return to the previous node, or to one that a rule prefers; 0: stay",
       wholeNumber(0, 1),
     )
     .addOption(
@@ -439,14 +441,15 @@ function withProperties(command: Command) {
     )
     .option(
       "--cleanup <text>",
-      "exec: command that stops what another service runs for the resource, such as a container",
+      "exec: command that stops anything that another service runs on the resource's behalf, " +
+        "such as a container",
     )
     .option("--monitor-interval <s>", "seconds between checks", seconds)
     .option("--monitor-timeout <s>", "time limit for a check, in seconds", seconds)
     .option(
       "--failure-threshold <n>",
-      "consecutive failed checks before the resource counts as failed; after the first, " +
-        "checks are more frequent",
+      "consecutive failed checks before the resource counts as failed; checks run more often " +
+        "after the first failure",
       wholeNumber(1, TRIES_MAX),
     )
     .option("--start-timeout <s>", "time limit for a start, in seconds", seconds)
@@ -461,7 +464,8 @@ function withProperties(command: Command) {
     )
     .option(
       "--memory <size>",
-      "memory that it needs, such as 512M or 4G; nodes without it are avoided; default: measured",
+      "memory that it needs, such as 512M or 4G; nodes with less available are avoided; " +
+        "default: its measured usage",
     )
     .option("--cores <n>", "processor cores that it needs, such as 2 or 0.5", coresOf)
     .option(
@@ -470,7 +474,7 @@ function withProperties(command: Command) {
         "by live migration",
       wholeNumber(0, 1),
     )
-    .option("--comment <text>", "free text");
+    .option("--comment <text>", "free-form comment");
 }
 
 const CORES_MAX = 4096;
@@ -481,12 +485,15 @@ function coresOf(text: string): number {
   throw new InvalidArgumentError(`It must be a number up to ${CORES_MAX}, such as 2 or 0.5.`);
 }
 
-/** A simulation does not look up digests, so the image keeps its plain name. */
+/**
+ * Adapts a resource's properties for a dry run. A simulation does not look up the digest of a
+ * container image, so the image keeps its plain name.
+ */
 function forSimulation({ image, ...others }: Record<string, string>): Record<string, string> {
   return image === undefined ? others : { ...others, image: provisionalImage(image) };
 }
 
-/** Converts the options to properties, as the resources file contains them. */
+/** Converts the options to properties, in the form used in the resources file. */
 function textOf(options: Properties): Record<string, string> {
   return Object.fromEntries(
     Object.entries(bodyOf(options)).map(([key, value]) => [key, String(value)]),

@@ -42,7 +42,7 @@ export function wantCommand(cli: Cli, state: "started" | "stopped"): CommandUnkn
       if (dry === true) {
         const want = (each: ResourceStatus, to: "disabled" | typeof state) =>
           ({ event: "service", id: checkedId(each.id), state: to }) as const;
-        // In the simulation, a failed resource is retried only after it was disabled for a moment.
+        // To make the simulation retry a failed resource, disable the resource briefly first.
         const failed = runs ? all.filter((each) => each.state === "error") : [];
         const reset = failed.length === 0 ? [] : [
           ...failed.map((each) => want(each, "disabled")),
@@ -108,7 +108,7 @@ export async function moveResource(
     return await dryRun(cli, ids.slice(0, 1).map((each) => ({ event: "migrate", id: each, node })));
   }
   // Remember the current log index, to distinguish the manager's answer to this command from
-  // older answers. Only a command that waits needs it.
+  // older answers. This is needed only with `--wait`.
   const since = cli.waits ? (await cli.client.get<StatusDocument>("/v1/status")).config.index : 0;
   await send(cli, "POST", { path, json });
   cli.print.note(
@@ -132,8 +132,9 @@ async function ordersOf(cli: Cli): Promise<readonly string[]> {
 }
 
 /**
- * Checks the progress of a move. The manager's answer is in the history: it is the reason of the
- * transaction that removes the command from the command file.
+ * Checks the progress of a move. If the manager refuses the move, its explanation is in the
+ * configuration history, as the reason recorded for the transaction that removed the command from
+ * the command file.
  */
 async function lookAtMove(
   cli: Cli,
@@ -185,7 +186,7 @@ export function modeCommand(cli: Cli, verb: "arm" | "disarm"): CommandUnknownOpt
       ];
       const means = disarms
         ? `${goes === 1 ? "1 resource keeps" : `${goes} resources keep`} running without a lease ` +
-          "or a watchdog; if a node dies, its resources do not start elsewhere"
+          "or a watchdog; if a node dies, its resources will not start elsewhere"
         : dead.length === 0
         ? "every node renews its lease and uses its watchdog again"
         : `resources of ${dead.join(", ")} start elsewhere only after their node is confirmed dead`;
@@ -230,8 +231,8 @@ export function checkedId(id: string): ResourceId {
 }
 
 /**
- * If HA is disarmed, prints that the change has no effect yet. A command that waits reports this
- * itself.
+ * If HA is disarmed, prints that the change has no effect yet. With `--wait`, the code that waits
+ * reports this instead.
  */
 export async function noteDisarmed(cli: Cli): Promise<void> {
   const { ha } = await cli.client.get<StatusDocument>("/v1/status");

@@ -1,5 +1,6 @@
 /**
- * Checks whether all resources are running where a rule requires, for `--wait` of `ha rules`.
+ * Checks whether all resources are running where a rule requires, for the `--wait` option of `ha
+ * rules`.
  *
  * @module
  */
@@ -16,8 +17,9 @@ export interface RuleAnswer {
 }
 
 /**
- * Checks whether a rule is satisfied. A rule that is only a preference, only orders starts, or is
- * not in force moves no resource, so there is nothing to wait for.
+ * Checks whether a rule is satisfied. There is nothing to wait for if the rule is only a
+ * preference, only sets a start order, or is not in force, because such a rule does not force any
+ * resource to move.
  */
 export function keptBy(
   rule: RuleAnswer | undefined,
@@ -43,7 +45,7 @@ export function keptBy(
   return wrong ? { now: told(wrong) } : { done: `rule "${id}" is satisfied` };
 }
 
-/** Splits the value of a rule's property that is a list. */
+/** Splits a list-valued rule property into its items. */
 export function listOf(text: string | undefined): readonly string[] {
   return (text ?? "").split(/[\s,;]+/).filter((each) => each !== "");
 }

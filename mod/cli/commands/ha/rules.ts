@@ -1,6 +1,6 @@
 /**
- * `pentad ha rules …`: on which nodes resources may run, which resources run together or apart, and
- * in which order they start.
+ * `pentad ha rules …`: which nodes resources may run on, which resources run together or apart, and
+ * the order in which they start.
  *
  * @module
  */
@@ -106,7 +106,10 @@ function setCommand(cli: Cli): CommandUnknownOpts {
     .action(async (id, { dryRun: dry, ...options }) => {
       const json = bodyOf(options);
       if (Object.keys(json).length === 0) {
-        throw new ProblemError("cli.usage", "there is nothing to change: give at least one option");
+        throw new ProblemError(
+          "cli.usage",
+          "there is nothing to change: specify at least one option",
+        );
       }
       const path = addressOf(id);
       if (dry === true) return await rehearseEdit(cli, { edit: "set", id, properties: json });
@@ -205,7 +208,7 @@ function withProperties(command: Command) {
     .addOption(
       new Option("--disable <0|1>", "1: keep the rule, but do not apply it").choices(onOff),
     )
-    .option("--comment <text>", "free text");
+    .option("--comment <text>", "free-form comment");
 }
 
 function bodyOf(given: Given): Record<string, unknown> {

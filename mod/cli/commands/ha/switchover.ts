@@ -1,4 +1,4 @@
-/** `pentad ha switchover`: another node becomes the writer of a database. @module */
+/** `pentad ha switchover`: makes another node the writer of a database. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { databaseResource } from "../../../base/cluster/replicated_database.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";

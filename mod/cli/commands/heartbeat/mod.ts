@@ -13,14 +13,14 @@ const LAST = duration(60_000, 1000 * 24 * 3_600_000);
 
 interface TimingAnswer {
   readonly rows: readonly TimingRow[];
-  /** Missing if the daemon has an older version. */
+  /** Absent in responses from older daemons. */
   readonly takeovers?: readonly TakeoverTime[];
 }
 
-/** Proofs of death that need no help from the dead node or from an administrator. */
+/** Ways of proving a node dead that need no help from the dead node or from an administrator. */
 const BY_ITSELF: readonly string[] = ["wait", "fence-agent"];
 
-/** Nodes whose sudden death only an administrator can confirm. */
+/** Returns the nodes whose sudden failure can be confirmed only by an administrator. */
 function neverTaken(takeovers: readonly TakeoverTime[]): readonly string[] {
   const taken = takeovers.filter(({ proof }) => BY_ITSELF.includes(proof))
     .flatMap(({ nodes }) => nodes);
@@ -37,7 +37,7 @@ export function heartbeatCommand(cli: Cli): CommandUnknownOpts {
     });
   const timing = new Command("timing")
     .description("show every timeout with its formula, and how long a takeover takes")
-    .option("--proven", "show which profiles would have had no false alarm in the recorded period")
+    .option("--proven", "show which profiles would have had no false alarms in the recorded period")
     .option("--last <time>", "like --proven, but only for this recent period, such as 7d", LAST)
     .action(async ({ proven, last }) => {
       if (proven === true || last !== undefined) return printProven(cli, await provenOf(cli, last));

@@ -11,7 +11,10 @@ import { settledStatus } from "../../client/settled_status.ts";
 import { provenOf, WEEK_MS, worstText } from "./proven.ts";
 
 const RISK = "false-alarms";
-/** A day includes the nightly backups and the busiest hour. */
+/**
+ * How long heartbeats must have been recorded before the `quiet` profile is allowed. A full day
+ * covers the nightly backups and the busiest hour.
+ */
 const QUIET_RECORD_MS = 24 * 3_600_000;
 
 export function profileCommand(cli: Cli): CommandUnknownOpts {
@@ -21,11 +24,12 @@ export function profileCommand(cli: Cli): CommandUnknownOpts {
     .addOption(
       new Option(
         "--accept-risk <risk>",
-        "proceed even if the recorded heartbeats do not support this profile",
+        "proceed even if past heartbeat delays do not show that this profile is safe from " +
+          "false alarms",
       )
         .choices([RISK]),
     )
-    .option("--dry-run", "only show what would change; exit code 10 if anything would")
+    .option("--dry-run", "only show what would change; exit code 10 if there would be changes")
     .action(async (profile, { acceptRisk, dryRun }) => {
       const before = await settledStatus(cli);
       const means = meaningOf(profile);
@@ -51,8 +55,8 @@ function tell({ print }: Cli, wanted: ProfileName, means: string): void {
 }
 
 /**
- * Refuses a faster profile that has had a close call in the last week, and `quiet` until heartbeats have
- * been recorded for long enough.
+ * Refuses a faster profile if heartbeat delays in the last week would have brought it close to a
+ * false alarm. Also refuses `quiet` until heartbeats have been recorded for long enough.
  */
 async function mustBeProven(cli: Cli, profile: ProfileName, now: ProfileName): Promise<void> {
   if (timingOf(profile).deadMs > timingOf(now).deadMs) return;

@@ -1,9 +1,17 @@
-/** `pentad heartbeat timing --proven`: which profiles the recorded heartbeats allow. @module */
+/**
+ * `pentad heartbeat timing --proven`: shows which profiles are safe, judging by the recorded
+ * heartbeat delays.
+ *
+ * @module
+ */
 import { formatMillis, type Millis } from "../../../base/time.ts";
 import { CONFIDENCE, type ProfileVerdict, type ProvenTiming } from "../../../explain/mod.ts";
 import type { Cli } from "../../cli.ts";
 
-/** A full week covers all the times at which backups and other scheduled jobs load a host. */
+/**
+ * How much heartbeat history is needed to judge a profile. A full week covers the load from backups
+ * and other scheduled jobs.
+ */
 export const WEEK_MS: Millis = 7 * 24 * 3_600_000;
 
 /** Evaluates the heartbeats of the last `lastMs`, or all recorded heartbeats if it is omitted. */
@@ -34,7 +42,7 @@ export function printProven({ print }: Cli, proven: ProvenTiming): void {
       : `the fastest profile without a close call is ${fastest}: run pentad heartbeat ` +
         `profile ${fastest}`,
   );
-  if (recordedMs < WEEK_MS) print.note("a record shorter than a week may miss the busiest hours");
+  if (recordedMs < WEEK_MS) print.note("less than a week of data may miss the busiest hours");
 }
 
 /** Describes the most delayed heartbeat. */

@@ -1,4 +1,8 @@
-/** `pentad adopt PATH`: takes over what another cluster manager runs, without a restart. @module */
+/**
+ * `pentad adopt PATH`: takes over the services of another cluster manager without restarting them.
+ *
+ * @module
+ */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { EXIT } from "../../../base/problem/problem.ts";
 import type { Cli } from "../../cli.ts";
@@ -10,7 +14,7 @@ export function adoptCommand(cli: Cli): CommandUnknownOpts {
       "take over the services of another cluster manager in place, without a restart; " +
         "explains how to stop the old cluster manager, and waits until it has stopped on all nodes",
     )
-    .argument("<path...>", "its configuration, as for pentad import")
+    .argument("<path...>", "the old cluster manager's configuration, as for pentad import")
     .option(
       "--dry-run",
       "only show what would happen, and what you would have to do; exit code 10 if anything " +

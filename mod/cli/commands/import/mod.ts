@@ -46,7 +46,10 @@ export function importCommand(cli: Cli): CommandUnknownOpts {
     });
 }
 
-/** Prints what becomes of each part; `txn` is the transaction that has written it, if any. */
+/**
+ * Prints how each item of the imported configuration is translated; `txn` is the transaction that
+ * applied the import, if any.
+ */
 function print(cli: Cli, plan: Plan, txn: string | null): void {
   if (cli.print.format === "json") {
     return cli.print.json({ schema: "pentad.import/1", ...plan, txn_id: txn });

@@ -5,7 +5,9 @@ import type { Cli } from "../../cli.ts";
 import { safeText } from "../../output/print.ts";
 import type { ShadowReport, Verdict } from "../../shadow/report.ts";
 
-/** Maximum size of a journal in bytes; it has a line for each change. */
+/**
+ * Maximum size in bytes of a `pentad shadow` journal, which has one line for each observed change.
+ */
 const JOURNAL_BYTES_MAX = 64 * 1024 * 1024;
 const GRADES = { same: "good", differs: "warn", beyond: "none" } as const;
 
@@ -15,7 +17,7 @@ export function shadowCommand(cli: Cli): CommandUnknownOpts {
       "watch Pacemaker, keepalived or Proxmox VE on this host until Ctrl-C, without changing " +
         "anything, and write a journal for pentad shadow report",
     )
-    .argument("[path]", "its configuration; default: that of the cluster manager on this host")
+    .argument("[path]", "the cluster manager's configuration; default: the one found on this host")
     .option(
       "--node <name>",
       "the name of this node; default: the name that the cluster manager uses",
@@ -38,7 +40,10 @@ function reportCommand(cli: Cli): CommandUnknownOpts {
       new Option("--profile <name>", "the timing profile to assume for pentad")
         .choices(["standard", "fast"] as const).default("standard" as const),
     )
-    .option("--no-witness", "assume that a pair has no third vote, which it needs for a takeover")
+    .option(
+      "--no-witness",
+      "assume no witness; without one, a two-node cluster cannot take over automatically",
+    )
     .action(async (paths, setup) => {
       const { readJournals } = await import("../../shadow/journal.ts");
       const { shadowReport } = await import("../../shadow/report.ts");
@@ -50,7 +55,8 @@ function reportCommand(cli: Cli): CommandUnknownOpts {
       await print(cli, report);
       if (report.nodes.length === 2 && setup.witness) {
         cli.print.note(
-          "the results for pentad assume a third vote, which a pair needs (docs/witness.md)",
+          "the results for pentad assume a third vote, which a two-node cluster needs " +
+            "(docs/witness.md)",
         );
       }
     });

@@ -17,7 +17,7 @@ export function joinCommand(cli: Cli): CommandUnknownOpts {
       "--ticket <ticket>",
       "ticket from a member (pentad join ticket new); - reads it from standard input",
     )
-    .option("--disk <path>", "shared disk of the cluster, by its path on this host")
+    .option("--disk <path>", "path of the cluster's shared disk on this host")
     .option(
       "--fingerprint <sha256>",
       "fingerprint of HOST's SSH key, as printed by ssh-keygen -l on HOST",
@@ -26,7 +26,8 @@ export function joinCommand(cli: Cli): CommandUnknownOpts {
     .option("--dry-run", "run the checks and list the other steps, without changing anything")
     .option("--undo", "undo a completed or interrupted join")
     .argument("[host]", "a member of the cluster, over SSH: [root@]HOST[:PORT]")
-    // Options of `join` are also accepted after the name of a subcommand, which ignores them.
+    // The parser also accepts the options of `join` after a subcommand name. The subcommand would
+    // silently ignore them, so reject them here.
     .hook("preSubcommand", (join, command) => mustObey(join.opts(), `join ${command.name()}`))
     .action(async (host, options) => {
       const { ticket, disk, fingerprint, dryRun = false, undo = false } = options;

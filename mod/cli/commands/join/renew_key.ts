@@ -48,7 +48,8 @@ async function renewSsh(cli: Cli): Promise<void> {
   cli.print.note(`root on "${node}" has a new SSH key for the other nodes`);
   cli.print.note(`the old key is in ${kept}; the cluster no longer accepts it`);
   cli.print.note(
-    "if you added the old key to ~/.ssh/authorized_keys of a host yourself, remove it there",
+    "if you manually added the old key to ~/.ssh/authorized_keys on any host, remove it from " +
+      "that file",
   );
 }
 

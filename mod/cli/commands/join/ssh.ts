@@ -26,7 +26,7 @@ export function sshTarget(text: string): SshTarget {
   if (bad) {
     throw new ProblemError(
       "cli.usage",
-      `"${text}" is not [root@]HOST[:PORT], IPv6 as [ADDRESS]:PORT`,
+      `"${text}" is not [root@]HOST[:PORT]; for IPv6, use [ADDRESS]:PORT`,
     );
   }
   return { user: match?.[1] ?? "root", host, port };
@@ -72,7 +72,7 @@ export function farCommands(cli: Cli): readonly CommandUnknownOpts[] {
       );
     });
   const distrusting = new Command("distrust")
-    .description("remove the SSH keys of a host from the cluster")
+    .description("remove a host's SSH keys from the cluster")
     .argument("<node>")
     .argument("[addresses...]")
     .action(async (node, addresses) => {

@@ -26,7 +26,7 @@ export function ticketCommand(cli: Cli): CommandUnknownOpts {
       cli.print.table(["TICKET", "STATE", "NODE", "LEFT"], answer.tickets.map(row));
     });
   const revoke = new Command("revoke").description("revoke a ticket before it expires")
-    .argument("<id>", "id of the ticket, as shown by list: at least 8 hex digits")
+    .argument("<id>", "ticket ID, as shown by list (at least 8 hex digits)")
     .action(async (id) => {
       if (!/^[0-9a-f]{8,32}$/.test(id)) {
         throw new ProblemError(
@@ -64,7 +64,7 @@ function row({ id, state, node, left_s }: Shown): string[] {
   return [id, state, node ?? "-", `${Math.floor(left_s / 60)} min ${left_s % 60} s`];
 }
 
-/** Adds the option for the validity of a new ticket. */
+/** Adds the option that sets how long a new ticket is valid. */
 export function withMinutes(command: Command) {
   return command.option(
     "--minutes <n>",

@@ -22,7 +22,7 @@ export function completionCommand(
 /** The supported shells. */
 export const SHELLS = ["bash", "zsh", "fish"] as const;
 
-/** The script that makes a shell complete every command. */
+/** Returns the completion script for a shell. */
 export function completionFor(shell: typeof SHELLS[number], program: CommandUnknownOpts): string {
   const all = wordsOf(program);
   return shell === "fish" ? fish(all) : shell === "zsh" ? zsh(all) : bash(all);
@@ -43,8 +43,8 @@ function cases(all: readonly Words[]): string {
 }
 
 /**
- * Returns a shell function that prints the words that can follow. It finds the command by joining
- * all words so far that are not options, as long as they form a known chain.
+ * Returns a shell function that prints the possible completions. It identifies the current command
+ * by joining the non-option words typed so far, as long as they form a known subcommand path.
  */
 function shellFunction(all: readonly Words[]): string {
   return `_pentad_words() {

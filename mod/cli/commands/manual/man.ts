@@ -8,10 +8,10 @@ import type { ManPage } from "../../man/troff.ts";
 
 export function manCommand(cli: Cli, whole: () => Promise<CommandUnknownOpts>): CommandUnknownOpts {
   return new Command("man").description(
-    "show a page of the manual",
+    "show a manual page",
   )
     .argument("[page]", "a command with subcommands (ha, config, …), or settings")
-    .option("--list", "list only the names of the pages")
+    .option("--list", "list the page names only")
     .action(async (page, { list = false }) => {
       const pages = await allPages(await whole());
       if (cli.print.format === "json") {

@@ -14,7 +14,7 @@ export function versionCommand(cli: Cli): CommandUnknownOpts {
       cli.print.line(`pentad ${version} (deno ${deno}, ${os} ${arch})`);
     } else {cli.print.json({
         schema: "pentad.version/1",
-        // `pentad upgrade` to this version installs this unit.
+        // The systemd unit that `pentad upgrade` installs when it upgrades to this version.
         unit: UNIT,
         version,
         deno,

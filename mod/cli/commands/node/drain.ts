@@ -18,11 +18,11 @@ import { dryRun, rehearseLive } from "../simulate.ts";
 
 /** States in which a resource is not running on its node. */
 const AT_REST: readonly string[] = ["stopped", "error", "recovery", "unknown"];
-/** How many seconds an orderly stop of a node takes in the simulation. */
+/** How many seconds a clean shutdown of a node takes in the simulation. */
 const GONE_SECONDS = 30;
 /**
- * Time limit for a reboot, which includes emptying the node, the firmware start of a large server,
- * and the return of its resources.
+ * Time limit for a reboot, which includes emptying the node, the slow firmware startup of a large
+ * server, and the return of its resources.
  */
 const REBOOT_MS = 1_800_000;
 const RISK = "not-ok-to-stop";
@@ -38,7 +38,7 @@ export function drainCommand(cli: Cli, order: Order): CommandUnknownOpts {
       "node to drain; with --reboot, you can name several, which are rebooted one at a time",
     )
     .option("--reboot", "then reboot its host, and wait until its resources are running again")
-    .option("--all", "with --reboot: reboot all nodes, one after the other")
+    .option("--all", "with --reboot: reboot all nodes, one at a time")
     .addOption(
       new Option("--accept-risk <risk>", "reboot even if the cluster needs the node").choices([
         RISK,
@@ -52,8 +52,9 @@ export function drainCommand(cli: Cli, order: Order): CommandUnknownOpts {
       if (reboot !== true && (names.length > 1 || all === true)) {
         throw new ProblemError("cli.usage", "several nodes can be given only with --reboot");
       }
-      // List the resources that will restart only if a single node is drained. For several nodes,
-      // the list would be outdated, because each node is back before the next one is emptied.
+      // When draining a single node, list the resources that will restart. With several nodes, such
+      // a list would soon be outdated, because resources move again as each node is drained and
+      // comes back.
       if (names.length === 1) await tellEmptied(cli, node);
       if (dry === true) {
         // Each node is back before the next one is emptied, so it is enough to simulate one node:
@@ -102,7 +103,8 @@ export async function mustBeOkToStop(cli: Cli, node: string): Promise<void> {
   const { ha, nodes } = status;
   // The node is already down, so stopping it changes nothing.
   if (status.quorate && nodes.find(({ name }) => name === node)?.state === "down") return;
-  // Ignore resources that cannot run anywhere even now: they are not lost by stopping this node.
+  // Ignore resources that already cannot run anywhere: stopping this node makes no difference to
+  // them.
   const ill = new Set(
     status.resources.filter(({ state }) => state === "error").map(({ id }) => id),
   );
@@ -113,7 +115,7 @@ export async function mustBeOkToStop(cli: Cli, node: string): Promise<void> {
   }
   const { left, needed } = votesWithout(status, node);
   if (left < needed) {
-    const why = `the other nodes would have ${left} votes, but ${needed} are needed`;
+    const why = `the other nodes would have only ${left} of the ${needed} votes needed`;
     throw new ProblemError("node.not-ok-to-stop", why);
   }
   const { quorate, resources } = await rehearseLive(cli, [
@@ -201,7 +203,7 @@ export function backAgain(
     well.includes(id) && state !== "started" && wanted === "started"
   );
   if (ill.length > 0) return { now: `"${name}" is back; ${ill.map(told).join("; ")}` };
-  // The node's replica must be in use again before the next node is rebooted.
+  // Do not reboot the next node until the replicated configuration is writable again.
   if (!now.config.writable) {
     return { now: `"${name}" is back; the configuration is still read-only here` };
   }

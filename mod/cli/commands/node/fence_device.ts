@@ -63,7 +63,7 @@ function addCommand(cli: Cli): CommandUnknownOpts {
       "add a fence device for a node, if the device reports the node's power state correctly",
     )
     .argument("<node>")
-    .argument("[parameters...]", "parameters of the agent as NAME=VALUE, see the agent's manual")
+    .argument("[parameters...]", "agent parameters as NAME=VALUE; see the agent's manual")
     .requiredOption("--agent <program>", "fence agent: fence_ipmilan, fence_redfish, fence_apc, …")
     .option("--name <name>", "name of the device; default: the node's name")
     .action(async (node, words, { agent, name = node, ...options }) => {

@@ -26,7 +26,9 @@ export function nodeCommand(cli: Cli): CommandUnknownOpts {
       cli.print.table(NODE_HEAD, answer.nodes.map((node) => nodeRow(cli.print, node)));
     });
   const maintenance = new Command("maintenance").alias("standby")
-    .description("move all resources away from a node, and keep it empty until maintenance is off")
+    .description(
+      "move all resources away from a node, and keep it empty until maintenance is turned off",
+    )
     .argument("<node>")
     .addArgument(
       new Argument("[on|off]", "off: the resources that were moved away return immediately")
@@ -64,11 +66,11 @@ function confirmCommand(cli: Cli): CommandUnknownOpts {
   return new Command("confirm-dead")
     .description("confirm that a node is dead, so that its resources start elsewhere")
     .argument("<node>")
-    .option("--yes", "confirm that the node is switched off, and that you have checked it")
+    .option("--yes", "confirm that you have verified that the node is switched off")
     .option("--dry-run", DRY_RUN)
     .action(async (node, { yes, dryRun: dry }) => {
-      // First let the daemon check whether the node is alive, because then it refuses any
-      // confirmation of its death.
+      // Send a dry run first, so that the user learns right away if the node is still alive: the
+      // daemon would then refuse to confirm it as dead.
       if (dry === true || !yes) {
         const path = pathOf(node, "confirm-dead");
         await cli.client.change("POST", path, { json: { dry_run: true } });
@@ -101,13 +103,14 @@ function confirmCommand(cli: Cli): CommandUnknownOpts {
 function stopCommand(cli: Cli): CommandUnknownOpts {
   return new Command("ok-to-stop")
     .description(
-      "check whether a node can be shut down now without harm to the cluster and its resources",
+      "check whether a node can be shut down now without disrupting the cluster or its resources",
     )
     .argument("<node>")
     .action(async (node) => {
       await mustBeOkToStop(cli, node);
       cli.print.note(
-        `"${node}" can be stopped: the cluster keeps its quorum, and all resources keep running`,
+        `"${node}" can be stopped: the cluster will keep its quorum, and all resources will ` +
+          `keep running`,
       );
     });
 }

@@ -28,7 +28,7 @@ export function nameCommands(cli: Cli): readonly CommandUnknownOpts[] {
     )
     .option(
       "--link <address...>",
-      'HOST:PORT of its heartbeat ("links" in its settings), one for each link',
+      'HOST:PORT for its heartbeats ("links" in its settings), one for each link',
     )
     .option(
       "--peer <address>",

@@ -25,7 +25,9 @@ const GRADES = { yes: "good", no: "bad", unseen: "warn" } as const;
 
 export function checkCommand(cli: Cli): CommandUnknownOpts {
   return new Command("check")
-    .description("test whether a shared disk can fence nodes; the disk must not be in use")
+    .description(
+      "test whether a shared disk can be used to fence nodes; the disk must not be in use",
+    )
     .argument("<device>")
     .option(
       "--second <device>",
@@ -112,8 +114,8 @@ function tell(cli: Cli, { first, second, name, model, verdict, steps }: Checked)
 }
 
 /**
- * Stores the result for `storage show`. If that fails, the command still succeeds, because the user
- * wanted the result itself.
+ * Stores the result for `storage show`. If that fails, the command still succeeds, because its main
+ * purpose is to print the result.
  */
 async function keep(
   cli: Cli,
@@ -144,8 +146,8 @@ function refuseUsed(why: string | null): void {
 }
 
 /**
- * Throws if two paths lead to different disks. Disks are compared by name; files have no name and
- * are compared by path.
+ * Throws if two paths lead to different disks. Disks are compared by the name that the device
+ * reports; files that emulate a disk have no such name and are compared by path.
  */
 function refuseOther(one: DiskReport, other: DiskReport): void {
   if (one.name === null ? one.paths[0] === other.paths[0] : one.name === other.name) return;

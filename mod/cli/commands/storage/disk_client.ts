@@ -1,5 +1,5 @@
 /**
- * Gives commands access to a disk of this host. Every call returns within a time limit, even if the
+ * Gives commands access to a disk on this host. Every call returns within a time limit, even if the
  * disk does not respond. Such a disk is reported as hung; only the kernel can terminate the process
  * that waits for it.
  *
@@ -68,7 +68,7 @@ export class DiskHand {
   }
 }
 
-/** Converts the failure of a disk to a ProblemError. */
+/** Converts a disk failure to a ProblemError. */
 export function problemOf(path: string, { failure, detail }: DiskFailure): ProblemError {
   return new ProblemError(CODES[failure], `"${path}": ${detail}`);
 }

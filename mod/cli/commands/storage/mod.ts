@@ -9,7 +9,7 @@ import { witnessCommand } from "./witness.ts";
 
 export function storageCommand(cli: Cli): CommandUnknownOpts {
   const show = new Command("show").description(
-    "show the shared disks, their registrations, and the witness",
+    "show the shared disks, their SCSI registrations, and the witness",
   )
     .action(async () => {
       const answer = await cli.client.get<{ view: unknown }>("/v1/storage");
@@ -21,7 +21,7 @@ export function storageCommand(cli: Cli): CommandUnknownOpts {
       "check whether a shared disk is empty; with --commit, also label it for this cluster",
     )
     .argument("<path>", "path of the disk, as in the settings file")
-    .argument("[more...]", "more disks, which form one witness with the first")
+    .argument("[more...]", "additional disks that form a single witness together with the first")
     .option("--commit", "write the label")
     .action(async (path, more, { commit = false }) => {
       const answer = await cli.client.change<{ uuid: string; found: string }>(

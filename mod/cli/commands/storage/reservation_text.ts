@@ -1,6 +1,6 @@
 /**
  * Describes reservations, and what a command would change. Keys and types are written as
- * sg_persist(8) prints them, so that the two outputs can be compared. Pure.
+ * sg_persist(8) prints them, so that the two outputs can be compared. Has no side effects.
  *
  * @module
  */
@@ -62,8 +62,8 @@ export function capabilityLine({ capabilities, through }: DiskReport): string {
 }
 
 /**
- * What a command would do to the disk in its current state, and the risk that this involves; null
- * if it is harmless.
+ * Describes what a command would do to the disk in its current state, and the risk involved.
+ * Returns null if the command is harmless.
  */
 export function consequenceOf(
   command: ReservationCommand,

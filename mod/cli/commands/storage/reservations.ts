@@ -89,12 +89,15 @@ function registerCommand(cli: Cli): CommandUnknownOpts {
       key,
     )
     .addOption(
-      new Option("--aptpl <when>", "keep the registration when the storage loses power (APTPL)")
+      new Option(
+        "--aptpl <when>",
+        "keep the registration when the storage array loses power (APTPL)",
+      )
         .choices(
           ["auto", "yes", "no"] as const,
         ).default("auto" as const),
     )
-    .option("--all-target-ports", "register through every port of the storage (ALL_TG_PT)")
+    .option("--all-target-ports", "register through all ports of the storage array (ALL_TG_PT)")
     .option("--initiator-port <name...>", "also register these iSCSI initiators (SPEC_I_PT)")
     .addOption(riskOption())
     .action(async (device, options) => {
@@ -119,7 +122,7 @@ function holdCommand(cli: Cli, kind: "reserve" | "release", what: string): Comma
     .requiredOption("--key <key>", "this host's key", key)
     .option(
       "--type <number>",
-      "type of the reservation, as in sg_persist: 1, 3, 5, 6, 7 or 8",
+      "reservation type, as in sg_persist: 1, 3, 5, 6, 7 or 8",
       type,
       TYPE_DEFAULT,
     )
@@ -138,13 +141,13 @@ function preemptCommand(cli: Cli): CommandUnknownOpts {
     .requiredOption("--victim <key>", "key whose registrations are removed", key)
     .option(
       "--type <number>",
-      "type of the reservation, if the victim holds it",
+      "reservation type, if the victim holds the reservation",
       type,
       TYPE_DEFAULT,
     )
     .option(
       "--no-abort",
-      "use PREEMPT without ABORT: queued writes of the victim may still reach the disk",
+      "use PREEMPT without ABORT: the victim's queued writes may still reach the disk",
     )
     .addOption(riskOption())
     .action((device, options) =>

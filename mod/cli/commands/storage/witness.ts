@@ -12,14 +12,17 @@ import { safeText } from "../../output/print.ts";
 import { placeOf } from "./witness_place.ts";
 
 const ADDRESS = "/v1/storage/witness";
-/** Minimum time limit for both nodes to open the witness and to see each other there. */
+/**
+ * How long to wait for both nodes to connect to a new witness and see each other's records on it;
+ * `--wait` can extend this.
+ */
 const SETTLE_MS = 30_000;
 const LOOK_MS = 250;
-const DRY_RUN = "only show what would change; exit code 10 if something would";
+const DRY_RUN = "only show what would change; exit code 10 if there would be changes";
 
 export function witnessCommand(cli: Cli): CommandUnknownOpts {
   const show = new Command("show").description(
-    "show the witness, which nodes reach it, and which one would win a tie-break",
+    "show the witness, which nodes can reach it, and which one would win a tie-break",
   )
     .action(async () => {
       const answer = await cli.client.get<WitnessState>(ADDRESS);
@@ -29,7 +32,9 @@ export function witnessCommand(cli: Cli): CommandUnknownOpts {
       }
       if (answer.disk === null && answer.place === null) cli.print.line("no witness");
       else if (answer.disk === null) {
-        cli.print.note("its vote counts once both nodes reach it; check with pentad storage show");
+        cli.print.note(
+          "its vote will count once both nodes can reach it; check with pentad storage show",
+        );
       } else {
         cli.print.table(
           ["DISK", "UUID", "STATE", "SEEN", "TEST"],
@@ -50,7 +55,7 @@ export function witnessCommand(cli: Cli): CommandUnknownOpts {
         "disk by path or uuid (several, if they were labelled together)",
     )
     .option("--endpoint <url>", "address of the object store; default: Amazon S3 in the region")
-    .option("--region <name>", "region of the bucket", "us-east-1")
+    .option("--region <name>", "the bucket's region", "us-east-1")
     .option("--dry-run", DRY_RUN)
     .action(async (words, { dryRun = false, ...bucket }) => {
       const place = await placeOf(words, { ...bucket, env: cli.io.env, stdin: cli.io.stdin });
@@ -68,7 +73,7 @@ export function witnessCommand(cli: Cli): CommandUnknownOpts {
 
 /**
  * Sets a new location for the witness, and waits until the cluster uses it. That happens
- * automatically once both nodes reach the witness.
+ * automatically once both nodes can reach the witness.
  */
 async function settle(
   cli: Cli,
@@ -91,7 +96,7 @@ async function settle(
   cli.exit = EXIT.timeout;
   cli.print.note(
     "the witness does not count yet, because a node cannot reach it: see pentad storage show " +
-      "on both nodes; it counts automatically once both reach it",
+      "on both nodes; it will count automatically once both can reach it",
   );
 }
 

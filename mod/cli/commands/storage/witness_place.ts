@@ -9,7 +9,7 @@ import { decodeText } from "../../../base/codec/bytes.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { Io } from "../../io.ts";
 
-/** The start of every ticket that `pentad witness ticket` prints. */
+/** The prefix of every ticket that `pentad witness ticket` prints. */
 const TICKET = "pentad-witness-";
 const BUCKET = "s3://";
 const KEYS = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"] as const;
@@ -18,8 +18,8 @@ const KEYS = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"] as const;
 const TICKET_BYTES_MAX = 8192;
 
 /**
- * What is needed to locate a witness: options for a bucket, and the environment and standard input
- * of the command.
+ * The inputs needed to locate a witness: options for a bucket, and the environment and standard
+ * input of the command.
  */
 export interface BucketOptions {
   readonly stdin: Io["stdin"];

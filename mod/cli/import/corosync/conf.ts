@@ -26,7 +26,7 @@ interface Draft extends Block {
   readonly blocks: Draft[];
 }
 
-/** Parses the file. Throws with the line that cannot be read. */
+/** Parses the file. Throws an error that names any line that cannot be parsed. */
 export function parseCorosync(file: string, text: string): Block {
   const root = draftOf("", 1);
   const open: Draft[] = [root];

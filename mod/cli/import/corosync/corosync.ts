@@ -24,10 +24,10 @@ const MAJORITY: Fate = [
 ];
 const PAIR: Fate = ["by hand", THIRD_VOTE];
 
-/** What becomes of the settings that match a pattern; the first match counts. */
+/** What becomes of the settings that match a pattern; the first match wins. */
 const FATES: readonly (readonly [pattern: RegExp, fate: Fate | ((value: string) => Fate)])[] = [
-  [/^totem\.config_version$/, ["built in", "every change of the configuration has a version"]],
-  [/^totem\.version$/, ["built in", "the nodes agree on the version of their messages"]],
+  [/^totem\.config_version$/, ["built in", "every configuration change has a version"]],
+  [/^totem\.version$/, ["built in", "the nodes agree on a protocol version automatically"]],
   [/^totem\.(secauth|crypto_\w+|keyfile|key)$/, ENCRYPTED],
   [/^totem\.(transport|ip_version)$/, [
     "built in",
@@ -36,10 +36,13 @@ const FATES: readonly (readonly [pattern: RegExp, fate: Fate | ((value: string) 
   [/^totem\.(link_mode|rrp_\w+)$/, ["built in", "heartbeats go over all links at the same time"]],
   [/^totem\.(token|consensus|join|hold|merge|downcheck|send_join|max_\w+|window_size)/, TIMES],
   [/^totem\.(miss_count|fail_recv|seqno|heartbeat_failures|knet_(ping|pong))/, TIMES],
-  [/^totem\.(netmtu|knet_mtu|knet_pmtud_interval)$/, ["built in", "packets fit every network"]],
+  [/^totem\.(netmtu|knet_mtu|knet_pmtud_interval)$/, [
+    "built in",
+    "pentad's packets fit the standard MTU",
+  ]],
   [/^totem\.interface\.(linknumber|ringnumber)$/, [
     "built in",
-    'a link is an entry of "links" in the settings',
+    'each link is an entry in "links" in the settings',
   ]],
   [/^totem\.interface\.(mcast|broadcast|ttl|bindnetaddr)/, NO_MULTICAST],
   [/^totem\.interface\.knet_link_priority$/, ["built in", "all links are used at the same time"]],
@@ -56,13 +59,13 @@ const FATES: readonly (readonly [pattern: RegExp, fate: Fate | ((value: string) 
   [/^(system|uidgid|qb)\b/, ["none", "it applies only to corosync's own process"]],
 ];
 
-/** The lines of a node that are reported together. */
+/** The settings in a `node` block that share a single line of the import report. */
 const OF_NODE = /^(name|nodeid|quorum_votes|ring\d+_addr)$/;
 
 /** What a `corosync.conf` says about the whole cluster. */
 export type ClusterFacts = Pick<Plan, "cluster" | "nodes" | "witness">;
 
-/** Adds a line for each part of `corosync.conf`. */
+/** Adds a line to the import report for each setting in `corosync.conf`. */
 export function importCorosync(writer: PlanWriter, file: string, text: string): ClusterFacts {
   const root = parseCorosync(file, text);
   const totem = root.blocks.find(({ name }) => name === "totem");
@@ -102,7 +105,10 @@ interface Found {
   readonly entry: Entry;
 }
 
-/** All lines below a block, except those that {@link tellNode} reports. */
+/**
+ * Returns all settings in a block and its nested blocks, except those that {@link tellNode}
+ * reports.
+ */
 function entriesIn(block: Block, path: string): Found[] {
   const inner = path === "" ? "" : `${path}.`;
   const own = block.entries.filter(({ name }) => {
@@ -143,7 +149,7 @@ function tellNode(
     ? `pentad init ${shellWord(cluster ?? "NAME")}`
     : "pentad join --ticket -";
   const votes = own.find((entry) => entry.name === "quorum_votes")?.value ?? "1";
-  const remark = votes === "1" ? "" : `; it has one vote here, not ${votes}`;
+  const remark = votes === "1" ? "" : `; in pentad it has one vote, not ${votes}`;
   const addresses = links.length === 0 ? "" : ` with links ${links.join(", ")}`;
   writer.tell(
     { file, line: node.line },

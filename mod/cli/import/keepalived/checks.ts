@@ -10,9 +10,9 @@ import { splitWords } from "../../../base/text/words.ts";
 import type { Statement } from "./conf.ts";
 import { type PlanWriter, ruleName } from "../plan.ts";
 
-/** A process that only waits. */
+/** The command of a dummy resource: it does nothing but keep running. */
 const WAITS = "sleep infinity";
-/** Which blocks define what is tracked. */
+/** Maps each tracking keyword to the type of block that defines the checks that it refers to. */
 const DEFINITIONS: Readonly<Record<string, string>> = {
   track_script: "vrrp_script",
   track_process: "vrrp_track_process",
@@ -57,7 +57,10 @@ export function checksOf(
   });
 }
 
-/** A script is a command line, or text for a shell. */
+/**
+ * Converts a keepalived `script` value to a command, wrapping it in `sh -c` if it uses shell
+ * syntax.
+ */
 function commandOf(words: readonly string[]): string {
   const [text = "", ...rest] = words;
   const line = rest.length === 0 ? text : words.map(shellWord).join(" ");
@@ -65,7 +68,10 @@ function commandOf(words: readonly string[]): string {
   return isPlain || line === "" ? line : `sh -c ${shellWord(shellText(line))}`;
 }
 
-/** `</dev/tcp/HOST/PORT` alone was keepalived's own way to try a port; only bash knows that path. */
+/**
+ * Runs the script with bash if it uses `/dev/tcp/HOST/PORT`, a traditional way to probe a port in
+ * keepalived checks, because only bash supports that path.
+ */
 function shellText(line: string): string {
   return line.includes("/dev/tcp/") ? `exec bash -c ${shellWord(line)}` : line;
 }
@@ -83,7 +89,7 @@ const OTHERS: Readonly<Record<string, readonly ["built in" | "none", string]>> =
 };
 const USED: readonly string[] = ["script", "process", "interval", "timeout", "fall"];
 
-/** Adds lines about the definitions of checks on one host. */
+/** Adds lines to the import report for the checks that one host defines. */
 export function tellChecks(writer: PlanWriter, statements: readonly Statement[]): void {
   const tracked = new Set(
     statements.flatMap(({ children }) => children)

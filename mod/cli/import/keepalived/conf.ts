@@ -1,6 +1,6 @@
 /**
- * Parses the lines of `keepalived.conf` (keepalived.conf(5)): statements of words, some with a block
- * in braces.
+ * Parses the lines of `keepalived.conf` (keepalived.conf(5)): each statement is a list of words,
+ * optionally followed by a block in braces.
  *
  * @module
  */
@@ -60,7 +60,7 @@ export function parseKeepalived(lines: readonly ConfigLine[]): readonly Statemen
   throw unreadableAt(left.place, `the block "${left.words.join(" ")}" is not closed`);
 }
 
-/** Replaces `$NAME` and `${NAME}` by their definitions. */
+/** Replaces `$NAME` and `${NAME}` with their definitions. */
 function filled(place: Place, text: string, names: ReadonlyMap<string, string>): string {
   if (/~(SEQ|LST)\(/.test(text)) {
     throw unreadableAt(place, "the line expands to several lines; write them out in full");

@@ -17,9 +17,9 @@ const FILES_MAX = 1000;
 const INCLUDE = /^\s*include[amrwb]?\s+(["']?)([^"'#!]+?)\1\s*([#!].*)?$/;
 
 /**
- * Replaces each `include` by the lines of the files that it names. `folder` is the directory of the
- * file; null if the text is from standard input. If a pattern matches no file, its `include` line
- * is kept.
+ * Replaces each `include` with the lines of the files that it names. `folder` is the directory of
+ * the file; null if the text is from standard input. If a pattern matches no file, its `include`
+ * line is kept.
  */
 export async function withIncludes(
   file: string,
@@ -72,7 +72,10 @@ export async function withIncludes(
   return await read({ name: file, content: text, base: folder, depth: 0 });
 }
 
-/** The files that a pattern names. Throws if a file or directory without wildcards is missing. */
+/**
+ * Returns the files that match a pattern. Throws if a file or directory without wildcards is
+ * missing.
+ */
 async function matching(
   pattern: string,
   { base, home, place }: { readonly base: string; readonly home: string; readonly place: Place },
@@ -96,7 +99,10 @@ export function braced(pattern: string): readonly string[] {
   return inner.split(",").flatMap((each) => braced(before + each + after));
 }
 
-/** The files that a pattern names; null if a part without wildcards does not exist. */
+/**
+ * Returns the files that match a pattern; null if a path component without wildcards does not
+ * exist.
+ */
 async function walk(pattern: string): Promise<readonly string[] | null> {
   let paths: readonly string[] = [""];
   for (const part of pattern.split("/").slice(1)) {

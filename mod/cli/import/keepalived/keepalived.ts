@@ -40,7 +40,10 @@ interface Instance {
 /** Default priorities for hosts that set none; the higher one applies with `state MASTER`. */
 const [PRIORITY, OWNER] = [100, 255];
 const ADDRESSES: readonly string[] = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
-/** Settings that are part of the resources and rules. */
+/**
+ * The `vrrp_instance` settings that are converted to resources and rules, and so are not reported
+ * separately.
+ */
 const PARTS: readonly string[] = [
   ...[...ADDRESSES, "interface", "priority", "nopreempt", "track_script", "track_process"],
 ];
@@ -83,7 +86,10 @@ export function importKeepalived(configs: readonly HostConfig[]): Plan {
   });
 }
 
-/** Names the hosts by `router_id`, their directories or their files, whichever differ. */
+/**
+ * Derives host names from `router_id`, from the directory names or from the file names, whichever
+ * first gives each host a unique name.
+ */
 function namesOf(
   hosts: readonly { readonly path: string; readonly statements: readonly Statement[] }[],
 ): readonly string[] {
@@ -221,7 +227,7 @@ function tellSettings(
   }
 }
 
-/** Adds lines about everything outside the instances, scripts and groups. */
+/** Adds lines to the import report for everything outside the instances, scripts and groups. */
 function tellOthers(writer: PlanWriter, { statements }: Host): void {
   for (const { place, words: [key = "", ...values], children } of statements) {
     if (/^vrrp_(instance|script|track_process|sync_group)$/.test(key)) continue;
@@ -259,7 +265,7 @@ function importSyncGroups(
       continue;
     }
     seen.add(name);
-    // Old files name the instances without a `group` block.
+    // Older configuration files list the instances directly, without a `group` block.
     const group = children.find((each) => each.words[0] === "group")?.children ??
       children.filter(({ words: [option = ""] }) => members.has(option));
     const resources = group.flatMap((each) => each.words).flatMap((each) =>

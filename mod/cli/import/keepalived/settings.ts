@@ -23,7 +23,7 @@ const SCRIPTS: Fate = [
 const OWN: Fate = ["none", "it applies only to keepalived's own process"];
 const ENCRYPTED: Fate = ["built in", "pentad always encrypts, with a key that it generates itself"];
 
-/** The settings of `vrrp_instance`; the first match counts. */
+/** The settings of `vrrp_instance`; the first match wins. */
 const INSTANCE: Fates = [
   [/^state$/, [
     "built in",
@@ -39,7 +39,7 @@ const INSTANCE: Fates = [
   [/^(garp_|lvs_sync_daemon|track_src_ip)/, ANNOUNCED],
   [/^(use_vmac|vmac_|use_ipvlan)/, [
     "none",
-    "the address keeps the hardware address of its host, and pentad announces the change",
+    "the IP address uses the MAC address of its current host, and pentad announces the change",
   ]],
   [/^(track_interface|dont_track_primary|linkbeat)/, [
     "built in",
@@ -53,7 +53,10 @@ const INSTANCE: Fates = [
   [/^notify/, SCRIPTS],
   [/^smtp_alert$/, MESSAGES],
   [/^accept$/, ["built in", "an address managed by pentad is an ordinary host address"]],
-  [/^promote_secondaries$/, ["built in", "pentad does that before it removes an address"]],
+  [/^promote_secondaries$/, [
+    "built in",
+    "pentad enables this setting before it removes an address",
+  ]],
 ];
 
 /** The top-level statements, outside the instances. */

@@ -1,7 +1,7 @@
 /**
- * Imports the systemd units that keepalived runs only where it has the address: `notify_master` starts
- * them, and another command stops them. What a script does cannot be known, so only `systemctl`
- * commands are recognized.
+ * Imports the systemd units that keepalived runs only on the host that holds the virtual address:
+ * `notify_master` starts them, and another command stops them. There is no way to tell what an
+ * arbitrary script does, so only `systemctl` commands are recognized.
  *
  * @module
  */
@@ -16,13 +16,19 @@ interface Command {
   readonly units: readonly string[];
 }
 
-/** The resources that an instance's units become, and the settings that they stand for. */
+/**
+ * The resources created for a VRRP instance's systemd units, and the keepalived statements that
+ * they replace.
+ */
 export interface ImportedUnits {
   readonly ids: readonly string[];
   readonly used: ReadonlySet<Statement>;
 }
 
-/** Adds a resource for each such unit of the instance `name`. `settings`: those of all hosts. */
+/**
+ * Adds a resource for each systemd unit that the VRRP instance `name` both starts and stops.
+ * `settings` contains the instance's statements from all hosts.
+ */
 export function unitsOf(
   writer: PlanWriter,
   name: string,
@@ -37,14 +43,19 @@ export function unitsOf(
   const ids = new Map<string, string>();
   const used = new Set<Statement>();
   for (const { statement, verb, units } of commands) {
-    // A unit that nothing stops runs on all hosts.
+    // Skip units that keepalived does not both start and stop: they do not follow the address.
     if (!units.every((unit) => both.has(unit))) continue;
     used.add(statement);
     const found = `${name}: ${
       setting(statement.words[0] ?? "", statement.words.slice(1).join(" "))
     }`;
     if (verb === "stop") {
-      writer.tell(statement.place, found, "built in", "it runs only where the address is");
+      writer.tell(
+        statement.place,
+        found,
+        "built in",
+        "the unit runs only on the node that has the address",
+      );
       continue;
     }
     for (const unit of units) {

@@ -131,7 +131,10 @@ function fenceDevice({ type, parameters }: CibAgent): Counterpart {
   return { outcome: "by hand", here: commands.join("; ") };
 }
 
-/** The nodes that a device switches, and the outlet of each, if it has several. */
+/**
+ * Returns the nodes that a fence device controls and, if the device has several outlets, each
+ * node's outlet.
+ */
 function targetsOf(parameters: ReadonlyMap<string, CibValue>): {
   readonly nodes: readonly string[];
   readonly plug: ReadonlyMap<string, string>;

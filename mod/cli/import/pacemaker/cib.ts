@@ -19,10 +19,10 @@ const TIMES: Fate = [
 
 const HISTORY: Fate = ["built in", "pentad ha log and pentad config history show past events"];
 
-/** What becomes of the options of the cluster. */
+/** How each cluster option maps to pentad. */
 const OPTIONS: Readonly<Record<string, Fate | ((value: string) => Fate)>> = {
   "cluster-name": (value) => ["by hand", `pentad init ${shellWord(value)}`],
-  // Version 3 renamed the options about fencing.
+  // Pacemaker 3 renamed the fencing options.
   "stonith-enabled": fencing,
   "fencing-enabled": fencing,
   "startup-fencing": ["built in", "a node that was never heard from must also be proven dead"],
@@ -42,7 +42,7 @@ const OPTIONS: Readonly<Record<string, Fate | ((value: string) => Fate)>> = {
       : ["none", "without a majority, resources always stop when the lease expires"],
   "maintenance-mode": (value) =>
     isTrue(value) ? ["by hand", "pentad ha disarm"] : ["built in", "the default"],
-  "symmetric-cluster": ["built in", "it is part of the node-affinity rules"],
+  "symmetric-cluster": ["built in", "included in the node-affinity rules"],
   "stop-all-resources": (value) =>
     isTrue(value) ? ["by hand", "pentad ha disarm"] : ["built in", "the default"],
   "have-watchdog": ["built in", "pentad detects the watchdog"],
@@ -68,12 +68,12 @@ function fencing(value: string): Fate {
     ];
 }
 
-/** Why other parts have no counterpart. */
+/** What the import report says about the remaining CIB sections, which are not converted. */
 const PARTS: Readonly<Record<string, Fate>> = {
   "fencing-topology": ["by hand", "pentad node fence-device add --level"],
   acls: ["none", "pentad has no accounts: root uses the socket, and other users use a token"],
   alerts: ["by hand", "pentad notify set NAME script command=PROGRAM"],
-  tags: ["built in", "they are part of the rules that use them"],
+  tags: ["built in", "tags are expanded in the rules that use them"],
 };
 
 /** Imports a CIB. */
@@ -165,7 +165,7 @@ function defaultsOf(
   const { values } = valuesIn(element, "meta_attributes", index);
   for (const { name, value, line } of values.values()) {
     const found = `${element.name}: ${name}=${value}`;
-    writer.tell({ file, line }, found, "built in", "it is part of each resource");
+    writer.tell({ file, line }, found, "built in", "this default is applied to each resource");
   }
   return values;
 }
@@ -191,7 +191,7 @@ function tellNodes(
       const isAway = /^(standby|maintenance)$/.test(name) && isTrue(value);
       const [outcome, here]: Fate = isAway
         ? ["by hand", `pentad node maintenance ${uname} on`]
-        : ["built in", "it is part of the rules that use it"];
+        : ["built in", "included in the rules that use this attribute"];
       writer.tell({ file, line }, `node ${uname}: ${setting(name, value, "=")}`, outcome, here);
     }
   }

@@ -9,8 +9,8 @@ const PROMOTION = "pentad does not promote resources";
 const WITHOUT_PROMOTION = /^(started|)$/i;
 
 /**
- * Adds the rule that has the same effect as a constraint, or a line that explains why there is
- * none.
+ * Adds the rule that has the same effect as a constraint, or a line in the import report that
+ * explains why there is none.
  */
 export function importConstraint(
   context: CibContext,
@@ -100,14 +100,17 @@ function importColocation(
   return null;
 }
 
-/** All pairs of resources from different lists: those of one list may share a node. */
+/**
+ * Returns all pairs of resources from different lists. Resources in the same list are not paired,
+ * because they may share a node.
+ */
 function pairsOf(lists: readonly (readonly string[])[]): readonly (readonly string[])[] {
   return lists.flatMap((list, at) =>
     lists.slice(at + 1).flat().flatMap((other) => list.map((each) => [each, other]))
   );
 }
 
-/** Returns why the order has no counterpart; null if rules were added. */
+/** Returns why the ordering constraint has no counterpart; null if rules were added. */
 function importOrder(
   { writer }: CibContext,
   { attributes, children }: CibElement,
@@ -137,7 +140,7 @@ function importOrder(
     if (!isSequence) return [{ isSequence, ids: found.flatMap(({ members }) => members) }];
     return found.map(({ members, isBound }) => ({ isSequence: isBound, ids: members }));
   }));
-  if (chains.length === 0) return "it sets no order";
+  if (chains.length === 0) return "it does not specify an order";
   const isStrict = kind === undefined
     ? score === undefined || scoreOf(score) !== 0
     : kind === "Mandatory";

@@ -13,10 +13,13 @@ export interface CibContext {
 
 /** An element that constraints can name. */
 export interface Target {
-  /** IDs of pentad's resources, in the order in which they start. */
+  /** IDs of the corresponding pentad resources, in the order in which they start. */
   readonly members: readonly string[];
   readonly stickiness: number;
-  /** True if its resources run together and in order anyway; false for those of a tag or template. */
+  /**
+   * True if the element's resources always run on the same node and start in order, as in a group;
+   * false for a tag or template.
+   */
   readonly isBound: boolean;
 }
 

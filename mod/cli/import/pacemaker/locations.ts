@@ -67,7 +67,8 @@ export function importLocations(
       continue;
     }
     if (rule.properties.nodes === "") {
-      // Without the rule, it would run anywhere.
+      // No node is allowed, which a rule cannot express. Import the resources as stopped, because
+      // without a rule they could run on any node.
       target.members.forEach((member) => context.writer.set(member, { state: "stopped" }));
       for (const { place, text } of found) {
         context.writer.tell(place, text, "none", `no node may run ${id}, so it stays stopped`);
@@ -135,7 +136,7 @@ function scoresOf(
     if (value === undefined) return "its score is an attribute that changes while the cluster runs";
     for (const each of nodes) {
       const holds = isMet(rule, each, nodes);
-      if (holds === null) return "it depends on a time, or on an attribute that agents set";
+      if (holds === null) return "it depends on the time, or on an attribute that agents set";
       if (holds) scores.set(each.name, sum(scores.get(each.name) ?? 0, scoreOf(value)));
     }
   }
@@ -161,7 +162,7 @@ function isMet(rule: CibElement, node: CibNode, nodes: readonly CibNode[]): bool
   return rule.attributes["boolean-op"] === "or" ? parts.includes(true) : !parts.includes(false);
 }
 
-/** Adds scores as Pacemaker does: minus infinity is stronger than anything else. */
+/** Adds scores as Pacemaker does: minus infinity overrides any other score. */
 function sum(a: number, b: number): number {
   return a === -Infinity || b === -Infinity ? -Infinity : a + b;
 }
@@ -194,12 +195,16 @@ export function ruleOf(
         .join(),
       ...(isStrict && { strict: "1" }),
     },
-    // Infinity minus anything finite is more than any finite stickiness.
+    // The resource stays if its stickiness is at least the largest score difference between nodes.
+    // If that difference is infinite, only infinite stickiness is enough.
     stays: ranks.length > 1 && (stickiness === Infinity || stickiness >= best - worst),
   };
 }
 
-/** Reads the nodes of a CIB; permanent node attributes never change automatically. */
+/**
+ * Reads the nodes of a CIB with their permanent attributes. These never change automatically, so
+ * location rules that use them can be evaluated during the import.
+ */
 export function nodesIn(
   { index }: CibContext,
   elements: readonly CibElement[],

@@ -1,4 +1,4 @@
-/** Reads how often and how long the agents of a CIB run. @module */
+/** Reads the intervals and timeouts of the resource operations in a CIB. @module */
 import type { CibContext } from "./context.ts";
 import { isTrue, resolved, secondsOf, valuesIn } from "./values.ts";
 import type { CibElement } from "./xml.ts";
@@ -17,12 +17,15 @@ interface Operation {
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-/** Returns the properties that follow from the operations, and adds lines about all others. */
+/**
+ * Converts a resource's operations to pentad properties, and lists those that cannot be converted
+ * in the import report.
+ */
 export function operationsOf(
   context: CibContext,
   { id, kind, element, template }: {
     readonly id: string;
-    /** The kind of pentad's resource. */
+    /** The pentad resource kind. */
     readonly kind: string;
     readonly element: CibElement;
     readonly template: CibElement | undefined;
@@ -57,13 +60,18 @@ export function operationsOf(
       writer.tell({ file, line }, `${id}: ${name} on-fail=${onFail}`, "none", FAILED[name] ?? "");
     }
     if (attributes.enabled !== undefined && !isTrue(attributes.enabled)) {
-      writer.tell({ file, line }, `${id}: ${name} enabled=false`, "none", "pentad always checks");
+      writer.tell(
+        { file, line },
+        `${id}: ${name} enabled=false`,
+        "none",
+        "pentad always monitors resources",
+      );
     }
   }
   const [first] = others;
   if (first !== undefined) {
     const names = [...new Set(others.map(({ name }) => name))].join(", ");
-    const here = "pentad uses start, stop and one check";
+    const here = "pentad uses only start, stop and one monitor operation";
     writer.tell({ file, line: first.line }, `${id}: further operations: ${names}`, "none", here);
   }
   return properties;

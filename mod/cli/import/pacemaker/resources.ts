@@ -14,13 +14,16 @@ const OTHER_OPTIONS: Readonly<Record<string, readonly ["built in" | "none", stri
   requires: ["built in", "a start always needs a quorum and proof that the old node is dead"],
   "allow-migrate": ["none", "only vm resources can be migrated live"],
 };
-/** A rule's name has at most 64 characters, including `group-` and `-order`. */
+/**
+ * Maximum length of a group name. Its rule is named `group-NAME-order`, and rule names are limited
+ * to 64 characters.
+ */
 const GROUP_NAME_MAX = 52;
 const RESTARTS_MAX = 999_999;
 
 const EVERYWHERE = "pentad runs each resource on one node only";
 
-/** Imports the element `resources`. */
+/** Imports the `resources` element. */
 export function importResources(context: CibContext, resources: CibElement): Targets {
   const targets = new Map<string, Target>();
   for (const element of resources.children) {
@@ -86,7 +89,12 @@ function importResource(context: CibContext, element: CibElement): Target {
       return nobody;
     }
     default:
-      writer.tell(place, `${element.name} ${id}`, "none", "pentad has no such part");
+      writer.tell(
+        place,
+        `${element.name} ${id}`,
+        "none",
+        "pentad has no equivalent for this CIB element",
+      );
       return nobody;
   }
 }
@@ -180,7 +188,8 @@ function propertiesOf(options: ReadonlyMap<string, CibValue>): Record<string, st
   return {
     ...(/^stopped$/i.test(value("target-role") ?? "") && { state: "stopped" }),
     ...(isLeftAlone && { state: "ignored" }),
-    // The threshold counts failures, and 0 stands for no limit.
+    // `migration-threshold` counts failures (0 means no limit), whereas `max_restart` counts
+    // restarts, of which there is one fewer.
     ...(options.has("migration-threshold") && {
       max_restart: String(failures === 0 ? RESTARTS_MAX : Math.min(RESTARTS_MAX, failures - 1)),
     }),
@@ -193,7 +202,7 @@ const KNOWN_OPTIONS: readonly string[] = [
   "resource-stickiness",
 ];
 
-/** Adds lines about options that pentad does not have. */
+/** Adds lines to the import report for options that pentad does not have. */
 function tellOptions(
   { writer, file, index }: CibContext,
   { id, element, own }: {
@@ -209,7 +218,7 @@ function tellOptions(
   }
   for (const kind of ["meta_attributes", "instance_attributes"]) {
     for (const { line, attributes } of valuesIn(element, kind, index).conditional) {
-      const why = "pentad has no values that depend on a time or a node";
+      const why = "pentad does not support values that depend on the time or the node";
       writer.tell({ file, line }, `${id}: ${attributes.id ?? kind}`, "none", why);
     }
   }

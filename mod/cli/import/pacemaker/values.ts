@@ -1,14 +1,14 @@
-/** Reads the values of a CIB: sets of attributes, times, and scores. @module */
+/** Reads the values of a CIB: attribute sets, durations, and scores. @module */
 import type { CibElement } from "./xml.ts";
 
-/** A named value, and its line. */
+/** A named value and its line number. */
 export interface CibValue {
   readonly name: string;
   readonly value: string;
   readonly line: number;
 }
 
-/** The attributes of an element, of one kind: `meta_attributes` or `instance_attributes`. */
+/** One kind of attributes of an element: either `meta_attributes` or `instance_attributes`. */
 export interface CibValues {
   /** The values that always apply; if two have the same name, the first takes precedence. */
   readonly values: ReadonlyMap<string, CibValue>;
@@ -38,7 +38,7 @@ export function resolved(element: CibElement, index: CibIndex): CibElement {
   return target === undefined ? element : index.get(target) ?? element;
 }
 
-/** Reads all sets of one kind in an element. */
+/** Reads all attribute sets of one kind in an element. */
 export function valuesIn(element: CibElement, kind: string, index: CibIndex): CibValues {
   const sets = element.children.filter(({ name }) => name === kind)
     .map((each) => resolved(each, index))
@@ -46,7 +46,7 @@ export function valuesIn(element: CibElement, kind: string, index: CibIndex): Ci
   const isConditional = (set: CibElement) => set.children.some(({ name }) => name === "rule");
   const values = new Map<string, CibValue>();
   for (const set of sets.filter((each) => !isConditional(each))) {
-    // Old versions put the values in a nested element.
+    // Old Pacemaker versions put the values in a nested element.
     const inner = set.children.flatMap((each) =>
       each.name === "attributes" ? each.children : [each]
     );

@@ -12,7 +12,10 @@ export interface CibElement {
 
 /** The type of a DOM node that is an element. */
 const ELEMENT = 1;
-/** The part with the results of past operations: most of a large CIB, and nothing to import. */
+/**
+ * The CIB section with the results of past operations. It makes up most of a large CIB, but
+ * contains nothing to import.
+ */
 const STATUS = "status";
 
 /** Parses the text. Throws an error with the line number if it is not well-formed XML. */
@@ -21,7 +24,9 @@ export function parseCib(file: string, text: string): CibElement {
     throw unreadableAt({ file, line: at?.locator?.lineNumber || 1 }, firstLine(message));
   };
   const { documentElement } = new DOMParser({ onError: refuse }).parseFromString(text, "text/xml");
-  if (documentElement === null) throw unreadableAt({ file, line: 1 }, "there is no element");
+  if (documentElement === null) {
+    throw unreadableAt({ file, line: 1 }, "the file contains no XML element");
+  }
   return elementOf(documentElement);
 }
 

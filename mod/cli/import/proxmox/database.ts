@@ -8,11 +8,11 @@ import { DatabaseSync } from "node:sqlite";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { Folder } from "../folder.ts";
 
-/** How every SQLite database begins. */
+/** The magic string at the start of every SQLite database. */
 const MAGIC = "SQLite format 3\0";
 /** Maximum number of attempts to copy a database while another program is writing to it. */
 const COPIES_MAX = 5;
-/** Types of entries, as readdir(3) numbers them. */
+/** Directory entry types, numbered as in readdir(3). */
 const [DIRECTORY, FILE] = [4, 8];
 
 /** True if the bytes are the beginning of an SQLite database. */
@@ -26,7 +26,7 @@ export interface PveDatabase {
   readonly mayBeOld: boolean;
 }
 
-/** Reads the database. It is never changed: SQLite gets a copy. */
+/** Reads the database. The original is never modified, because SQLite opens a copy. */
 export async function readPveDatabase(path: string): Promise<PveDatabase> {
   const folder = await Deno.makeTempDir({ prefix: "pentad-import-" });
   try {
@@ -73,13 +73,17 @@ async function copied(
   throw refuse(path, "another program is writing to it; specify /etc/pve instead");
 }
 
-/** Throws if the end of the file is missing. SQLite itself notices only what it happens to read. */
+/**
+ * Throws if the file is truncated. SQLite itself would notice that only if it happened to read a
+ * missing page.
+ */
 function mustBeWhole(path: string, header: Uint8Array, size: number, hasLog: boolean): void {
   const view = new DataView(header.buffer);
   // Page size and number of pages: SQLite file format, 1.3.2 and 1.3.7.
   const pageSize = view.getUint16(16) === 1 ? 65_536 : view.getUint16(16);
   const whole = pageSize * view.getUint32(28);
-  // With a log, the newest pages may be in that file only.
+  // If there is a write-ahead log, a short file is not an error: the newest pages may exist only in
+  // the log.
   if (hasLog || size >= whole) return;
   throw refuse(path, `the copy is incomplete: ${size} of ${whole} bytes are present`);
 }
@@ -115,7 +119,10 @@ function filesIn(path: string, copy: string): Folder {
   }
 }
 
-/** Finds the path of each file. Proxmox VE, too, refuses a tree in which a directory is missing. */
+/**
+ * Finds the path of each file. Like Proxmox VE, this rejects a tree in which a parent directory is
+ * missing.
+ */
 function treeOf(path: string, rows: readonly Row[]): Folder {
   const byInode = new Map(rows.map((row) => [row.inode, row]));
   const newest = byInode.get(0)?.version ?? 0;

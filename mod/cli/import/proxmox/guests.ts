@@ -1,4 +1,4 @@
-/** Imports the definitions of guests, and finds the paths of their disks. @module */
+/** Imports guest definitions, and finds the paths of their disks. @module */
 import { propertiesOf, type Section } from "../../../api/imported_sections.ts";
 import type { Folder } from "../folder.ts";
 import type { PlanWriter } from "../plan.ts";
@@ -6,12 +6,15 @@ import { linesOf, textOf } from "../text.ts";
 
 /** Matches the path of a guest's definition. */
 const DEFINITION = /^nodes\/([^/]+)\/(qemu-server|lxc)\/([1-9]\d*)\.conf$/;
-/** Matches a line about a disk on a storage: its key, the storage, the volume, and the rest. */
+/**
+ * Matches a disk line in a guest definition, and captures its key, storage name, volume and
+ * options.
+ */
 const DISK = /^((?:scsi|virtio|ide|sata|efidisk)\d+:\s*)(?:file=)?([\w.-]+):([^,\s]+)(.*)$/;
-/** Storages whose volumes are files below a directory. */
+/** Storage types that keep their volumes as files in a directory. */
 const WITH_FILES: readonly string[] = ["dir", "nfs", "cifs", "glusterfs", "cephfs"];
 
-/** Returns the node of each guest, by its number. */
+/** Returns each guest's node, keyed by guest ID. */
 export function nodesOfGuests(files: Folder): ReadonlyMap<string, string> {
   return new Map([...files.keys()].flatMap((path) => {
     const [, node = "", , id = ""] = DEFINITION.exec(path) ?? [];
@@ -43,7 +46,8 @@ export function importDefinition(
   const disks: string[] = [];
   let isCurrent = true;
   const lines = linesOf(textOf(path, bytes)).map((line) => {
-    // Snapshots follow; their disks are not used.
+    // A line in brackets begins the snapshot sections, whose disks the guest does not currently
+    // use.
     if (line.startsWith("[")) isCurrent = false;
     const [, key = "", storage = "", volume = "", rest = ""] = DISK.exec(line) ?? [];
     if (key === "" || !isCurrent || storage === "disk") return line;
@@ -64,7 +68,7 @@ export function importDefinition(
 
 /** Returns a remark on how to start a guest that HA does not manage. */
 function idle(writer: PlanWriter, id: string): readonly string[] {
-  return writer.has(id) ? [] : [`nothing starts it until you run pentad ha add ${id}`];
+  return writer.has(id) ? [] : [`it will not start until you run pentad ha add ${id}`];
 }
 
 /** Returns where a volume is on each host that has the storage; null if it has no fixed path. */

@@ -1,5 +1,6 @@
 /**
- * Imports the HA files of Proxmox VE: resources, rules, and the groups that came before rules.
+ * Imports the HA files of Proxmox VE: resources, rules, and the legacy HA groups, which rules have
+ * replaced.
  *
  * @module
  */
@@ -24,16 +25,16 @@ export interface HaTexts {
 
 /** Where guests are defined. */
 export interface Guests {
-  /** The node of each guest, by its number. */
+  /** Each guest's node, keyed by guest ID. */
   readonly nodeOf: ReadonlyMap<string, string>;
   /**
-   * False if the configuration contains no definitions at all, so that a missing one proves
-   * nothing.
+   * False if the configuration contains no guest definitions at all, in which case a missing
+   * definition does not mean that the guest does not exist.
    */
   readonly areKnown: boolean;
 }
 
-/** Adds the resources and rules, and a line for each section. */
+/** Adds the resources and rules, and a line in the import report for each section. */
 export function importHaFiles(writer: PlanWriter, texts: HaTexts, guests: Guests): void {
   const groups = new Map(
     sectionsOf("ha/groups.cfg", texts.groups).map((each) => [each.id, groupOf(each)]),
@@ -61,7 +62,7 @@ export function importHaFiles(writer: PlanWriter, texts: HaTexts, guests: Guests
   }
 }
 
-/** Parses a file of sections. Throws with the first line that cannot be read. */
+/** Parses a file of sections. Throws an error that names the first line that cannot be parsed. */
 export function sectionsOf(file: string, text: string): readonly Section[] {
   const { sections, strays } = parseSections(text);
   const [fault] = [...strays, ...sections.flatMap(({ fault, doubt }) => fault ?? doubt ?? [])]

@@ -17,7 +17,7 @@ const STORAGE = "storage.cfg";
 const READ: readonly string[] = [RESOURCES, GROUPS, RULES, COROSYNC, DATACENTER, STORAGE];
 
 const STATE = "the state of Proxmox VE's own HA manager";
-/** Why other files have no counterpart; the first match counts. */
+/** Why other files have no counterpart; the first match wins. */
 const OTHERS: readonly (readonly [pattern: RegExp, why: string])[] = [
   [/^(ha\/(manager_status|crm_commands)|nodes\/[^/]+\/lrm_status)/, STATE],
   [/^ha\/fence\.cfg$/, "add the fence devices again with pentad node fence-device add"],
@@ -55,7 +55,7 @@ export interface ProxmoxOptions {
   readonly byPath: boolean;
 }
 
-/** Imports the files below `/etc/pve`, by their paths. */
+/** Imports the files under `/etc/pve`, which are keyed by path. */
 export function importProxmox(files: Folder, { byPath }: ProxmoxOptions): Plan {
   const writer = new PlanWriter();
   const text = (path: string) => textOf(path, files.get(path) ?? new Uint8Array(0));
@@ -68,7 +68,8 @@ export function importProxmox(files: Folder, { byPath }: ProxmoxOptions): Plan {
   );
   importDatacenter(writer, text(DATACENTER));
   for (const path of READ.filter((each) => files.has(each) && text(each).trim() === "")) {
-    const here = "nothing is defined; if Proxmox VE shows something, copy the file again";
+    const here =
+      "the file defines nothing; if Proxmox VE shows entries for it, copy the file again";
     writer.tell({ file: path, line: 1 }, "an empty file", "none", here);
   }
   const storages = sectionsOf(STORAGE, text(STORAGE));

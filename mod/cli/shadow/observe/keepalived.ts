@@ -1,11 +1,11 @@
-/** Watches keepalived on this host. Each host sees only itself. @module */
+/** Watches keepalived on this host. keepalived reveals only the local host's state. @module */
 import { parseIp } from "../../../base/ip.ts";
 import type { Observer } from "./observer.ts";
 
 /** Where keepalived stores its process ID while it runs. */
 const PID_FILES: readonly string[] = ["/run/keepalived.pid", "/run/keepalived/keepalived.pid"];
 
-/** Returns the same text for all notations of an address. */
+/** Returns the canonical form of an IP address. */
 export function addressName(address: string): string {
   return parseIp(address)?.join(".") ?? address;
 }

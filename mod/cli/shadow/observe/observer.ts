@@ -1,4 +1,4 @@
-/** What a shadow sees of another cluster manager. @module */
+/** The interface through which `pentad shadow` observes another cluster manager. @module */
 
 /**
  * The state of a node. `online`: it can run services. `idle`: it is up but cannot run services,

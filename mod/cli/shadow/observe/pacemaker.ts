@@ -22,7 +22,8 @@ export function sightOf(node: string, { code, text }: Answer): Sight {
     nodes: Object.fromEntries(
       within("nodes").map(({ attributes }) => {
         const state = stateOf(attributes);
-        // This node is up, but has not joined the others yet.
+        // The local node is obviously up, so if Pacemaker lists it as down, it has not joined the
+        // cluster yet.
         const isJoining = attributes.name === node && (state === "lost" || state === "off");
         return [attributes.name ?? "", isJoining ? "idle" : state];
       }),

@@ -7,7 +7,7 @@ import { ProblemError } from "../../../base/problem/problem.ts";
 import type { Millis } from "../../../base/time.ts";
 
 const COMMANDS = {
-  /** The state of the cluster as XML (Pacemaker 2.0.3). */
+  /** Prints the cluster state as XML (requires Pacemaker 2.0.3). */
   state: [
     ...["crm_mon", "--one-shot", "--output-as=xml", "--inactive"],
     ...["--exclude=all", "--include=dc,nodes,resources"],
@@ -20,7 +20,7 @@ const COMMANDS = {
   ],
 } as const;
 
-/** The exit status if Pacemaker does not run on this host (`crm_error --list`). */
+/** The exit status if Pacemaker is not running on this host (`crm_error --list`). */
 export const DISCONNECTED = 102;
 const LIMIT_MS: Millis = 10_000;
 

@@ -1,14 +1,14 @@
 /**
  * Decides which nodes' locks the leader releases. A lock session is over if its node is DOWN, had an
  * armed watchdog, and a majority has heard nothing from it for `deadMs + fenceWaitMs`. By then the
- * host was reset, or has killed its resources: this is the same proof as the HA core's `wait`. On a
- * host that was not reset, other programs keep running, but their open files have lost the lock and
- * fail. A session is also over if an administrator has confirmed the node's death. All other locks
- * stay until the node is back with a new session, or is no longer a member.
+ * host has been reset or has killed its resources: this is the same proof as the HA core's `wait`.
+ * On a host that was not reset, other programs keep running, but their open files have lost the
+ * lock and fail. A session is also over if an administrator has confirmed the node's death. All
+ * other locks stay until the node is back with a new session, or is no longer a member.
  *
- * A node's last report about its watchdog may be older than a command to disarm HA
- * (`pentad ha disarm`). That command is in the replicated tree before any node acts on it, and the
- * tree also records which nodes may still be running without a lease.
+ * A node may have disarmed its watchdog after its last report, because of `pentad ha disarm`, so
+ * the replicated tree is checked as well: it contains that command before any node acts on it, and
+ * it records which nodes may still be running without a lease.
  *
  * @module
  */
@@ -27,7 +27,9 @@ export interface DeadIncarnation {
   readonly incarnation: string;
 }
 
-/** The parts of the manager's decisions about nodes that matter for locks, by node ID. */
+/**
+ * The per-node fields in the HA manager's status file that matter for releasing locks, by node ID.
+ */
 type Decided = Readonly<
   Record<string, { readonly unguarded?: unknown; readonly confirmed?: unknown } | undefined>
 >;
@@ -38,7 +40,8 @@ export class LockDeaths {
   /** For each node: the lock session whose release has already been proposed, and in which term. */
   readonly #proposed = new Map<number, { readonly incarnation: string; readonly term: number }>();
   /**
-   * The manager's status file, parsed once per version, because it is long and needed at each step.
+   * The manager's status file, parsed once per version, because it is large and is consulted on
+   * every event.
    */
   #read: { readonly row: StoredRow; readonly decided: Decided | null } | null = null;
 
@@ -79,8 +82,8 @@ export class LockDeaths {
   }
 
   /**
-   * True if, according to the manager's decisions, this node runs nothing without a lease. False if
-   * these decisions cannot be read.
+   * True if, according to the manager's status file, `node` runs resources only while it holds a
+   * lease. False if that file cannot be parsed.
    */
   #hasLease(tree: TreeReader, node: NodeId): boolean {
     if (isDisarmed(tree)) return false;
@@ -91,15 +94,15 @@ export class LockDeaths {
   }
 
   /**
-   * True after `pentad node confirm-dead`, once the node's lease has expired. The manager drops the
-   * confirmation if the node is heard from again.
+   * True if an administrator has run `pentad node confirm-dead` for the node and its lease has
+   * expired. The manager drops the confirmation if the node is heard from again.
    */
   #isVouchedFor(tree: TreeReader, { node, silentMs }: MemberHealth, timing: Timing): boolean {
     if (silentMs < timing.leaseMs + timing.slackMs) return false;
     return this.#decided(tree)?.[String(node)]?.confirmed === true;
   }
 
-  /** The manager's decisions; null if they cannot be read. */
+  /** The node entries in the manager's status file; null if the file cannot be parsed. */
   #decided(tree: TreeReader): Decided | null {
     const row = tree.find(STATUS_FILE);
     if (row === null) return {};
@@ -109,8 +112,8 @@ export class LockDeaths {
 }
 
 /**
- * True if the node had an armed watchdog, and was silent for so long that it was reset or has killed
- * its resources.
+ * True if the node had an armed watchdog, and has been silent for so long that it must have been
+ * reset or have killed its resources.
  */
 function wasReset({ silentMs, vitals }: MemberHealth, timing: Timing): boolean {
   return vitals?.armed === true && silentMs >= timing.deadMs + timing.fenceWaitMs;

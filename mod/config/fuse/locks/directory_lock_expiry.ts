@@ -31,8 +31,8 @@ export class LockAges {
   }
 
   /**
-   * If this node leads: records which locks exist, and when it first saw the current version of
-   * each.
+   * If this node is the leader, records which locks exist, and when it first saw the current
+   * version of each.
    */
   look(rows: RowsView, leads: boolean, now: Instant): void {
     if (!leads || !this.#leads) this.#sights.clear();
@@ -50,12 +50,12 @@ export class LockAges {
 
   /**
    * Called when a program wants this version of a lock removed. Returns how long the lock has gone
-   * without renewal; null if that is not long enough.
+   * without renewal, or null if it has not expired yet.
    */
   expired(path: string, version: number, now: Instant): Millis | null {
     const sight = this.#sights.get(path);
     // The HA manager's lock is renewed by heartbeats, and the HA core itself takes it over from a
-    // dead node.
+    // dead node, so it never expires here.
     if (sight === undefined || sight.version !== version || path === MANAGER_LOCK) return null;
     const age = now - sight.since;
     if (age <= LOCK_EXPIRY_MS) return null;

@@ -18,7 +18,7 @@ import {
 } from "../../wire/locks.ts";
 
 /**
- * Called with the outcome of each command, once commands that were submitted together are applied.
+ * Called once a batch of commands has been applied, with the outcome of each.
  */
 export type LockDone = (outcomes: readonly CommandOutcome[]) => void;
 
@@ -32,7 +32,10 @@ interface Batch {
   readonly items: readonly Item[];
   /** The locks that the owner of each command held before the command. */
   readonly before: ReadonlyMap<LockCommand, readonly Lock[]>;
-  /** The leader, term and time of the last attempt to send the entry; null if it must be sent. */
+  /**
+   * The leader, term and time of the last attempt to send the entry; null if it still has to be
+   * sent or resent.
+   */
   sent: { readonly to: number; readonly term: number; readonly at: Instant } | null;
 }
 
@@ -63,7 +66,7 @@ export class LockCourier {
   #seq = 0;
   #queue: Item[] = [];
   #batch: Batch | null = null;
-  /** True once the lock table has contained this lock session. */
+  /** True once this lock session has appeared in the lock table. */
   #known = false;
   /** Called when the locks of this session have been released without a command from this node. */
   onLost: () => void = () => {};
@@ -143,7 +146,10 @@ export class LockCourier {
     this.#batch = null;
   }
 
-  /** Called at each step: sends the entry that is due. */
+  /**
+   * Called after each event: sends the next entry of lock commands, or resends the current one, if
+   * that is due.
+   */
   turn(): void {
     if (this.#batch === null) this.#batch = this.#next();
     const batch = this.#batch;
@@ -182,8 +188,8 @@ export class LockCourier {
     step: LockStep | null,
   ): void {
     const known = this.table.incarnation(this.self);
-    // A snapshot can show both that the first entry of this session was applied and that the session
-    // is over.
+    // Record that the session has appeared in the table even if it has already ended: a single
+    // snapshot can cover both its start and its end.
     if (known?.incarnation === this.#incarnation) this.#known = true;
     if (known?.incarnation === this.#incarnation && !known.gone) {
       const batch = this.#batch;
@@ -195,8 +201,8 @@ export class LockCourier {
       return this.#settle(batch, outcomes);
     }
     if (this.#known) return this.#lose();
-    // Another lock session of this node is in the table, so the entry of this session is void. It
-    // is sent again, and then names that other session as its predecessor.
+    // The table lists a different lock session for this node, so the entry that this session sent
+    // has no effect. Resend it, this time naming that session as its predecessor.
     if (this.#batch !== null && entry?.node === this.self) this.#batch.sent = null;
   }
 
@@ -240,8 +246,8 @@ export class LockCourier {
   }
 
   /**
-   * Called when the cluster considered this node dead and ended its lock session. Requests that are
-   * still open continue in a new session.
+   * Called when the cluster considered this node dead and ended its lock session. Pending requests
+   * continue in a new session.
    */
   #lose(): void {
     const again = [...this.#batch?.items ?? [], ...this.#queue];
@@ -300,8 +306,8 @@ export class LockCourier {
     const { leader, term, now, retryMs } = this.#parts.lead();
     if (leader === null) return false;
     if (sent === null || sent.to !== leader || sent.term !== term) return true;
-    // If this node leads, the entry is in its own log and stays there, so it need not be sent
-    // again.
+    // If this node is the leader, the entry is in its own log and stays there, so it need not be
+    // sent again.
     return leader !== this.self && now - sent.at >= retryMs;
   }
 }

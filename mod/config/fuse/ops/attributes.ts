@@ -111,10 +111,10 @@ export class AttributeCalls {
   }
 
   /**
-   * Returns an error if a mode or owner cannot be set: both follow from the path. A mode is
-   * accepted if group and others have no more access than it grants, so that `cp -a`, `rsync -a`
-   * and `tar` work. A mode is refused if it denies access that the path gives, because a secret
-   * would then only seem to be safe. Files that are being written are exempt: mkstemp(3) sets 0600
+   * Returns an error if a mode or owner cannot be set: both are determined by the file's path. A
+   * mode is accepted if group and others have no more access than it grants, so that `cp -a`,
+   * `rsync -a` and `tar` work. A more restrictive mode is refused, because the file would appear to
+   * be protected although it is not. Files that are being written are exempt: mkstemp(3) sets 0600
    * first, and programs set the final mode when the file is complete.
    */
   #whyNotOwn({ node, set: { mode, uid, gid } }: SetAttr, place: Place): Errno | null {
@@ -161,13 +161,13 @@ export class AttributeCalls {
 
   /**
    * Commits a new size or time on its own. A new size also applies to data that was written through
-   * open handles and is not committed yet.
+   * open handles and has not been committed yet.
    */
   #transact(request: SetAttr, { row }: Row): void {
     const { nodes, handles, stat, committer } = this.#shared;
     const { size } = request.set;
     const { node } = request;
-    // An earlier O_TRUNC that is not committed yet is committed with the new size.
+    // An earlier O_TRUNC that has not been committed yet is committed with the new size.
     const emptied = size === undefined ? [] : committer.emptied(node);
     const answer = () => {
       const place = nodes.find(node);
@@ -194,7 +194,8 @@ export class AttributeCalls {
     const row = rows.row(ino);
     const path = rows.pathOf(ino);
     if (row === null || path === null) return { errno: "ESTALE" };
-    // truncate(2) sets the time to "now", as the transaction does anyway.
+    // truncate(2) also asks to set mtime to "now". Ignore that, because the transaction updates
+    // mtime anyway.
     const named = mtime !== undefined && (size === undefined || typeof mtime === "number");
     const patch: Patch = {
       keep: isEmptied ? 0 : size ?? null,

@@ -78,7 +78,7 @@ export class Directories {
   }
 
   /**
-   * The entries from the requested offset on, generated lazily: a program that
+   * The entries starting at the requested offset, generated lazily: a program that
    * reads a long directory through a small buffer must not cause a pass over the whole directory
    * each time.
    */

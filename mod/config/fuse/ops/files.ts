@@ -101,7 +101,8 @@ export class Files {
       (handles.buffered() + data.length > BUFFERED_BYTES_MAX ? BUSY : null) ??
       (file.draft.ranges >= RANGES_MAX ? BUSY : null);
     if (refused !== null) {
-      // Later writes must not be committed without the data of this one.
+      // This write has failed, so later writes must not be committed either: the file would be
+      // incomplete.
       file.broken = refused;
       return calls.refuse(request, refused);
     }
@@ -165,10 +166,10 @@ export class Files {
     if (owner !== null) {
       for (const { lockOwners } of handles.on(node)) lockOwners.delete(owner.owner);
     }
-    // A child process that merely inherited the descriptor closes it while its parent is still
-    // writing, so the close does not commit anything. But a temporary file (O_EXCL) is often meant
-    // for the child to read, and no older version of it exists that other programs could be
-    // reading.
+    // A child process that merely inherited the descriptor may close it while its parent is still
+    // writing, so such a close commits nothing. Temporary files (O_EXCL) are an exception: they are
+    // often meant for the child to read, and they have no older version that other programs could
+    // be reading.
     const inherited = owner !== null && !file.flags.exclusive && isOfOthers(file, owner.owner);
     if ((idle || inherited) && !locked) return calls.reply(request, OK);
     const giveBack = owner !== null && locked ? this.#locks.returner(node, owner, null) : null;
@@ -197,7 +198,7 @@ export class Files {
     if (call.late === null) {
       call.withdraw = () => {
         const undone = withdraw();
-        // The program no longer receives the result, but the locks must still be released.
+        // The call has been aborted, but closing the file must still release the program's locks.
         if (giveBack !== null) waiter(undone ? BUSY : UNKNOWN_OUTCOME);
         return undone;
       };
@@ -235,8 +236,8 @@ export class Files {
       calls.end(call, errno === null ? written : { reply: "error", errno });
     });
     call.withdraw = () => {
-      // Mark the file before withdrawing the write: otherwise, a request that waits to release a
-      // lock would commit the data of this write.
+      // Mark the handle as broken before withdrawing the write. Otherwise an unlock that is waiting
+      // for this commit would start a new commit that includes the withdrawn data.
       file.broken = BUSY;
       const undone = withdraw();
       if (!undone) file.broken = UNKNOWN_OUTCOME;
@@ -331,7 +332,7 @@ export class Files {
     return file.commit === null ? content : file.commit.draft.view(content);
   }
 
-  /** The error if a file cannot have this length; null if it can. */
+  /** Returns an error if the file cannot grow to this length, otherwise null. */
   #whyNotGrow(file: OpenFile, base: Uint8Array, end: number): Errno | null {
     if (end > FILE_BYTES_MAX) return "EFBIG";
     if (end <= file.draft.length(base.length)) return null;
@@ -345,9 +346,9 @@ export class Files {
 }
 
 /**
- * True if the uncommitted changes certainly come from other processes only, and no write or commit
- * has failed. After a failure, the process that wrote them may have exited without seeing the
- * error, so the next process that closes the file tries again or gets the error.
+ * True if the uncommitted changes are all known to have been made by other processes, and no write
+ * or commit has failed. After a failure, the process that wrote them may have exited without seeing
+ * the error, so the next process that closes the file tries again or gets the error.
  */
 function isOfOthers({ draft, commit, lost, broken }: OpenFile, owner: bigint): boolean {
   const failed = lost !== null || broken !== null;

@@ -2,7 +2,7 @@
  * GETLK, SETLK, SETLKW, and the release of locks on close: flock(2) and fcntl(2) for the whole
  * cluster.
  *
- * A program that gets a lock sees everything that was committed under it before. So before a lock
+ * A program that gets a lock sees everything that previous holders committed. So before a lock
  * is released, the data that its program wrote is committed, because write(2) alone does not do
  * that. It is not known which files a lock protects, and usually the locked file is not among them,
  * so this applies to all files. Data that cannot be committed by then is never committed: it would
@@ -24,7 +24,7 @@ import { OK, type Shared } from "../parts.ts";
 
 type Setlk = RequestOf<"setlk">;
 
-/** A request for a lock that is not answered yet. */
+/** A request for a lock that has not been answered yet. */
 interface Wait {
   readonly call: Call;
   readonly command: LockCommand;
@@ -35,18 +35,21 @@ interface Wait {
   readonly patient: boolean;
 }
 
-/** The locks of an owner on an inode that will be released when a commit has finished. */
+/** One owner's locks on an inode, which will be released once a commit has finished. */
 interface Leaving {
   /** Number of closes and unlocks that have not released these locks yet. */
   left: number;
-  /** Callbacks of lock requests of the same owner, which wait until the locks are released. */
+  /**
+   * Callbacks for new lock requests from the same owner, which must wait until these locks are
+   * released.
+   */
   readonly waiting: (() => void)[];
 }
 
 /** Handles the lock calls of this node's programs. */
 export class LockCalls {
   readonly #shared: Shared;
-  /** Requests that ran into a conflict and wait until a lock is released, in order of arrival. */
+  /** Requests that are waiting for a conflicting lock to be released, in order of arrival. */
   #parked: Wait[] = [];
   /** Owners whose locks are about to be released, by {@link ownerKey}. */
   readonly #leaving = new Map<string, Leaving>();
@@ -88,7 +91,7 @@ export class LockCalls {
     const found = parts.locks.table.conflict(parts.locks.self, command);
     if (found === null) return { reply: "lock", range: free };
     const { kind, start, end } = found;
-    // The process ID of another node's process means nothing on this node.
+    // A process ID from another node is meaningless here.
     const pid = found.node === parts.locks.self ? found.pid : 0;
     return { reply: "lock", range: { kind, start, end, pid } };
   }
@@ -116,11 +119,11 @@ export class LockCalls {
   }
 
   /**
-   * Returns a function that releases all locks of an owner on the file with this node number, even
-   * if the number is no longer known by then; `done` is called when other owners can take the
-   * locks. The function must be called once: until then, lock requests of this owner for the file
-   * wait. `pid`: the process that opened the file, if the locks belong to the open file and not to
-   * a process; otherwise null.
+   * Returns a function that releases all locks of an owner on the file with this FUSE node ID, even
+   * if the kernel has forgotten that ID in the meantime; `done` is called when other owners can
+   * take the locks. The function must be called once: until then, this owner's lock requests for
+   * the file are blocked. If the locks belong to the open file rather than to a process, `pid` is
+   * the process that opened the file; otherwise it is null.
    */
   returner(
     node: number,
@@ -143,7 +146,7 @@ export class LockCalls {
     };
   }
 
-  /** True if an owner holds a lock on the file with this node number, or has requested one. */
+  /** True if an owner holds a lock on the file with this FUSE node ID, or has requested one. */
   owns(node: number, owner: Omit<Owner, "node">): boolean {
     const ino = this.#ino(node);
     return ino !== null && this.#owns(ino, owner);
@@ -196,8 +199,8 @@ export class LockCalls {
     const withdraw = locks.submit([command], ([outcome]) => {
       if (outcome !== undefined) this.#settle(wait, outcome);
     });
-    // If the lock is granted after all, it is released immediately, so the request certainly has no
-    // effect.
+    // Withdrawing always succeeds: if the lock is still granted afterwards, it is released
+    // immediately, so the request has no effect.
     call.withdraw = () => withdraw() || true;
   }
 
@@ -209,8 +212,9 @@ export class LockCalls {
       if (result === "done" && !told) this.#undo(command, before);
       return;
     }
-    // Clear the reply for a timeout: it may be a success, which is no longer certain if a new lock
-    // session has begun.
+    // Discard the reply that was prepared for a timeout. For a downgrade to a shared lock that
+    // reply is success, which is no longer guaranteed if this node has lost its locks in the
+    // meantime.
     call.late = null;
     if (result === "full") return calls.fail(call, "ENOLCK");
     if (result === "done") {
@@ -278,8 +282,8 @@ export class LockCalls {
   }
 
   /**
-   * Releases a lock. This fails only if there is no room, either to split a range or for one more
-   * command.
+   * Releases a lock. This fails only if splitting a locked range would exceed the lock limit, or if
+   * the command queue is full.
    */
   #unlock(request: Setlk, file: OpenFile): void {
     const { calls, parts } = this.#shared;
@@ -288,7 +292,7 @@ export class LockCalls {
     if (ino === null || !this.owns(request.node, { type: flock ? "flock" : "posix", owner })) {
       return calls.reply(request, OK);
     }
-    // Without quorum the queue of lock commands does not drain, so it is limited. Unlocks
+    // Without quorum the queue of lock commands does not drain, so its length is capped. Unlocks
     // caused by close(2) are always accepted.
     if (parts.locks.waiting >= LOCK_COMMANDS_MAX) return calls.refuse(request, "ENOLCK");
     const call = calls.open(request);
@@ -309,10 +313,10 @@ export class LockCalls {
 
   /**
    * Announces that an owner's locks on an inode will be released. Returns a function to call when
-   * the release is queued. Until then, lock requests of this owner wait here: they would be granted
-   * immediately, as if to the current holder, and then be released with the old lock. Such a
-   * request may come from the same program, if a signal ended its call early, or from another
-   * program, because the kernel reuses owner numbers immediately.
+   * the release is queued. Until then, this owner's lock requests are held back. Otherwise they
+   * would be granted immediately, as if to the current holder, and then be released with the old
+   * lock. Such a request may come from the same program, if a signal ended its call early, or from
+   * another program, because the kernel reuses owner numbers immediately.
    */
   #leave(owned: Pick<LockCommand, "ino" | "type" | "owner">): () => void {
     const key = ownerKey(owned);
@@ -342,7 +346,7 @@ export class LockCalls {
    * locked file.
    */
   #publishOf(owner: bigint, pid: number | null, then: () => void): void {
-    // This includes files with a commit in progress, which may need another attempt. If the lock
+    // Include files with a commit in progress, which may need another attempt. If the lock
     // were released now, that attempt could come after the writes of the next holder.
     const written = [...this.#shared.handles.all()].filter(({ caller, draft, commit }) =>
       draft.isBy(owner) || commit?.draft.isBy(owner) ||
@@ -366,8 +370,8 @@ export class LockCalls {
   }
 
   /**
-   * Called when the cluster considered this node dead and gave its locks to other nodes: what was
-   * written under them is void.
+   * Called when the cluster considered this node dead and gave its locks to other nodes:
+   * uncommitted data that was written under those locks is discarded.
    */
   #lost(): void {
     const { handles, parts } = this.#shared;
@@ -390,7 +394,7 @@ export class LockCalls {
   }
 
   /**
-   * The inode by which other nodes know the file with this node number; null if they do not know
+   * The inode by which other nodes know the file with this FUSE node ID; null if they do not know
    * the file.
    */
   #ino(node: number): number | null {
@@ -399,7 +403,7 @@ export class LockCalls {
   }
 }
 
-/** True if an owner asks for a shared lock on what it has locked exclusively. */
+/** True if an owner asks for a shared lock on a range that it has locked exclusively. */
 function isWeaker(command: LockCommand, held: readonly Lock[]): boolean {
   return command.kind === "read" && covers(held, command, "write");
 }

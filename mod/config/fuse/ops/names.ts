@@ -68,7 +68,10 @@ export class Names {
     });
   }
 
-  /** `isCommitted`: true if what was written to the renamed file has just been committed. */
+  /**
+   * Handles RENAME. `isCommitted` is true if the pending writes to the source file have just been
+   * committed.
+   */
   rename(request: Rename, isCommitted = false): void {
     const { calls, nodes } = this.#shared;
     if (request.exchange) return calls.refuse(request, "EINVAL");
@@ -90,7 +93,8 @@ export class Names {
         () => this.rename(request),
       );
     }
-    // Commit only once: the file's programs may keep writing forever.
+    // Commit the source file's pending writes only once before the rename. Otherwise a program that
+    // keeps writing to it could delay the rename forever.
     const open = target?.place === "row" && !isCommitted ? this.#uncommitted(source) : [];
     if (open.length > 0) return this.#commitFirst(request, nodes.nodeOf(source), open);
     const replaces = target?.place === "row" && target.row.kind === "directory";
@@ -174,8 +178,8 @@ export class Names {
   }
 
   /**
-   * Processes the request again once no commit of the pending file is in progress. A commit with an
-   * unknown outcome is sent again first: it may still create the file under its old name.
+   * Processes the request again once the newly created file has no commit in progress. A commit
+   * with an unknown outcome is sent again first: it may still create the file under its old name.
    */
   #later(
     request: Rename | Removal,
@@ -197,7 +201,7 @@ export class Names {
     });
   }
 
-  /** Unlinks a file that is not committed yet, because its name is given to another file. */
+  /** Unlinks a file that has not been committed yet, because its name is given to another file. */
   #displace({ ino }: Named, name: string): void {
     const { nodes, handles } = this.#shared;
     const pending = nodes.pendingNamed(ino, name);

@@ -1,5 +1,5 @@
 /**
- * Numbers of the FUSE protocol, as in linux/fuse.h (7.31 and newer; sizes in bytes). Errors are in
+ * FUSE protocol constants, as in linux/fuse.h (7.31 and newer; sizes in bytes). Errors are in
  * `errno.ts`.
  *
  * @module
@@ -12,9 +12,9 @@ export const MAJOR = 7;
  * kernels.
  */
 export const MINOR_MIN = 31;
-/** FUSE_KERNEL_MINOR_VERSION of the version of linux/fuse.h from which these numbers are taken. */
+/** FUSE_KERNEL_MINOR_VERSION in the linux/fuse.h that these constants were taken from. */
 export const MINOR = 38;
-/** FUSE_ROOT_ID: the node number of the root directory. */
+/** FUSE_ROOT_ID: the node ID of the root directory. */
 export const ROOT_NODE = 1;
 
 /**
@@ -137,7 +137,7 @@ export const FILE_TYPES = {
 /** The permission bits, including setuid, setgid and sticky. */
 export const PERMISSION_BITS = 0o7777;
 
-/** Flags of INIT (FUSE_*); those from bit 32 on are sent in flags2. */
+/** INIT flags (FUSE_*); bits 32 and above are sent in flags2. */
 export const INIT = {
   asyncRead: 1n << 0n,
   posixLocks: 1n << 1n,
@@ -155,7 +155,10 @@ export const INIT = {
   parallelDirectories: 1n << 18n,
   /** No file in the mount is ever setuid, so the kernel need not check that before each write. */
   handleKillPrivileges: 1n << 19n,
-  /** The device of an aborted connection returns ECONNABORTED instead of ENODEV. */
+  /**
+   * After the connection is aborted, reading the FUSE device returns ECONNABORTED instead of
+   * ENODEV.
+   */
   abortError: 1n << 21n,
   maxPages: 1n << 22n,
   cacheSymlinks: 1n << 23n,

@@ -1,6 +1,6 @@
 /**
  * Decodes the bytes of one request. The kernel is trusted, but it may have bugs: nothing here
- * throws, reads past the end, or allocates memory for a size that a request only claims.
+ * throws, reads past the end, or allocates memory based on an unchecked size field.
  *
  * Fields that a newer kernel appends to a structure are skipped; names and data must end exactly
  * where the request does.
@@ -25,7 +25,7 @@ import {
 import { LittleReader } from "./little_endian.ts";
 import type { FuseCall, FuseRequest, LockRange, OpenFlags, SetAttributes } from "./requests.ts";
 
-/** Reads the body of a request with a certain opcode; errors are recorded in the reader. */
+/** Reads the body of a request for one particular opcode; errors are recorded in the reader. */
 type Decoder = (body: LittleReader, node: number) => FuseCall;
 
 /**

@@ -111,9 +111,9 @@ export function encodeNotice(notice: FuseNotice): Uint8Array {
 }
 
 /**
- * Returns the first entries that fit into the requested size; takes at most one more entry from
- * `entries`. With `plus`, the kernel counts each of them, except `.` and `..`, as a LOOKUP to be
- * forgotten later.
+ * Returns as many leading entries as fit into the requested size, consuming at most one extra entry
+ * from `entries`. With `plus` (READDIRPLUS), the kernel increments the lookup count of each
+ * returned entry except `.` and `..`.
  */
 export function fittingEntries(
   asked: { readonly size: number; readonly plus: boolean },
@@ -151,7 +151,7 @@ function noticeHead(code: number, bodyBytes: number): LittleWriter {
 
 /**
  * Writes struct fuse_init_out: u32 major, minor, max_readahead, flags; u16 max_background,
- * congestion_threshold (0: the kernel's own); u32 max_write, time_gran; u16 max_pages,
+ * congestion_threshold (0 selects the kernel's default); u32 max_write, time_gran; u16 max_pages,
  * map_alignment; u32 flags2, unused[7].
  */
 function encodeInit(
@@ -170,8 +170,8 @@ function encodeInit(
 
 /**
  * Writes struct fuse_entry_out: u64 nodeid, generation, entry_valid, attr_valid; u32
- * entry_valid_nsec, attr_valid_nsec; fuse_attr. Node numbers are never reused, so the generation is
- * always 0.
+ * entry_valid_nsec, attr_valid_nsec; fuse_attr. FUSE node IDs are never reused, so the generation
+ * is always 0.
  */
 function entryOut(out: LittleWriter, attributes: Attributes): LittleWriter {
   out.u64(attributes.node).skip(8);
@@ -233,7 +233,7 @@ function encodeDirectory(
   const out = head(unique, total);
   for (const { name, attributes, next, bytes } of fitting) {
     const dots = name === "." || name === "..";
-    // The kernel counts no LOOKUP for `.` and `..`, so they must not have a node number here.
+    // The kernel counts no LOOKUP for `.` and `..`, so they must not have a FUSE node ID here.
     if (plus) dots ? out.skip(ENTRY_OUT_BYTES) : entryOut(out, attributes);
     out.u64(attributes.node).u64(next).u32(bytes.length);
     out.u32(FILE_TYPES[attributes.kind].entry).bytes(bytes);

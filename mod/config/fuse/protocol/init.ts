@@ -22,7 +22,7 @@ export interface Agreement {
   readonly maxPages: number;
 }
 
-/** Features that are used if the kernel offers them. */
+/** Features to enable if the kernel offers them. */
 const WANTED = INIT.asyncRead | INIT.atomicTruncate | INIT.bigWrites | INIT.autoInvalidateData |
   INIT.readdirplus | INIT.readdirplusAuto | INIT.parallelDirectories | INIT.handleKillPrivileges |
   INIT.abortError | INIT.maxPages | INIT.cacheSymlinks | INIT.handleKillPrivilegesV2 |

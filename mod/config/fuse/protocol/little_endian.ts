@@ -64,7 +64,7 @@ export class LittleReader {
   }
 
   /**
-   * Reads a u64 that pentad itself issued (a node number, a handle). A value above 2^53 − 1 is an
+   * Reads a u64 that pentad itself issued (a FUSE node ID, a handle). A value above 2^53 − 1 is an
    * error.
    */
   id(): number {

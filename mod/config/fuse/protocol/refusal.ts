@@ -10,7 +10,7 @@ import type { Errno } from "./requests.ts";
 
 /** The error for a change that may still be committed. */
 export const UNKNOWN_OUTCOME: Errno = "ETIMEDOUT";
-/** The error for a change that certainly did not happen, for lack of room or time. */
+/** The error for a change that definitely did not happen, for lack of room or time. */
 export const BUSY: Errno = "EAGAIN";
 /** The error for a change while this node has no quorum. */
 export const NO_QUORUM: Errno = "EROFS";
@@ -19,7 +19,7 @@ const ERRNOS: Readonly<Partial<Record<ProblemCode, Errno>>> = {
   "api.busy": BUSY,
   "config.no-quorum": NO_QUORUM,
   "config.unknown-outcome": UNKNOWN_OUTCOME,
-  // Other transactions changed the file before each attempt.
+  // Every attempt conflicted with another transaction that changed the file first.
   "config.version-mismatch": BUSY,
   "config.not-found": "ENOENT",
   "config.exists": "EEXIST",

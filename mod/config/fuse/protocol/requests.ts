@@ -1,6 +1,6 @@
 /**
  * The kernel's requests and the replies to them, in decoded form: the types between the codec and
- * the code that implements the file system. Only the codec knows the numbers of the protocol
+ * the code that implements the file system. Only the codec knows the protocol's numeric constants
  * (linux/fuse.h).
  *
  * @module
@@ -190,7 +190,7 @@ export interface Attributes {
   /** Modification time, in seconds since 1970; atime and ctime are the same. */
   readonly mtime: number;
   /**
-   * How long the kernel may cache these attributes, in milliseconds; a notice can invalidate them
+   * How long the kernel may cache these attributes, in milliseconds; the mount can invalidate them
    * earlier.
    */
   readonly validMs: number;
@@ -204,7 +204,7 @@ export interface DirectoryEntry {
   readonly next: number;
 }
 
-/** Errors by their C names; the codec knows the numbers. */
+/** Errors by their C names; only the codec maps them to numbers. */
 export type Errno =
   | "EPERM"
   | "ENOENT"
@@ -238,8 +238,8 @@ export type FuseReply =
   | { readonly reply: "error"; readonly errno: Errno }
   | { readonly reply: "ok" }
   /**
-   * `posixLocks`: the kernel passes on fcntl(2) locks, as GETLK and SETLK. `flockLocks`: it also
-   * passes on flock(2) locks.
+   * With `posixLocks`, the kernel forwards fcntl(2) locks to the mount as GETLK and SETLK. With
+   * `flockLocks`, it also forwards flock(2) locks.
    */
   | { readonly reply: "init"; readonly posixLocks?: boolean; readonly flockLocks?: boolean }
   | { readonly reply: "entry"; readonly attributes: Attributes }

@@ -1,4 +1,4 @@
-/** The content of `.clusterlog`: messages of all nodes, newest first, in memory only. @module */
+/** The content of `.clusterlog`: messages from all nodes, newest first, in memory only. @module */
 import { clipText } from "../../../base/codec/bytes.ts";
 import { LOG_KEPT_MAX, LOG_SHOWN_MAX, LOG_TEXT_MAX } from "../limits.ts";
 
@@ -24,18 +24,18 @@ export interface LogEntry extends LogLine {
 /** Severity "informational" of syslog(3). */
 export const PRIORITY_INFO = 6;
 
-/** The newest messages of all nodes. */
+/** The newest messages from all nodes. */
 export class ClusterLog {
   /** The entries, ordered by time; those of one node are in the order in which they were logged. */
   #entries: LogEntry[] = [];
   #uid = 0;
 
-  /** Number of the newest entry of this node. */
+  /** Sequence number of this node's newest entry. */
   get uid(): number {
     return this.#uid;
   }
 
-  /** Adds a message of this node, in place of the oldest entry if there are too many. */
+  /** Adds a message from this node, and drops the oldest entry if the log is full. */
   add(node: string, { time, pri, msg }: LogLine): void {
     const uid = ++this.#uid;
     const who = { tag: "pentad", pid: 0, node, user: "root@pam" };

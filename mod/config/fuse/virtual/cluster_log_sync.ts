@@ -40,8 +40,8 @@ interface Asked {
 interface Reader {
   sentAt: Instant;
   /**
-   * Number of this node's newest entry that was sent to the reader; null if the reader wants all
-   * entries that this node knows.
+   * Sequence number of the newest local entry that has been sent to the requesting member; null if
+   * that member is to receive every entry that this node has.
    */
   upTo: number | null;
 }
@@ -60,8 +60,8 @@ export class LogCourier {
   }
 
   /**
-   * Called when the heartbeat core reports a member's health. This happens at every heartbeat, and
-   * so also drives the exchange.
+   * Called when the heartbeat core reports a member's health. This happens at every heartbeat, so
+   * it also serves as the timer for exchanging log entries.
    */
   onMember({ node, state, boot }: MemberHealth): void {
     if (state === "online") this.#online.set(node, boot);
@@ -83,7 +83,7 @@ export class LogCourier {
     log.merge(name(self), entries);
   }
 
-  /** Called at the end of each step: sends the requests and replies that are due. */
+  /** Called after each event: sends the requests and replies that are due. */
   turn(now: Instant): void {
     if (this.reads) {
       for (const [node, boot] of this.#online) this.#ask(node, boot, now);

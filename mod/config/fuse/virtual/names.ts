@@ -1,6 +1,6 @@
 /**
  * Names in the root that are not in the replicated tree: virtual files and links, each with a fixed
- * node number.
+ * FUSE node ID.
  *
  * @module
  */
@@ -18,7 +18,7 @@ export type Special =
   );
 
 /**
- * All virtual files and links, ordered by node number. Inode numbers of the tree begin at 1025, so
+ * All virtual files and links, ordered by FUSE node ID. Inode numbers of the tree begin at 1025, so
  * the two cannot clash.
  */
 export const SPECIALS: readonly Special[] = [
@@ -36,7 +36,7 @@ export const SPECIALS: readonly Special[] = [
 ];
 
 /**
- * Node number of `.debug`, the only virtual file that can be written to: it contains `0` or `1`.
+ * FUSE node ID of `.debug`, the only virtual file that can be written to: it contains `0` or `1`.
  */
 export const DEBUG_NODE = 7;
 
@@ -48,7 +48,7 @@ export function specialNamed(name: string): Special | undefined {
   return BY_NAME.get(name);
 }
 
-/** The virtual file or link with this node number, or undefined. */
+/** The virtual file or link with this FUSE node ID, or undefined. */
 export function specialOf(node: number): Special | undefined {
   return BY_NODE.get(node);
 }

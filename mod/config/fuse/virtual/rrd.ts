@@ -1,6 +1,6 @@
 /**
  * The content of `.rrd`: the newest sample of each node and guest, one line each, in the format of
- * Proxmox VE 9. Heartbeats carry only three load figures of a node, so most fields are `U`, which
+ * Proxmox VE 9. Heartbeats carry only three load figures per node, so most fields are `U`, which
  * stands for "unknown" in that format.
  *
  * @module
@@ -77,9 +77,10 @@ export function dump(
 }
 
 /**
- * Returns the line of a node, with these fields: uptime, subscription, time, load average,
+ * Returns the line for a node, with these fields: uptime, subscription, time, load average,
  * processors, cpu, iowait, memory total and used, swap total and used, root total and used, net in
- * and out, memory available, ARC, pressure of cpu, of io some and full, of memory some and full.
+ * and out, memory available, ARC, cpu pressure, io pressure some and full, memory pressure some and
+ * full.
  */
 function nodeLine({ node, time, vitals }: NodeSample): string {
   const load = [time, UNKNOWN, UNKNOWN, fraction(vitals.load), fraction(vitals.ioDelay)];
@@ -87,9 +88,9 @@ function nodeLine({ node, time, vitals }: NodeSample): string {
 }
 
 /**
- * Returns the line of a guest, with these fields: uptime, name, status, template, time, processors,
- * cpu, memory max and used, disk max and used, net in and out, disk read and written, memory of the
- * host, pressure of cpu, io, memory, some and full.
+ * Returns the line for a guest, with these fields: uptime, name, status, template, time,
+ * processors, cpu, memory max and used, disk max and used, net in and out, disk read and written,
+ * host memory, and cpu, io and memory pressure (each some and full).
  */
 function guestLine({ vmid, name, running }: GuestSample, now: number): string {
   const status = running ? "running" : "stopped";

@@ -28,8 +28,9 @@ export class Versions {
   #guests = 0;
 
   /**
-   * Reads the counters of existing files. Files that were removed earlier have 0, because
-   * `.version` also shows a new start time, which makes the daemons read everything again.
+   * Initializes the counters from the existing files. The counter of a file that was removed
+   * earlier restarts at 0. That is harmless, because `.version` also shows a new start time, which
+   * makes the Proxmox VE daemons reread everything.
    */
   constructor(rows: RowsView) {
     for (const path of OBSERVED) this.#counters.set(path, rows.find(path)?.version ?? 0);
@@ -39,8 +40,8 @@ export class Versions {
   }
 
   /**
-   * Called when a snapshot of this log index has replaced the tree: files that are missing from the
-   * snapshot were removed by then.
+   * Called when a snapshot taken at `index` has replaced the tree. A file that is missing from the
+   * snapshot is treated as having been removed at that index.
    */
   replaced(rows: RowsView, index: number): void {
     for (const [path, before] of this.#counters) {

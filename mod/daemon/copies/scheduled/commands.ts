@@ -24,7 +24,7 @@ esac
 `;
 }
 
-/** Makes the commands work for this copy. */
+/** Creates the files that the wrapper commands need in order to handle this scheduled copy. */
 export function addCommands(name: string, places: CopyPlaces): void {
   const { run, known, commands } = places;
   installHelper(places);
@@ -36,7 +36,10 @@ export function addCommands(name: string, places: CopyPlaces): void {
   }
 }
 
-/** Removes the entries of all copies except those in `left`. */
+/**
+ * Removes the role and marker files of all scheduled copies except those in
+ * `left`.
+ */
 export function removeCommands({ run, known }: CopyPlaces, left: readonly string[]): void {
   if (!isThere(run)) return;
   for (const { name: file } of Deno.readDirSync(run)) {

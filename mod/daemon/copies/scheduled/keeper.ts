@@ -1,6 +1,6 @@
 /**
- * Runs this host's steps for one scheduled copy, one at a time, and reports any problem that
- * prevents them.
+ * Maintains one scheduled copy on this host: runs the necessary steps one at a time, and reports
+ * any problem that blocks them.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { type CopyParts, CopySteps } from "./steps.ts";
 
 /** How long to wait before retrying a failed step. */
 const PAUSE_MS = 30_000;
-/** How often to check the host while nothing changes in the cluster. */
+/** How often to check this host's data and snapshots while nothing changes in the cluster. */
 const LOOK_MS = 10_000;
 
 /** A step that has failed. */
@@ -25,7 +25,9 @@ export class CopyKeeper {
   readonly #parts: CopyParts;
   readonly #steps: CopySteps;
   #fault: Fault | null = null;
-  /** What the cluster looked like when there was nothing to do, and when that was. */
+  /**
+   * The cluster state at the last check that found nothing left to do, and the time of that check.
+   */
   #quiet = { scene: "", at: 0 };
   #transfer = new AbortController();
   #work: Promise<void> | null = null;
@@ -49,7 +51,7 @@ export class CopyKeeper {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#transfer.abort();
-    // An error is reported to the caller of work().
+    // Ignore errors here: the caller of work() receives them.
     await this.#work?.catch(() => {});
   }
 
@@ -61,7 +63,8 @@ export class CopyKeeper {
       if (!this.#isClosed) await this.#tidyUp();
       this.#quiet = { scene, at: this.#parts.now() };
     } catch (error) {
-      // Without a majority, everything is retried until the cluster has one again.
+      // A ProblemError means that the cluster has no majority. Ignore it: the work is retried until
+      // there is one again.
       if (!(error instanceof ProblemError)) throw error;
     }
   }
@@ -70,7 +73,7 @@ export class CopyKeeper {
     return Math.abs(this.#parts.now() - at) < ms;
   }
 
-  /** Everything in the cluster that a decision depends on. */
+  /** Returns a fingerprint of all the cluster state that determines the next step. */
   #scene(): string {
     const { read, isAlive, questions } = this.#parts;
     const { copy, version, runsOn } = read();
@@ -86,7 +89,7 @@ export class CopyKeeper {
       if (decision === null || this.#fault?.step === "look") this.#fault = null;
       if (decision === null) return false;
       step = decision.step.step;
-      // Retry immediately if a driver is waiting.
+      // Pause after a failed step, unless a resource driver is waiting for permission to start.
       const isPaused = this.#parts.questions().length === 0 && this.#fault?.step === step &&
         this.#isWithin(PAUSE_MS, this.#fault.at);
       if (isPaused) return false;
@@ -111,7 +114,8 @@ export class CopyKeeper {
     const { copy, version } = read();
     if (copy === null || !Object.hasOwn(copy.snapshots, self)) return;
     const why = this.#fault?.why ?? "";
-    // Another node may be able to run the resource.
+    // If this host has a problem, refuse any pending start, so that another node can try to run the
+    // resource.
     if (why !== "") answer(questions(), why);
     if (this.#fault?.step !== "look") await this.#steps.removeOld(copy);
     if (why === (copy.faults[self] ?? "")) return;

@@ -41,7 +41,8 @@ import { sshTo } from "./transfer.ts";
 const TICK_MS = 1000;
 
 /**
- * In these states, a resource is not running anywhere, regardless of which node its entry names.
+ * In these states, a resource is not running anywhere, even if the manager's status still names a
+ * node for it.
  */
 const IDLE: ReadonlySet<ServiceEntry["state"]> = new Set(["stopped", "recovery"]);
 
@@ -52,7 +53,7 @@ export class ScheduledCopies {
   readonly #keepers = new Map<string, CopyKeeper>();
   readonly #peers: Peers;
   readonly #faults: RepeatedFaults;
-  /** The manager's decisions as of the last read. */
+  /** The manager's resource assignments, as last read from its status file. */
   #decided: { readonly version: number; readonly services: ManagerStatus["services"] } = {
     version: 0,
     services: new Map(),
@@ -67,7 +68,7 @@ export class ScheduledCopies {
     this.#faults = new RepeatedFaults(parts.recorder, "scheduled copies");
   }
 
-  /** Receives every fact of the runtime. */
+  /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     this.#peers.onFact(fact);
     if (fact.fact !== "config.applied") return;
@@ -75,12 +76,12 @@ export class ScheduledCopies {
       ? this.#parts.runtime.node.config.list(SCHEDULED_FOLDER) ?? []
       : fact.changes;
     const names = changed.flatMap(({ path }) => scheduledAt(path) ?? []);
-    // A copy may have been removed while this node was away.
+    // A copy may have been removed while this node was offline.
     if (fact.whole) removeCommands(this.#places, names);
     for (const name of names) this.#follow(name);
   }
 
-  /** The scheduled copies of the cluster, as this node knows them. */
+  /** Returns this node's view of the cluster's scheduled copies. */
   status(): readonly ScheduledStatus[] {
     const entries = this.#parts.runtime.node.config.list(SCHEDULED_FOLDER) ?? [];
     return entries.flatMap(({ path }) => {
@@ -100,7 +101,7 @@ export class ScheduledCopies {
   #follow(name: string): void {
     const { copy, version } = this.#read(name);
     const isHere = copy !== null && Object.hasOwn(copy.snapshots, this.#self);
-    // An unreadable record is no reason to stop.
+    // Keep maintaining the copy if its record exists but cannot be parsed.
     if (isHere === this.#keepers.has(name) || (copy === null && version > 0)) return;
     const run = isHere ? this.#begin(name) : this.#end(name);
     run.catch((error) => this.#faults.report(error));
@@ -145,7 +146,7 @@ export class ScheduledCopies {
   }
 
   /**
-   * The node on which the resource of a disk runs, or may still be running, according to the
+   * The node on which a disk's resource is running, or may still be running, according to the
    * manager.
    */
   #runsOn(name: string): string | null {

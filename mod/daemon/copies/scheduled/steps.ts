@@ -19,15 +19,26 @@ import { ThinVolume } from "./thin_volume.ts";
 import { receive } from "./transfer.ts";
 import type { CopyVolume, ShellPrefix } from "./volume.ts";
 
-/** Maximum number of attempts to update the record when other nodes change it concurrently. */
+/**
+ * Maximum number of attempts to update a copy's record in the configuration tree when other nodes
+ * change it concurrently.
+ */
 const TRIES_MAX = 8;
 
-/** The record of a copy, and what the cluster decided about its resource at the same moment. */
+/**
+ * A scheduled copy's record, and the node to which its resource was assigned when the record was
+ * read.
+ */
 export interface KnownCopy {
-  /** Null if there is no record, or if it cannot be read. */
+  /**
+   * The copy's record in the configuration tree; null if there is none, or if it cannot be read.
+   */
   readonly copy: ScheduledCopy | null;
   readonly version: number;
-  /** See `CopyScene`. */
+  /**
+   * The node on which the disk's resource is running, or may still be running; null if there is
+   * none.
+   */
   readonly runsOn: string | null;
 }
 
@@ -37,21 +48,25 @@ export interface CopyParts {
   readonly self: string;
   readonly read: () => KnownCopy;
   /**
-   * Stores the record if it still has this version; returns false if the version differs. Throws a
-   * ProblemError if the outcome is unknown, or if there is no majority.
+   * Updates the copy's record in the configuration tree, provided that it still has the given
+   * version; returns false if the version differs. Throws a ProblemError if the outcome is unknown,
+   * or if there is no majority.
    */
   readonly change: (next: ScheduledCopy, version: number, reason: string) => Promise<boolean>;
   /** Waits until this node has applied all changes committed so far. */
   readonly barrier: () => Promise<void>;
   /** True if any node receives signs of life from the given node. */
   readonly isAlive: (node: string) => boolean;
-  /** The unanswered queries of drivers that are waiting for permission to start the resource. */
+  /**
+   * The unanswered queries from resource drivers that are waiting for permission to start the
+   * resource.
+   */
   readonly questions: () => readonly string[];
   /** Answers queries; `refusal` is null if the resource may start. */
   readonly answer: (questions: readonly string[], refusal: string | null) => void;
   /** Logs an event. `code` is null for events that are part of normal operation. */
   readonly say: (text: string, code: string | null) => void;
-  /** Runs a script on this host, and on another node. */
+  /** The command prefixes that run a script on this host and on another node. */
   readonly here: ShellPrefix;
   readonly there: (node: string) => ShellPrefix;
   /** Milliseconds since 1970. */
@@ -70,7 +85,8 @@ export class CopySteps {
   readonly #name: string;
   readonly #parts: CopyParts;
   /**
-   * The driver queries that were pending when a majority stored this node's claim in the record.
+   * The start requests from resource drivers that were pending when a majority stored this node's
+   * claim to be the source of the copy.
    */
   #claimed: readonly string[] = [];
 
@@ -164,7 +180,7 @@ export class CopySteps {
   async removeOld(copy: ScheduledCopy): Promise<void> {
     const host = this.#host(copy);
     const { snapshots: here } = await host.look();
-    // A snapshot that is being sent stays, and is removed later.
+    // Ignore failures: a snapshot cannot be removed while it is being sent, so it is removed later.
     await host.remove(dispensable(copy, { self: this.#parts.self, here })).catch(() => {});
   }
 
@@ -173,15 +189,16 @@ export class CopySteps {
     { version, questions, copy }: Decision,
   ): Promise<void> {
     const { change, barrier, say } = this.#parts;
-    // If another node has changed the record, the next decision is based on the new version.
+    // If another node has changed the copy's record, wait for the new version, and choose the next
+    // step from that.
     if (!await change(next, version, why)) return await barrier();
     if (claims) this.#claimed = questions;
     if (next.source !== copy.source) say(why, "storage.copy-taken-over");
   }
 
   /**
-   * Updates the record after this host has obtained a snapshot; `change` returns null if the update
-   * is obsolete.
+   * Updates the copy's record after this host has obtained a snapshot; `change` returns null if the
+   * update is obsolete.
    */
   async #record(
     id: SnapshotId,
@@ -205,7 +222,7 @@ export class CopySteps {
     const { here, there, now } = this.#parts;
     const host = this.#host(copy);
     const { id, at: takenAt } = newest;
-    // The snapshot was received earlier, but is not in the record yet.
+    // The snapshot was received earlier, but the copy's record does not list it yet.
     if (bases.includes(id)) return { id, at: await host.timeOf(id) };
     await host.clean();
     const askedAt = now();

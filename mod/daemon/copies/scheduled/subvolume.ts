@@ -28,7 +28,10 @@ import {
   type VolumeState,
 } from "./volume.ts";
 
-/** More bases than this would only make the command longer. */
+/**
+ * Maximum number of snapshots to offer as the base of an incremental transfer; more would only make
+ * the command line longer.
+ */
 const BASES_MAX = 16;
 
 export class Subvolume implements CopyVolume {
@@ -88,12 +91,15 @@ export class Subvolume implements CopyVolume {
     await this.#run(`btrfs property set -ts ${this.#path} ro ${isReadOnly}`);
   }
 
-  /** Throws an Error if another subvolume is inside, because a snapshot would not include it. */
+  /**
+   * Takes a snapshot. Throws an Error if the data contains a nested subvolume, because a snapshot
+   * would not include it.
+   */
   async take({ id, at }: HeldSnapshot): Promise<void> {
     await this.clean();
     const [inner] = (await this.#run(`btrfs subvolume list -o ${this.#path}`)).split("\n");
     if (inner !== "") {
-      throw new Error(`another subvolume is inside "${this.#path}": ${inner?.split(" path ")[1]}`);
+      throw new Error(`"${this.#path}" contains a nested subvolume: ${inner?.split(" path ")[1]}`);
     }
     await this.#run(`
       mkdir ${this.#folder}/${id}.part

@@ -1,6 +1,6 @@
 /**
- * The scripts that send a snapshot of a thin volume, and receive it. Only the blocks that differ from the
- * last common snapshot are read: thin_delta(8) finds them in the metadata of the pool.
+ * The scripts that send and receive a snapshot of a thin volume. Only the blocks that differ from
+ * the last common snapshot are read: thin_delta(8) finds them in the pool's metadata.
  *
  * The stream is a line `BASE SIZE TOTAL`, a line `data OFFSET LENGTH` before the bytes of each range, a
  * line `none OFFSET LENGTH` for each range that became empty, and a line `end`.

@@ -101,8 +101,9 @@ export class ThinVolume implements CopyVolume {
   }
 
   /**
-   * The kernel only warns about writes to a read-only volume, so no process may have the volume
-   * open.
+   * Makes the volume read-only or writable. The kernel merely warns about writes to a read-only
+   * volume that is already open, so the volume is deactivated first, which requires that no process
+   * has it open.
    */
   async setReadOnly(isReadOnly: boolean): Promise<void> {
     const data = this.#data;

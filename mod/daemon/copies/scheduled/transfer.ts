@@ -42,7 +42,7 @@ export interface TransferRequest {
 
 /**
  * Receives a snapshot, without marking it as complete, and returns the source's time when it began
- * to send. Throws an Error with the reason if anything is missing.
+ * to send. Throws an Error with the reason if the transfer is incomplete.
  *
  * A stream that was cut off lacks its end marker, which the receiver detects, and the sender's exit
  * status shows whether it has sent everything.
@@ -51,8 +51,8 @@ export async function receive(request: TransferRequest): Promise<number> {
   const { scripts, here, there, signal } = request;
   const send = `${ENVIRONMENT}; date +%s%3N; ${scripts.send}`;
   const sender = [...there, `exec sh -c ${shellWord(send)}`].map(shellWord);
-  // Nothing is written to files, because the disk may be full. Unlike the daemon, a transfer may wait
-  // for other processes, and may be killed if memory runs out.
+  // The script uses no temporary files, because the disk may be full. Unlike the daemon, it runs at
+  // low priority, and the kernel may kill it if memory runs out.
   const script = `${ENVIRONMENT}
     { echo 500 > /proc/self/oom_score_adj; renice -n 10 $$; } > /dev/null 2>&1
     exec 3>&1
@@ -84,7 +84,7 @@ function endGroup(pid: number): void {
   try {
     Deno.kill(-pid, "SIGTERM");
   } catch (error) {
-    // All of its processes have just exited.
+    // NotFound means that all processes of the transfer have already exited.
     if (!(error instanceof Deno.errors.NotFound)) throw error;
   }
 }

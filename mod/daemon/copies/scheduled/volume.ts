@@ -20,9 +20,14 @@ export const ENVIRONMENT =
 
 /** The state of a scheduled copy's data and snapshots on this host. */
 export interface VolumeState {
-  /** True if this host has taken part before, and its storage is available. */
+  /**
+   * True if the scheduled copy has already been set up on this host, and its storage is available.
+   */
   readonly isSetUp: boolean;
-  /** `other`: something of another kind is at the path. */
+  /**
+   * The state of the data. `other` means that the path exists but is not the expected kind of
+   * volume.
+   */
   readonly data: "none" | "writable" | "read-only" | "other";
   readonly snapshots: readonly SnapshotId[];
 }
@@ -39,11 +44,11 @@ export interface CopyVolume {
    */
   setUp(): Promise<void>;
   setReadOnly(isReadOnly: boolean): Promise<void>;
-  /** Takes a snapshot of the data, which contains everything up to the time `at`. */
+  /** Takes a snapshot of the data. The snapshot contains all writes up to the time `at`. */
   take(held: HeldSnapshot): Promise<void>;
-  /** Gives a complete snapshot its name, durably. */
+  /** Gives a complete snapshot its final name, and syncs that change to disk. */
   complete(held: HeldSnapshot): Promise<void>;
-  /** The time up to which a complete snapshot contains everything; 0 if that is unknown. */
+  /** The time up to which a complete snapshot contains all writes; 0 if that is unknown. */
   timeOf(id: SnapshotId): Promise<number>;
   /** Recreates the data from a snapshot. */
   restore(id: SnapshotId): Promise<void>;

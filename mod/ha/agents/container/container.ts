@@ -19,17 +19,17 @@ export interface ContainerAction {
   readonly monitor: readonly string[] | null;
 }
 
-/** A container that the engine's `run` starts. */
+/** A container that is started with `docker run` or `podman run`. */
 export interface SingleContainer {
   /** `REPOSITORY[:TAG]@sha256:…`; without the digest, nodes could run different versions. */
   readonly image: string;
-  /** Arguments of `run` before the image. */
+  /** Arguments to `run` that precede the image name. */
   readonly options: readonly string[];
-  /** Files and directories of this host that the container uses. */
+  /** Files and directories on this host that the container uses. */
   readonly paths: readonly string[];
-  /** Ports of this host, each as `PORT/PROTOCOL`, that the container uses. */
+  /** Host ports that the container uses, each as `PORT/PROTOCOL`. */
   readonly ports: readonly string[];
-  /** Replaces the command of the image; empty if the image's own command runs. */
+  /** Overrides the image's default command; empty if the image's own command runs. */
   readonly command: readonly string[];
 }
 
@@ -38,7 +38,7 @@ export interface ComposeProject {
   readonly compose: string;
 }
 
-/** The properties of this kind; true marks those that are required. */
+/** The properties of a container resource; true marks those that are required. */
 export const CONTAINER_PROPERTIES: Readonly<Record<string, boolean>> = {
   image: false,
   compose: false,
@@ -50,7 +50,7 @@ export const CONTAINER_PROPERTIES: Readonly<Record<string, boolean>> = {
   monitor: false,
 };
 
-/** Maximum number of ports that one range publishes. */
+/** Maximum number of ports in one published port range. */
 const RANGE_MAX = 100;
 const NAME = /^[A-Za-z0-9][\w.-]+$/;
 const PROJECT = /^[a-z0-9][a-z0-9_-]*$/;
@@ -67,7 +67,10 @@ const OWN_OPTIONS: ReadonlySet<string> = new Set([
 export const RESTARTS =
   "the engine would start the container at boot, on every node that ever ran it";
 
-/** Reads how to run the resource from its properties, or returns an error message. */
+/**
+ * Parses the resource's properties into a description of how to run it, or returns an error
+ * message.
+ */
 export function readContainer(
   name: string,
   properties: ReadonlyMap<string, string>,
@@ -171,12 +174,15 @@ function readPublished(text: string): readonly string[] | null {
   return Array.from({ length: to - from + 1 }, (_, at) => `${from + at}/${protocol}`);
 }
 
-/** The image without its tag, as engines accept it together with a digest. */
+/**
+ * Returns the image name as `REPOSITORY@DIGEST`, without the tag, which is the form that container
+ * engines accept.
+ */
 export function pinnedName(image: string): string {
   return `${repositoryOf(image)}@${image.split("@")[1] ?? ""}`;
 }
 
-/** The name of an image without tag and digest. */
+/** Returns an image name without its tag and digest. */
 export function repositoryOf(image: string): string {
   return (image.split("@")[0] ?? "").replace(/:[^:/]*$/, "");
 }

@@ -51,7 +51,7 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
       const why = restartFault(containers);
       if (why !== null) return done({ why, scope: "node" });
       if (containers.some(({ running }) => running)) {
-        return done(once(`a container "${spec.action.name}" is already running here`));
+        return done(once(`a container named "${spec.action.name}" is already running here`));
       }
       const { runs } = spec.action;
       if ("compose" in runs) return this.#hold(spec, () => this.#startProject(spec, done), done);
@@ -99,7 +99,10 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
     this.#change(spec, ["clear", filterOf(spec.action)], then(create));
   }
 
-  /** Some versions of podman-compose report success whatever happens. */
+  /**
+   * Checks that the containers are really running, because some versions of podman-compose report
+   * success even when they fail.
+   */
   #confirm(spec: Spec, done: Done): void {
     this.#list(spec, (containers) => {
       if ("why" in containers) return done(containers);
@@ -141,8 +144,8 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
       });
     };
     if (!("compose" in action.runs)) return end();
-    // The compose file defines the order in which its containers stop. Whatever is left is stopped
-    // by its label.
+    // The compose file defines the order in which its containers stop. Any containers that remain
+    // are then found by their label and stopped.
     const words = [...projectWords(action, "stop"), "-t", grace];
     this.#engine.run({ id, words, timeoutMs, role: "undo", output: "all" }, end);
   }
@@ -193,10 +196,13 @@ function projectWords({ name, runs }: ContainerAction, verb: "up" | "stop"): rea
   return ["compose", "--project-name", name, "--file", file, verb];
 }
 
-/** Evaluates the result of the administrator's own check. */
+/** Evaluates the result of the monitor command that the administrator configured. */
 function checked({ status, failure, output }: OperationResult): ProcessHealth {
   if (status === 0) return { state: "running" };
   if (failure?.unstarted) return unchecked(`cannot run here: ${failure.why}`);
   const last = output.trim().split("\n").at(-1)?.slice(0, 240) ?? "";
-  return { state: "failed", why: `its check: ${failure?.why ?? `exit status ${status}`}: ${last}` };
+  return {
+    state: "failed",
+    why: `its check failed: ${failure?.why ?? `exit status ${status}`}: ${last}`,
+  };
 }

@@ -10,9 +10,12 @@ import type { OperationResult, ProcessHealth, ProcessPort, Undo } from "../../..
 import type { Failure } from "../ocf/ocf.ts";
 import { type ContainerAction, RESTARTS } from "./container.ts";
 
-/** `$0` of the script, by which simulated hosts recognize it. */
+/**
+ * The `$0` of the shell script that calls the container engine. Simulated hosts recognize the
+ * script by this name.
+ */
 export const ENGINE_SCRIPT = "pentad-container";
-/** Exit statuses of the script. */
+/** Exit statuses of the shell script that calls the container engine. */
 const STATUS = {
   /** A file or directory that the container uses is missing on this host, or a port is in use. */
   unfit: 4,
@@ -21,14 +24,15 @@ const STATUS = {
 } as const;
 
 /**
- * `SCRIPT VERB …`. A docker client without dockerd belongs to an engine on another host, or is
- * podman by another name, so it counts only if there is no podman. The first engine starts containers.
- * All engines are queried for running containers, because a host may have switched engines. If an
- * engine is down, `idle` finds out whether its containers may still be running: each has a
- * supervising process.
+ * The shell script that calls the container engine; its first argument selects the operation. On a
+ * host without dockerd, the `docker` command either talks to another host or is an alias for
+ * podman, so it is used only if podman is not installed. Containers are started with the first
+ * engine found. All engines are queried for running containers, because a host may have switched
+ * engines. If an engine is down, the function `idle` finds out whether its containers may still be
+ * running, by looking for the process that supervises each one.
  *
- * The container gets this resource's mark, by which the keeper finds and kills its processes even if the
- * engine does not answer.
+ * A container is tagged as belonging to its resource, so that the keeper can find and kill its
+ * processes even if the engine does not respond.
  */
 const SCRIPT = `
 engines=$(command -v dockerd >/dev/null && command -v docker; command -v podman)
@@ -118,7 +122,7 @@ export interface EngineCall {
   readonly words: readonly string[];
   readonly timeoutMs: Millis;
   readonly role: "start" | "look" | "undo";
-  /** Default: only what the engine prints to its standard output. */
+  /** Which of the engine's output to capture; by default, only standard output. */
   readonly output?: "all" | "stdout";
 }
 
@@ -134,7 +138,9 @@ export class Engine {
     this.#processes.operate({ ...call, command: commandOf(words), environment, output }, done);
   }
 
-  /** The step that kills the containers of a resource, whichever process started them. */
+  /**
+   * Returns the cleanup step that kills a resource's containers, whichever process started them.
+   */
   killing(action: ContainerAction, timeoutMs: Millis): Undo {
     const command = commandOf(["end", filterOf(action), "0"]);
     return { undo: "command", command, environment: this.#environment, timeoutMs };
@@ -179,7 +185,7 @@ export function readContainers(
   }
   if (output.trim() === "") return [];
   try {
-    // Each engine has printed a list of its own.
+    // If both docker and podman are installed, each has printed its own JSON array, so merge them.
     const all = output.trim().replace(/^\]\n\[$/gm, ",");
     return (JSON.parse(all) as Inspected[]).map((each) => ({
       name: (each.Name ?? "").replace(/^\//, ""),
@@ -234,9 +240,9 @@ export function restartFault(containers: readonly Container[]): string | null {
 /** Returns why an engine command failed, based on the last line that it printed. */
 export function engineFailure(what: string, result: OperationResult): Failure {
   const { status, failure, output } = result;
-  // docker refers to its help after the reason.
+  // Skip the "See '… --help'" line that docker prints after an error message.
   const lines = output.trim().split("\n").filter((line) => !/^See '.*--help'/.test(line));
-  // Engines echo the full digest, which would leave no room for the reason.
+  // Engines print the full image digest, which would crowd the actual error out of a short message.
   const last = (lines.at(-1) ?? "").replace(/^(docker: )?Error( response from daemon)?: /, "")
     .replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, "$1…").slice(0, 240);
   const isHere = status === STATUS.unfit || status === STATUS.absent;

@@ -1,5 +1,5 @@
 /**
- * Fetches the images of containers before they are needed, because a takeover must not wait for a
+ * Fetches container images before they are needed, because a takeover must not wait for a
  * registry.
  *
  * @module
@@ -13,10 +13,11 @@ import { engineFailure } from "./engine.ts";
 
 const LOOK_MS: Millis = 20_000;
 /**
- * Large images take a long time over slow links; the engine keeps what it has already downloaded.
+ * Time limit for fetching an image. Large images take a long time over slow links; if the limit is
+ * reached, the engine keeps what it has already downloaded.
  */
 const FETCH_MS: Millis = 3_600_000;
-/** Number of checks after a failure before the image is fetched again. */
+/** Number of times that a failed download is reported before it is retried. */
 const LOOKS_BETWEEN = 6;
 /** Images that podman has built or imported itself are not in any registry. */
 const LOCAL = /^localhost\//;
@@ -37,9 +38,10 @@ export class Images {
     this.#engine = engine;
   }
 
-  /** Finds the engine's id of an image on this node; null if it is not there. */
+  /** Looks up an image's ID in the container engine; null if the image is not on this node. */
   find(id: ResourceId, image: string, done: (found: string | null) => void): void {
-    // An image that was never in a registry has no digest of its own there, so it is named by its id.
+    // An image that was never in a registry has no registry digest, so its ID is used as the
+    // digest.
     const words = ["image", pinnedName(image), digestOf(image)];
     this.#engine.run({ id, words, timeoutMs: LOOK_MS, role: "look" }, ({ status, output }) => {
       done(status === 0 ? output.trim().split("\n").at(-1) ?? null : null);
@@ -98,7 +100,8 @@ export class Images {
     }
     const next: Fetch = { key, state: "fetching" };
     this.#fetches.set(id, next);
-    // A new check of a resource cancels earlier ones, so this long download uses a separate id.
+    // Run the download under a separate ID. Under the resource's own ID, the next check of the
+    // resource would cancel it.
     const own = resourceId(`image:${id.slice(id.indexOf(":") + 1)}`);
     const call = { id: own, words, timeoutMs: FETCH_MS, role: "look", output: "all" } as const;
     this.#engine.run(call, (result) => {
@@ -111,8 +114,8 @@ export class Images {
 }
 
 /**
- * Returns the digests that an image may have in its registry, from the engine's `RepoDigests`. podman
- * also lists digests there that only other registries know.
+ * Returns the digests that an image may have in its registry, from the engine's `RepoDigests`.
+ * podman also lists digests from other registries there, which are left out.
  */
 export function digestsIn(known: readonly string[], image: string): readonly string[] {
   const wanted = `/${repositoryOf(image)}`;

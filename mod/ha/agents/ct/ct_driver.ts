@@ -21,8 +21,8 @@ const WORDS_MAX = 240;
 const UNKNOWN = "doesn't exist";
 
 /**
- * Kills a container without `pct`, which may block on /etc/pve. systemd may be about to start it, so that
- * is cancelled, too.
+ * Kills a container without `pct`, which may block on /etc/pve. Also stops the container's systemd
+ * unit, in case systemd is about to start it.
  */
 const END = `
 end() {
@@ -42,7 +42,10 @@ export const PCT = {
   shutdown: (vmid: number, seconds: number) => [
     ...["pct", "shutdown", String(vmid), "--timeout", String(seconds), "--forceStop", "1"],
   ],
-  /** Ignores a lock: this aborts a backup in progress, but a failed stop would reset the node. */
+  /**
+   * Stops the container even if it is locked. That aborts any backup in progress, but the
+   * alternative is a failed stop, which would reset the node.
+   */
   stop: (vmid: number) => ["pct", "stop", String(vmid), "--skiplock", "1"],
   end: (vmid: number) => ["/bin/sh", "-c", END, "sh", String(vmid)],
 };
@@ -125,7 +128,8 @@ export class CtDriver implements KindDriver<CtAction> {
     if (way === undefined) return done(once("the container cannot be stopped"));
     this.#run(spec, { ...way, role: "undo" }, (result) => {
       this.#look(spec, (now) => {
-        // The last command succeeds only once the container is down.
+        // The last of the stop commands exits with 0 only once the container is down, so its
+        // success is proof.
         const isProven = others.length === 0 && result.status === 0;
         if (isProven || ("runs" in now && !now.runs)) endHeld(this.#processes, spec.id, done);
         else if (others.length === 0) done(once(wordsOf(way.command, result)));

@@ -42,8 +42,8 @@ export class DiskDriver implements KindDriver<DiskAction> {
       const command = changeOf("secondary", disk);
       this.#drbd.run({ id, command, timeoutMs, role: "undo" }, ({ status }) => {
         if (status === 0) return this.#take(spec, done);
-        const why = `disk ${disk} is already in use on this node, without this resource`;
-        done(once(`${why}: a virtual machine brings its disks with it`));
+        const why = `disk ${disk} is already in use on this node, but not by this resource`;
+        done(once(`${why}; the disks of a virtual machine need no resources of their own`));
       });
     });
   }

@@ -10,7 +10,7 @@ import type { ResourceId } from "../../../base/id.ts";
 import { after, type Millis, NEVER } from "../../../base/time.ts";
 import type { AddressPort, AddressSpec, ClockPort, TimerHandle } from "../../../host/ports.ts";
 
-/** Delays after the first rounds of announcements. */
+/** The delay that follows each of the first few rounds of announcements. */
 const SOON_MS: readonly Millis[] = [1000, 1000, 3000];
 const SLOWLY_MS: Millis = 60_000;
 /** Number of frames of each type in the first round of announcements. */
@@ -37,7 +37,7 @@ export class Announcer {
   }
 
   /**
-   * Begins to announce an address that this node has just taken. If `adopted`, the node has had the
+   * Starts announcing an address that this node has just taken. If `adopted`, the node has had the
    * address for some time, so the quick first rounds are skipped.
    */
   begin(id: ResourceId, spec: AddressSpec, adopted: boolean): void {

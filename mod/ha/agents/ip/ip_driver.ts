@@ -26,7 +26,7 @@ import {
 } from "../agent_driver.ts";
 import type { Failure } from "../ocf/ocf.ts";
 
-/** The host interfaces that the driver uses. */
+/** The host services that the driver uses. */
 export interface IpPorts {
   readonly process: ProcessPort;
   readonly address: AddressPort;
@@ -100,7 +100,7 @@ export class IpDriver implements KindDriver<IpAction> {
     const note = this.#ports.process.note(id);
     if (note === null) return done({ state: "stopped" });
     const place = placeIn(note);
-    if (place === null) return unknown("the record of its start cannot be read");
+    if (place === null) return unknown("the address that was recorded at its start cannot be read");
     const seen = this.#ports.address.look(place);
     if (seen !== true) {
       return seen.present === null ? unknown(seen.why) : done({ state: "failed", why: seen.why });
@@ -125,7 +125,8 @@ export class IpDriver implements KindDriver<IpAction> {
     const note = printNote({ ...spec, action });
     holdFor(processes, { spec, undo, note }, (refused) => {
       if (refused !== null) return done(once(refused));
-      // Nothing can happen between this check of the lease and the call that adds the address.
+      // Check the lease and add the address synchronously, so that no other event is handled in
+      // between.
       const late = processes.refusal(id);
       const why = late ?? address.add(place);
       if (late === null) processes.made(id);
@@ -151,7 +152,10 @@ export class IpDriver implements KindDriver<IpAction> {
   }
 }
 
-/** The address in the record of a started resource; null if the record cannot be read. */
+/**
+ * Returns the address from the note that was saved when the resource started; null if the note
+ * cannot be parsed.
+ */
 function placeIn(note: string): AddressSpec | null {
   const action = readNote(note)?.action;
   if (action?.kind !== "ip") return null;

@@ -1,7 +1,7 @@
 /**
- * Driver for replicated databases: the resource is the writer's role. Each node with an instance keeps it
- * running as a follower independently (`mod/daemon/databases/`), and only the resource's node
- * promotes it.
+ * Driver for replicated databases: the resource represents the role of writer. Each node that has a
+ * database instance keeps it running as a follower, independently of the resource
+ * (`mod/daemon/databases/`), and only the node that runs the resource promotes its instance.
  *
  * The driver asks the daemon before it promotes an instance, because only a record committed by a
  * majority shows whether the instance is current. Demotion is left entirely to the daemon: the
@@ -31,16 +31,19 @@ import { DATABASE_ANSWERS, type DatabaseEvent } from "./database_events.ts";
 import { agentPath, type Failure, failureOf, healthOf } from "./ocf.ts";
 import { type Engine, killCommand, promotableEnvironment, promoteCommand } from "./promotable.ts";
 
-/** A server may have a long log to replay before it is ready. */
+/**
+ * How long to wait for permission to become the writer. A database server may have a long log to
+ * replay before it is ready.
+ */
 const CLAIM_MS: Millis = 300_000;
 const PROMOTE_MS: Millis = 60_000;
 const HAND_OVER_MS: Millis = 60_000;
 const FIND_MS: Millis = 20_000;
 const KILL_MS: Millis = 10_000;
 
-/** Exit statuses of a monitor operation which mean that the instance is the writer. */
+/** Monitor exit statuses that mean that the instance is the writer. */
 const PROMOTED: readonly (number | null)[] = [8, 191];
-/** Exit statuses which mean that the instance is a follower or is not running. */
+/** Exit statuses that mean that the instance is a follower or is not running. */
 const NOT_PROMOTED: readonly (number | null)[] = [0, 7, 9, 190];
 
 type Spec = StartSpec<OcfAction>;
@@ -79,8 +82,8 @@ export class DatabaseDriver {
   }
 
   /**
-   * An instance that cannot be demoted cleanly is killed: the record of current instances does not
-   * depend on a clean shutdown.
+   * Demotes the database instance, or kills it if that fails. Killing is safe: the cluster's record
+   * of which instances are up to date does not depend on a clean shutdown.
    */
   stop(spec: Spec, graceMs: Millis | null, done: Done): void {
     this.#ask("hand-over", spec, graceMs ?? HAND_OVER_MS, ({ status }) => {
@@ -124,7 +127,8 @@ export class DatabaseDriver {
   ): void {
     const command = [DATABASE_COMMAND, event, id.slice(id.indexOf(":") + 1)];
     const environment = { PATH: this.#processes.places.path, LC_ALL: "C" };
-    // The reply to a stop is needed even while everything is being killed.
+    // A hand-over is part of stopping the resource, so it runs as a cleanup step, which is allowed
+    // even while all resources of this node are being killed.
     const role = event === "hand-over" ? "undo" : "look";
     this.#processes.operate({ id, command, environment, timeoutMs, role, output: "all" }, done);
   }

@@ -1,8 +1,9 @@
 /** Requests that the replicated database driver sends to the daemon, and the replies. @module */
 
 /**
- * What the driver asks the daemon. `claim`: may this node's instance become the writer? `hand-over`: make
- * it a follower that has sent everything. `find`: is it currently the writer?
+ * What the driver asks the daemon. `claim`: may this node's instance become the writer?
+ * `hand-over`: send all its transactions to the followers, then make it a follower. `find`: is it
+ * currently the writer?
  */
 export const DATABASE_EVENTS = ["claim", "hand-over", "find"] as const;
 export type DatabaseEvent = typeof DATABASE_EVENTS[number];

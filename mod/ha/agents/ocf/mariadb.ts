@@ -9,20 +9,26 @@ import { crc32 } from "../../../base/codec/checksum.ts";
 import type { OcfAction } from "../action.ts";
 
 /**
- * `mysqld_safe`, the agent's default, restarts a crashed server, even one that was killed to stop
- * it from writing.
+ * The server is run directly, because `mysqld_safe`, the agent's default, restarts a crashed
+ * server, even one that was killed to stop it from writing.
  */
 const SERVER = "/usr/sbin/mariadbd";
 
-/** Name of the log of received transactions in a follower's data directory. */
+/**
+ * Name of the relay log, the file in a follower's data directory that holds the transactions it has
+ * received.
+ */
 export const RELAY_LOG = "relay-bin";
 
-/** A year: the server never decides on its own to continue without its follower. */
+/**
+ * The semi-synchronous replication timeout. It is a year, so that the server never decides on its
+ * own to continue without its follower.
+ */
 const FOREVER_MS = 31_536_000_000;
 
 /**
- * A server accepts no writes until it is promoted. A follower writes each transaction to disk
- * before the writer confirms it.
+ * With these options, a server accepts no writes until it is promoted, and a follower writes each
+ * transaction to disk before the writer confirms it.
  */
 const OPTIONS = [
   ...["--read-only", "--log-slave-updates", "--gtid-strict-mode"],
@@ -39,12 +45,17 @@ const OPTIONS = [
  */
 const WITHOUT_UNCONFIRMED = "--init-rpl-role=SLAVE";
 
-/** Returns the id that distinguishes a server from the others of its database; never 0. */
+/**
+ * Returns the ID that distinguishes a server from the other servers of the same database; never 0.
+ */
 export function serverId(node: string): number {
   return crc32(encodeText(node)) || 1;
 }
 
-/** `isOld`: another node writes, and this instance is not current. */
+/**
+ * Returns the parameters for the MariaDB agent. `isOld` is true if another node is the writer and
+ * this instance is not current.
+ */
 export function mariadbParameters(
   { parameters }: Pick<OcfAction, "parameters">,
   { node, isOld }: { readonly node: string; readonly isOld: boolean },
@@ -57,8 +68,8 @@ export function mariadbParameters(
   ];
   return {
     ...{ binary: SERVER, ...parameters },
-    // Agents elect a writer among these nodes. The record of current instances has already
-    // determined the writer.
+    // The agent would elect a writer from the nodes in this list. pentad has already chosen the
+    // writer, so list only this node.
     node_list: node,
     additional_parameters: options.join(" ").trim(),
   };

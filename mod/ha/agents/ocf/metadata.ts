@@ -96,7 +96,9 @@ export function advisedTimeout(
   return (all.find((each) => each.depth === depth) ?? all[0])?.timeoutMs ?? null;
 }
 
-/** Returns an error message for each misspelled parameter, because the agent would ignore it. */
+/**
+ * Returns an error message for each misspelled parameter, which the agent would silently ignore.
+ */
 export function misspelled(
   { parameters }: OcfMetadata,
   given: Readonly<Record<string, string>>,

@@ -20,7 +20,7 @@ const UNIMPLEMENTED = 3;
 const NOT_RUNNING = 7;
 const DEGRADED = 190;
 
-/** Exit status codes of failures: what each means, and where a retry makes sense. */
+/** The exit statuses that indicate failure, each with its meaning and where a retry makes sense. */
 const FAILURES: ReadonlyMap<number, readonly [string, FailureScope]> = new Map([
   [1, ["failed", "once"]],
   [2, ["a parameter is wrong on this node", "node"]],
@@ -48,8 +48,8 @@ const WORDS_MAX = 240;
 const FORCE: readonly string[] = ["force_stop", "force_kill"];
 
 /**
- * Returns an agent's parameters for the stop after the lease has ended, when there is no time for
- * an orderly stop.
+ * Returns the agent parameters for a forced stop, which is used once the lease has expired and
+ * there is no time for an orderly one.
  */
 export function forcedParameters(
   { parameters }: OcfAction,
@@ -162,8 +162,8 @@ export function isRefusal({ status, failure }: OperationResult): boolean {
 
 /**
  * True if the result of a monitor operation proves that no part of the resource is running. The
- * result "not installed" proves it only if the agent had refused to start the resource (`refused`):
- * otherwise the resource may have run before the agent was removed.
+ * result "not installed" proves this only if the agent had refused to start the resource
+ * (`refused`): otherwise the resource may have run before the agent was removed.
  */
 export function isCertainlyDown({ status, failure }: OperationResult, refused: boolean): boolean {
   return status === NOT_RUNNING || (refused && (status === 5 || failure?.absent === true));
@@ -178,7 +178,10 @@ export function isNeverStarted({ status, failure }: OperationResult): boolean {
   return failure?.absent === true || [2, 5, 6, NOT_RUNNING].includes(status ?? 0);
 }
 
-/** Adds the reason that the agent gave for a failure, or else the last line that it printed. */
+/**
+ * Appends to `why` the reason that the agent gave for a failure, or else the last line that it
+ * printed.
+ */
 function withWords(why: string, { output }: OperationResult): string {
   const lines = output.split("\n").map((line) => line.trim()).filter((line) => line !== "");
   const reason = lines.findLast((line) => line.startsWith(REASON_PREFIX));

@@ -18,7 +18,7 @@ import { engineOf, ENGINES } from "./promotable.ts";
 import { showUnits } from "../systemd/systemd_driver.ts";
 
 /**
- * Timeout of an operation if neither the resource nor the agent sets one; it is Pacemaker's
+ * The operation timeout if neither the resource nor the agent sets one; the same as Pacemaker's
  * default.
  */
 const TIMEOUT_MS: Millis = 20_000;
@@ -29,14 +29,14 @@ type Operate = (result: OperationResult) => void;
 export class OcfDriver implements KindDriver<OcfAction> {
   readonly #processes: ProcessPort;
   readonly #databases: DatabaseDriver;
-  /** Metadata of the agents of resources that were started or monitored in this incarnation. */
+  /** Agent metadata for each resource that was started or monitored in this incarnation. */
   readonly #metadata = new Map<ResourceId, OcfMetadata>();
   /**
    * What is wrong with a resource's parameters according to its agent's metadata. The agent itself
    * may still accept them.
    */
   readonly #doubts = new Map<ResourceId, string>();
-  /** Resources that their agents refused to start, and that therefore cannot be running. */
+  /** Resources whose agents refused to start them, and which therefore cannot be running. */
   readonly #refused = new Set<ResourceId>();
 
   constructor(processes: ProcessPort) {
@@ -94,7 +94,7 @@ export class OcfDriver implements KindDriver<OcfAction> {
     if (unit === null) return done(null);
     const show = showUnits(this.#processes, id);
     show([unit], (units) => {
-      // If systemd does not answer, it mounts nothing either.
+      // If systemd does not respond, assume that it will not mount the disk at boot.
       const [state] = "why" in units ? [] : units;
       if (state === undefined) return done(null);
       askBoot(show, state, (why) => done(why === null ? null : { why, scope: "node" }));
@@ -107,7 +107,8 @@ export class OcfDriver implements KindDriver<OcfAction> {
     this.#describe(spec, (described) => {
       const metadata = "why" in described ? NOTHING : described;
       const timeoutMs = advisedTimeout(metadata, "monitor") ?? TIMEOUT_MS;
-      // Run only a plain probe: a resource that fails a deeper check may still be running.
+      // Probe at check level 0: the question is only whether the resource is running, and a running
+      // resource may fail a deeper check.
       const action = { ...spec.action, checkLevel: 0 };
       const probe = { ...spec, action, operation: "monitor", timeoutMs, intervalMs: 0 } as const;
       this.#run(probe, "look", (seen) => {
@@ -158,7 +159,8 @@ export class OcfDriver implements KindDriver<OcfAction> {
     };
     const known = this.#metadata.get(id);
     if (known !== undefined) return ask(known);
-    // The resource was started in an earlier incarnation, so its agent's metadata was not read yet.
+    // The resource was started in an earlier incarnation, so its agent's metadata has not been read
+    // yet.
     this.#describe(spec, (metadata) => ask("why" in metadata ? NOTHING : metadata));
   }
 

@@ -1,8 +1,8 @@
 /**
  * The promotable agents that pentad runs: `promote` makes an instance the writer, `demote` a follower.
  * The agents were written for Pacemaker. pentad provides stand-ins for the Pacemaker programs that
- * they call. Where Pacemaker would decide by the agents' scores, pentad has already decided before
- * it calls them.
+ * they call. Pacemaker would choose the writer by the scores that the agents report; pentad chooses
+ * it before calling them.
  *
  * @module
  */
@@ -13,8 +13,9 @@ import { mariadbParameters } from "./mariadb.ts";
 import { agentPath, type OcfCall, ocfEnvironment } from "./ocf.ts";
 
 /**
- * The servers whose replication pentad understands, each with its agent, package and maximum number
- * of nodes. MariaDB waits for any one of its followers.
+ * The database servers whose replication pentad supports, each with its agent, package and maximum
+ * number of nodes. MariaDB is limited to two nodes: it confirms a transaction as soon as any one
+ * follower has it, so a second follower could lack confirmed transactions.
  */
 export const ENGINES = {
   mariadb: {
@@ -32,7 +33,10 @@ export const ENGINES = {
 } as const;
 export type Engine = keyof typeof ENGINES;
 
-/** Returns the server that an agent runs; null if pentad does not run such agents as a database. */
+/**
+ * Returns the database server that an agent runs; null if it is not one of the supported database
+ * agents.
+ */
 export function engineOf({ provider, type }: Pick<OcfAction, "provider" | "type">): Engine | null {
   const found = Object.entries(ENGINES).find(([, { agent }]) => agent === `${provider}:${type}`);
   return found === undefined ? null : found[0] as Engine;
@@ -42,8 +46,8 @@ export function engineOf({ provider, type }: Pick<OcfAction, "provider" | "type"
 export interface PromotableCall extends Omit<OcfCall, "operation"> {
   readonly operation: OcfCall["operation"] | "promote" | "demote" | "notify";
   /**
-   * The address of the writer to follow; null if there is none. An instance that is started with
-   * this address is not current: data that only this instance has may be discarded.
+   * The address of the writer to follow; null if there is none. Passing an address at startup
+   * declares this instance out of date, so any data that only this instance has may be discarded.
    */
   readonly writer: string | null;
 }
@@ -64,8 +68,8 @@ export function promotableEnvironment(
   );
   const meta = {
     ...{ promotable: "true", master_max: "1", clone_max: "2", notify: "true" },
-    // With the same node as the present and the next writer, PAF holds no election of its own: the
-    // record of current instances has already determined the writer.
+    // Name this node as both the current and the next writer, so that the PostgreSQL agent (PAF)
+    // skips its own election. pentad has already chosen the writer.
     ...{ notify_master_uname: node, notify_master_resource: name },
     ...{ notify_promote_uname: node, notify_promote_resource: name },
   };
@@ -73,7 +77,8 @@ export function promotableEnvironment(
     ...environment,
     OCF_RESOURCE_INSTANCE: name,
     SHELL: "/bin/bash",
-    // The first directory of PATH has the stand-ins.
+    // The first directory in PATH contains pentad's stand-ins for the Pacemaker programs that
+    // agents call.
     HA_SBIN_DIR: places.path.split(":")[0] ?? "",
     ...(writer !== null && { PENTAD_WRITER: writer }),
     ...Object.fromEntries(
@@ -82,7 +87,9 @@ export function promotableEnvironment(
   };
 }
 
-/** Calls `$agent` with a `notify` of type `$1` for operation `$2`. */
+/**
+ * A shell function that sends the agent `$agent` a notification of type `$1` for operation `$2`.
+ */
 const NOTIFY = "notify() { OCF_RESKEY_CRM_meta_notify_type=$1 " +
   'OCF_RESKEY_CRM_meta_notify_operation=$2 "$agent" notify; }; ';
 
@@ -93,7 +100,7 @@ export function promoteCommand(action: OcfAction, places: AgentPlaces): readonly
   return ["sh", "-c", script, "sh", agentPath(action, places)];
 }
 
-/** The command that sends one notification. */
+/** Returns the command that runs an agent's `notify` action once. */
 export function notifyCommand(
   action: OcfAction,
   places: AgentPlaces,
@@ -103,7 +110,7 @@ export function notifyCommand(
   return ["sh", "-c", script, "sh", agentPath(action, places), type, operation];
 }
 
-/** Returns the file with the process id of an agent's server, as the agent itself finds it. */
+/** Returns the path of the database server's PID file, determined the same way as in the agent. */
 export function pidFile(action: OcfAction, engine: Engine): string {
   const of = (name: string, otherwise: string) => action.parameters[name] ?? otherwise;
   switch (engine) {
@@ -116,7 +123,10 @@ export function pidFile(action: OcfAction, engine: Engine): string {
   }
 }
 
-/** Returns the directory of an agent's database, in which its server runs; null if it has none. */
+/**
+ * Returns the data directory, which is also the database server's working directory; null if there
+ * is none.
+ */
 export function dataFolder({ parameters }: OcfAction, engine: Engine): string | null {
   const { datadir } = parameters;
   switch (engine) {
@@ -138,11 +148,12 @@ export function filesOf(action: OcfAction, engine: Engine): readonly string[] {
 }
 
 /**
- * Kills the server whose process id is in the file `$1`, if it is a program `$2` that runs in the
- * directory `$3`, or anywhere if that is empty: after a reboot, another process may have the id.
- * The server is suspended first, so that it cannot start another process for a client while its
- * children are killed: a child could still confirm a transaction. An agent's stop operation would
- * take too long once a lease has expired, and PAF's does not work after a crash.
+ * Kills the server whose process id is in the file `$1`, provided that the process is named `$2`
+ * and, unless `$3` is empty, runs in the directory `$3`. These checks are needed because after a
+ * reboot the id may belong to another process. The server is suspended first, so that it cannot
+ * start another process for a client while its children are killed: a child could still confirm a
+ * transaction. An agent's stop operation would take too long once a lease has expired, and that of
+ * the PostgreSQL agent (PAF) does not work after a crash.
  */
 const KILL = 'read -r pid _ 2>/dev/null <"$1" || exit 0; ' +
   'is() { read -r name 2>/dev/null <"/proc/$pid/comm" && echo "$name" | grep -Eqx "$1" && ' +

@@ -47,7 +47,7 @@ export function parseXml(text: string): XmlElement | string {
   try {
     return reader.document();
   } catch (error) {
-    if (error instanceof XmlFault) return `${error.message} in line ${reader.line}`;
+    if (error instanceof XmlFault) return `${error.message} on line ${reader.line}`;
     throw error;
   }
 }
@@ -75,7 +75,7 @@ class Reader {
       else if (!this.#aside()) this.#tag();
     }
     if (this.#open.length > 0) throw new XmlFault(`<${this.#open.at(-1)?.name}> is not closed`);
-    if (this.#root === null) throw new XmlFault("there is no element");
+    if (this.#root === null) throw new XmlFault("there is no root element");
     return this.#root;
   }
 

@@ -74,8 +74,8 @@ function startersOf(state: UnitState): readonly string[] {
 }
 
 /**
- * Explains which unit starts `unit` at boot, and how to prevent that. `started` maps each unit that
- * starts another one to the unit that it starts, from the target `boot` down to `unit`.
+ * Explains which unit starts `unit` at boot, and how to prevent that. `started` holds the chain
+ * from the target `boot` down to `unit`: it maps each unit to the one that it starts.
  */
 function explain(unit: UnitState, boot: string, started: ReadonlyMap<string, string>): string {
   const id = unit.get("Id") ?? "";

@@ -106,8 +106,8 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
   }
 
   /**
-   * Reports a problem that would forbid starting this running unit, and later that the problem is
-   * gone. The unit keeps running.
+   * Reports when a running unit has a problem that would prevent its next start, and again when the
+   * problem is gone. The unit keeps running.
    */
   #remark(id: ResourceId, fault: Failure | null): { readonly why?: string } {
     if (fault === null) return this.#remarked.delete(id) ? { why: "" } : {};

@@ -15,7 +15,7 @@ const PROPERTIES = "--property=Id,LoadState,ActiveState,SubState,UnitFileState,R
   `SourcePath,${STARTERS.join()}`;
 const WORDS_MAX = 240;
 
-/** Command lines of `systemctl`, by operation. */
+/** The `systemctl` command line for each operation. */
 export const SYSTEMCTL = {
   show: (...units: readonly string[]) => ["systemctl", "show", PROPERTIES, "--", ...units],
   start: (unit: string) => ["systemctl", "--no-ask-password", "start", "--", unit],

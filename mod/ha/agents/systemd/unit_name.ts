@@ -6,10 +6,10 @@
  */
 import { encodeText } from "../../../base/codec/bytes.ts";
 
-/** Maximum length of a unit's name: UNIT_NAME_MAX of systemd, without the terminating zero. */
+/** Maximum length of a unit name: systemd's UNIT_NAME_MAX, less the terminating NUL. */
 const NAME_MAX = 255;
 const TYPES = "service|socket|target|mount|automount|timer|path";
-/** All unit types of systemd; those that are not in `TYPES` cannot be a resource. */
+/** All systemd unit types; those that are not in `TYPES` cannot be a resource. */
 const TYPED = new RegExp(`\\.(${TYPES}|device|scope|slice|swap)$`);
 const UNIT = new RegExp(`^[A-Za-z0-9:_.@\\\\-]+\\.(${TYPES})$`);
 const PLAIN = /[A-Za-z0-9:_.]/;

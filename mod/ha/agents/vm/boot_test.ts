@@ -13,22 +13,27 @@ import { definitionFailure } from "./vm.ts";
 
 /** A test copy of a virtual machine, as derived from its definition. */
 export interface TestMachine {
-  /** The paths of all its disks, as the definition names them. */
+  /** The paths of all the virtual machine's disks, as the definition names them. */
   readonly paths: readonly string[];
   readonly memoryMib: number;
-  /** True if its guest agent can report when the guest is ready. */
+  /** True if the virtual machine has a guest agent, which can report when the guest is ready. */
   readonly hasAgent: boolean;
-  /** Returns QEMU's command line; `files` are the frozen copies of the disks, by their paths. */
+  /**
+   * Returns QEMU's command line; `files` are the frozen copies of the disks, keyed by the paths of
+   * the originals.
+   */
   command(ground: {
     readonly vmid: number;
     readonly kvm: boolean;
-    /** Prefix of the paths of its sockets. */
+    /** Path prefix for the test machine's sockets. */
     readonly sockets: string;
     readonly files: ReadonlyMap<string, string>;
   }): readonly string[];
 }
 
-/** Reads a definition; returns why the machine could not start if it is invalid. */
+/**
+ * Parses a virtual machine's definition. If it is invalid, returns why the machine cannot start.
+ */
 export function readTestMachine(text: string): TestMachine | { readonly why: string } {
   const reading = readVmConfig(text);
   const fault = definitionFailure(reading);

@@ -23,7 +23,10 @@ import type { VmDisk, VmFirmware, VmNet } from "./devices.ts";
 export const VM_FILE_MAX = 256 * 1024;
 const LINES_MAX = 2048;
 const LINE_MAX = 8 * 1024;
-/** The record of a start lists how to release each replicated disk, and has room for 16 steps. */
+/**
+ * Maximum number of replicated disks per virtual machine. Each needs one cleanup step to release
+ * it, and at most 16 such steps can be recorded for a resource.
+ */
 const REPLICATED_MAX = 16;
 /** Maximum number of errors, and of warnings, that are reported about one definition. */
 const TOLD_MAX = 32;
@@ -44,7 +47,7 @@ export interface VmConfig {
   readonly controller: string;
   readonly disks: readonly VmDisk[];
   readonly nets: readonly VmNet[];
-  /** What each serial port is connected to, by its number: `socket`, or a device of the host. */
+  /** What each serial port is connected to, by its number: `socket`, or a host device. */
   readonly serials: ReadonlyMap<number, string>;
   readonly vga: string;
   readonly agent: boolean;
@@ -111,7 +114,7 @@ const WINDOWS = /^(wxp|w2k|w2k3|w2k8|wvista|win\d+)$/;
 /**
  * Locks in a definition that do not prevent a start: the program that held such a lock is dead,
  * because otherwise the virtual machine would not be started here. The lock `clone` is not among
- * them: the disks are only half copied, whichever program died.
+ * them: even if its holder is dead, the disks are only partly copied.
  */
 const VOID_LOCKS: ReadonlySet<string> = new Set([
   ...["backup", "mounted", "migrate", "rollback", "snapshot", "snapshot-delete"],
@@ -167,7 +170,9 @@ class Reader {
     }
     const names = replicatedDisks(this.#config);
     const twice = names.find((name, at) => names.indexOf(name) !== at);
-    if (twice !== undefined) this.fault(1, `disk:${twice} is used twice; each disk needs its own`);
+    if (twice !== undefined) {
+      this.fault(1, `disk:${twice} is used twice; each drive needs its own disk`);
+    }
     if (names.length > REPLICATED_MAX) {
       this.fault(1, `more than ${REPLICATED_MAX} replicated disks`);
     }

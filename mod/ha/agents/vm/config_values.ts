@@ -87,7 +87,7 @@ export function readName(text: string): Read<string> {
     : { why: `"${text.slice(0, 60)}" is not a DNS name` };
 }
 
-/** Parses the size of the memory in MiB: a number, or `current=N`. */
+/** Parses the memory size in MiB: a number, or `current=N`. */
 export function readMemory(text: string): Read<number> {
   return readNumber(text.replace(/^current=/, ""), MEMORY_MIB);
 }
@@ -116,8 +116,8 @@ export function readCpu(text: string): Read<VmCpu> {
     const [flag = ""] = flags.splice(nested, 1);
     if (type !== "host") {
       return {
-        why:
-          `"${flag}" works only with cpu host here; otherwise name the flag: +vmx (Intel) or +svm (AMD)`,
+        why: `"${flag}" works only with CPU type host here; otherwise specify +vmx (Intel) or ` +
+          `+svm (AMD)`,
       };
     }
   }

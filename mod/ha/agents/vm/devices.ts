@@ -14,8 +14,8 @@ export interface VmDisk {
   readonly bus: DiskBus;
   readonly at: number;
   /**
-   * Path of the disk's content on the host, or `disk:NAME` for a replicated disk; null if the drive is
-   * empty.
+   * Path of the disk's image file or device on the host, or `disk:NAME` for a replicated disk; null
+   * if the drive is empty.
    */
   readonly path: string | null;
   readonly format: string;
@@ -41,8 +41,8 @@ export interface VmNet {
   /** The hardware address in lower case, with colons. */
   readonly mac: string;
   /**
-   * The host's bridge to which the card is connected; if null, the guest has QEMU's user
-   * networking, behind the host's address.
+   * The host's bridge to which the card is connected; if null, the guest uses QEMU's user-mode
+   * networking and shares the host's address.
    */
   readonly bridge: string | null;
   readonly linkDown: boolean;
@@ -57,7 +57,7 @@ const DISK_NOTES: ReadonlySet<string> = new Set(["size", "backup", "replicate", 
 const DISK_KNOWN: ReadonlySet<string> = new Set([
   ...["file", "media", "format", "cache", "discard", "ro", "serial"],
 ]);
-/** Maps the model of a network card in the definition to the name of QEMU's device. */
+/** Maps each network card model in a definition to QEMU's device name. */
 const MODELS: ReadonlyMap<string, string> = new Map([
   ["virtio", "virtio-net-pci"],
   ...["e1000", "e1000e", "rtl8139", "vmxnet3", "ne2k_pci", "pcnet", "i82551", "i82557b"].map(
@@ -67,7 +67,7 @@ const MODELS: ReadonlyMap<string, string> = new Map([
   ["i82559er", "i82559er"],
 ]);
 const NET_KNOWN: ReadonlySet<string> = new Set(["macaddr", "model", "bridge", "link_down"]);
-/** Options that select a VLAN. If they were ignored, the guest would be in the wrong network. */
+/** Options that select a VLAN. If they were ignored, the guest would be on the wrong network. */
 const NET_PLACES = ["tag", "trunks"] as const;
 
 /** Returns the path that refers to a replicated disk in a definition. */
@@ -147,8 +147,8 @@ export function readFirmware(
   if (typeof volume === "string") return { why: volume };
   const { path, format } = volume;
   if (path === null) return { why: "the path is missing" };
-  // Proxmox VE writes a size for each of its volumes. If it writes no `efitype` for such a volume,
-  // it means the small flash.
+  // A `size` option shows that Proxmox VE wrote this line, and in Proxmox VE a missing `efitype`
+  // means the 2 MB flash.
   const usual = properties.has("size") ? "2m" : "4m";
   const flash = readOneOf(properties.get("efitype") ?? usual, ["2m", "4m"]);
   return "why" in flash
@@ -157,9 +157,9 @@ export function readFirmware(
 }
 
 /**
- * Returns where a disk's content is on this host, or an error message. A replicated disk looks like a
- * volume of a Proxmox VE storage with the name `disk`. All other volumes are rejected, because only
- * Proxmox VE can locate them.
+ * Returns the location of a disk's image file or device on this host, or an error message. A
+ * replicated disk looks like a volume of a Proxmox VE storage with the name `disk`. All other
+ * volumes are rejected, because only Proxmox VE can locate them.
  */
 function readVolume(
   properties: ReadonlyMap<string, string>,

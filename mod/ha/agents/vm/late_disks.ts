@@ -31,7 +31,10 @@ export function withDevices(config: VmConfig, places: readonly DiskPlace[]): VmC
   };
 }
 
-/** Options of an empty disk, which {@link connectDisks} replaces with `node`. */
+/**
+ * Returns QEMU's options for an empty placeholder disk, which {@link connectDisks} later replaces
+ * with the real one. `node` is a QEMU block node name.
+ */
 export function emptyDisk(node: string, bytes: number): string {
   const file = { driver: "null-co", size: bytes, "read-zeroes": "on", "read-only": "on" };
   const options = Object.entries(file).map(([key, value]) => `file.${key}=${value}`);

@@ -24,14 +24,17 @@ const FIRMWARE = {
   },
 } as const;
 
-/** What the command line needs to know about the host. */
+/** The facts about the host that are needed to build the command line. */
 export interface VmGround {
   readonly vmid: number;
   /** True if KVM is available. */
   readonly kvm: boolean;
-  /** Prefix of the paths of the virtual machine's sockets. */
+  /** Path prefix for the virtual machine's sockets. */
   readonly sockets: string;
-  /** Sizes in bytes of the disks that QEMU gets only when the guest may run, by path. */
+  /**
+   * The size in bytes, keyed by path, of each disk that is attached only once a live migration has
+   * finished.
+   */
   readonly late?: ReadonlyMap<string, number>;
   /** True if the guest's writes are to be discarded. */
   readonly isThrownAway?: boolean;
@@ -68,7 +71,8 @@ export function vmCommand(config: VmConfig, ground: VmGround): readonly string[]
     ...["-cpu", cpuOf(config, helped)],
     ...["-smp", `${cores * config.sockets},sockets=${config.sockets},cores=${cores}`],
     ...["-m", `${memoryMib}M`],
-    // Keep a guest that panics, so that the next monitor operation can report the panic.
+    // Pause a guest that panics instead of exiting, so that the next monitor operation can report
+    // the panic.
     ...["-action", "panic=pause"],
     ...["-qmp", `unix:${quoteOption(monitorPath(sockets))},server=on,wait=off`],
     ...clockOf(config),
@@ -101,7 +105,8 @@ function cpuOf({ cpu: { type, flags } }: VmConfig, kvm: boolean): string {
   // The host's processor can only be passed through with KVM.
   const given = type === "host" && !kvm ? "max" : type;
   const name = given ?? (kvm ? "kvm64" : "qemu64");
-  // Windows 8.1 and later do not start without these processor flags, and QEMU's kvm64 has neither.
+  // Windows 8.1 and later do not start without the flags lahf_lm and sep, and QEMU's kvm64 model
+  // has neither.
   const usual = name === "kvm64" ? ["+lahf_lm", "+sep"] : [];
   return [name, ...usual.filter((flag) => !flags.includes(flag.replace("+", "-"))), ...flags].join(
     ",",
@@ -119,12 +124,12 @@ function clockOf({ windows, localtime }: VmConfig): string[] {
   return words.length === 0 ? [] : ["-rtc", words.join(",")];
 }
 
-/** Size of the firmware's variables on their disk. */
+/** Returns the size of the firmware's variable store, in bytes. */
 export function flashBytes({ firmware }: VmConfig): number {
   return FIRMWARE[firmware?.flash ?? "4m"].variablesBytes;
 }
 
-/** Options that say where the content of the disk `key` is. */
+/** Returns the QEMU options that specify the backing file or device of the disk `key`. */
 function contentOf(path: string, key: string, { late, isThrownAway }: VmGround): string {
   const bytes = late?.get(path);
   if (bytes !== undefined) return emptyDisk(key, bytes);
@@ -135,8 +140,8 @@ function firmwareOf({ bios, firmware }: VmConfig, ground: VmGround): string[] {
   if (bios !== "ovmf" || firmware === null) return [];
   const { path, format, flash } = firmware;
   const { code, variablesBytes } = FIRMWARE[flash];
-  // The volume is larger than the variables on it, but the firmware locates them by the size of the
-  // flash.
+  // Limit the size: the volume is larger than the variable store, and the firmware uses the flash
+  // size to locate its variables.
   const size = format === "raw" ? `,size=${variablesBytes}` : "";
   return [
     ...["-drive", `if=pflash,unit=0,format=raw,readonly=on,file=${code}`],
@@ -262,7 +267,7 @@ function deviceOf(disk: VmDisk, config: VmConfig): string[] {
     case "sata":
       return [`ide-${kind}`, `bus=ahci0.${at}`];
     case "ide":
-      // The machine type q35 has six ports for one disk each; the type pc has two buses for two
+      // The machine type q35 has six ports with one disk each; the type pc has two buses with two
       // disks each.
       return config.machine.includes("q35")
         ? [`ide-${kind}`, `bus=ide.${at}`]

@@ -58,8 +58,8 @@ export class QemuDriver implements KindDriver<VmAction> {
           });
         }
         const isRunning = statusIn(result.answers[0]) === "running";
-        // Kill a virtual machine that was created for a live migration, and never allowed to run:
-        // an orderly shutdown could write to its disks.
+        // Kill a virtual machine that was created for a live migration, but was never allowed to
+        // run: an orderly shutdown could write to its disks.
         if (!isRunning && hasObject(result.answers[1], ARRIVAL_OBJECT)) return finish();
         if (limitMs === 0 || !isRunning) return quit();
         this.#start.talk(id, [{ execute: "system_powerdown" }], () => {

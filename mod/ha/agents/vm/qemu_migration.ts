@@ -2,7 +2,7 @@
  * Live migration of a virtual machine by QEMU (docs/devel/migration; qapi/migration.json). On the
  * target node, QEMU is started with the same command line, halted, and waits at a TCP port. On the
  * source node, QEMU sends the guest's memory there while the guest runs, and then halts the guest
- * to send the rest. Both ends authenticate by TLS with a key for this migration alone
+ * to send the rest. Both ends authenticate by TLS with a key that is unique to this migration
  * (docs/system/tls: pre-shared keys), so that nobody else can read or inject guest memory.
  * QEMU opens the disks of a waiting virtual machine without write access. With
  * `late-block-activate`, it acquires write access only when the virtual machine is allowed to run.
@@ -53,17 +53,17 @@ const BANDWIDTH = 10 * 1024 ** 3;
 /** How long the guest may be halted at the end of a migration. */
 const DOWNTIME_MS: Millis = 300;
 /**
- * How long QEMU on the target node may take to finish loading the guest. All memory has arrived by
- * then, and the rest depends only on QEMU and its disks.
+ * How long QEMU on the target node may take to finish loading the guest. All memory has already
+ * arrived at that point, so the time depends only on QEMU and its disks.
  */
 const LOAD_MS: Millis = 10_000;
 /** How long QEMU may take to cancel a migration. */
 const CANCEL_MS: Millis = 10_000;
 const WORDS_MAX = 240;
-/** Name of the only user in a file with a pre-shared key. */
+/** The user name in the pre-shared key file, which has only one entry. */
 const USER = "pentad";
 
-/** The interfaces to the host that both ends of a migration use. */
+/** The host services that both ends of a migration use. */
 export interface MigrationPorts extends VmPorts {
   readonly migrationKey: (name: string) => Uint8Array;
 }
@@ -77,8 +77,8 @@ export interface MigrationState {
 }
 
 /**
- * Parses the answer to `query-migrate`. The guest may have taken over its QEMU, so nothing in the
- * answer is trusted.
+ * Parses the answer to `query-migrate`. The guest may have compromised its QEMU process, so nothing
+ * in the answer is trusted.
  */
 export function migrationIn(value: unknown): MigrationState {
   const status = isObject(value) && typeof value.status === "string" ? value.status : "none";
@@ -170,8 +170,9 @@ export class QemuMigration {
         if (unconnected !== null) return done(unconnected);
         this.#start.letRun(start, (why) => {
           if (why !== null) return done(why);
-          // Until this object is deleted, a monitor operation would report that the virtual machine
-          // was never allowed to run. If the deletion fails, the virtual machine runs anyway.
+          // Delete the QEMU object with the migration's credentials: while it exists, a monitor
+          // operation reports that the virtual machine was never allowed to run. If the deletion
+          // fails, the virtual machine runs anyway.
           this.#start.talk(spec.id, [command("object-del", { id: ARRIVAL_OBJECT })], () => {
             this.#ports.guest.forgetKey(spec.id);
             done(null);
@@ -208,15 +209,15 @@ export class QemuMigration {
       if ("why" in result) return end(once(result.why));
       const [state, migration, objects] = result.answers;
       const status = statusIn(state);
-      // If this object exists, an earlier incarnation of the daemon began this migration, and QEMU
-      // continued it. If the virtual machine is running, the status "completed" describes the
-      // migration that brought it here.
+      // If QEMU already has the credentials object for this migration, an earlier incarnation of
+      // the daemon began the migration, and QEMU continued it. If the virtual machine is running,
+      // though, the status "completed" refers to the earlier migration that brought it here.
       if (hasObject(objects, object)) {
         if (status === "postmigrate") return sent();
         if (UNDER_WAY.has(migrationIn(migration).status)) return watch();
       } else if (UNDER_WAY.has(migrationIn(migration).status)) {
-        // The migration in progress belongs to an earlier decision of the manager, so it is
-        // cancelled.
+        // The migration in progress was ordered earlier by the manager and is now obsolete, so
+        // cancel it.
         return this.#start.talk(id, [command("migrate_cancel")], () => {
           end(once("an earlier migration is still in progress"));
         });
@@ -226,8 +227,8 @@ export class QemuMigration {
       }
       const folder = this.#keep(id, migrationName(id, live, to.boot));
       if (!folder.startsWith("/")) return end(once(folder));
-      // A failed migration leaves its QEMU object behind, and a new object cannot have the same
-      // name.
+      // A failed migration leaves its credentials object behind in QEMU. Delete it, because the new
+      // one needs the same name.
       this.#start.talk(id, [command("object-del", { id: object })], () => {
         this.#start.talk(id, sending(folder, object, to), (sent) => {
           if ("why" in sent) return end(once(sent.why));
@@ -256,14 +257,14 @@ export class QemuMigration {
         "hosts' processors differ";
   }
 
-  /** How the virtual machine was started here; null if this version cannot tell. */
+  /** How the virtual machine was started here; null if this version of pentad cannot tell. */
   #started(id: ResourceId): VmAction | null {
     const action = readNote(this.#ports.process.note(id) ?? "")?.action;
     return action?.kind === "vm" && action.by === "qemu" ? action : null;
   }
 
   /**
-   * Called once everything has been sent, while the guest is not running on either node. The guest
+   * Called once all memory has been sent, while the guest is not running on either node. The guest
    * resumes here if the target has lost its connection to a replicated disk in the meantime,
    * because the target could not use that disk.
    */
@@ -276,8 +277,8 @@ export class QemuMigration {
 
   /**
    * Polls the migration until it has finished. While QEMU is busy with the last part of the memory,
-   * its monitor may not answer, so it is asked again. `over` is the deadline for cancelling the
-   * migration; null until the first attempt to cancel it.
+   * its monitor may not answer, so it is asked again. `over` is the time by which a cancellation
+   * must have taken effect; it is null until the first attempt to cancel.
    */
   #watch(
     { id, until, over }: {

@@ -36,7 +36,7 @@ const ANNOUNCE: QmpCommand = {
   arguments: { initial: 50, max: 550, rounds: 5, step: 100 },
 };
 
-/** The host interfaces used to start and control a virtual machine. */
+/** The host services used to start and control a virtual machine. */
 export interface VmPorts extends QmpPorts {
   readonly process: ProcessPort;
 }
@@ -50,8 +50,8 @@ export interface Start {
 }
 
 /**
- * Additions to the command line and to the record of a virtual machine that is created to receive
- * the memory of a migrating one.
+ * Extra command-line arguments for a virtual machine that is created as the target of a live
+ * migration, and extra fields for the note that is saved at its start.
  */
 export interface Receiving {
   readonly words: readonly string[];
@@ -96,8 +96,8 @@ export class QemuStart {
   }
 
   /**
-   * True if the virtual machine was certainly started with different hardware from what `config`
-   * describes.
+   * True if the virtual machine is known to have been started with different hardware from what
+   * `config` describes.
    */
   isOutdated({ vmid, build, version }: VmAction, config: VmConfig): boolean {
     if (build === undefined || version !== manifest.version) return false;
@@ -109,7 +109,8 @@ export class QemuStart {
     const { process: processes } = this.#ports;
     const { id, config } = begun.start;
     const environment = { PATH: processes.places.path };
-    // A busy host takes seconds to load so large a program for the first time.
+    // Allow all the remaining time: QEMU is large, and a busy host takes seconds to load it for the
+    // first time.
     const timeoutMs = this.#left(begun.start);
     const look = { id, command: [QEMU, "--version"], environment, timeoutMs } as const;
     processes.operate({ ...look, role: "look", output: "all" }, ({ failure, output: version }) => {
@@ -139,8 +140,8 @@ export class QemuStart {
   ): void {
     const { process: processes, guest } = this.#ports;
     const { id, vmid } = start;
-    // The record of the start needs no definition: a virtual machine that was started is identified
-    // by its number.
+    // Do not save the definition with the start details: once started, a virtual machine is
+    // identified by its number alone.
     const known = { file: null, by: "qemu", remarks: remarksOf(reading) } as const;
     const disks = places.map(({ name }) => name);
     const action: VmAction = {
@@ -179,8 +180,8 @@ export class QemuStart {
   }
 
   /**
-   * Takes the replicated disks of a virtual machine that has arrived here by live migration, and gives
-   * them to QEMU.
+   * Acquires the replicated disks of a virtual machine that has arrived here by live migration, and
+   * attaches them to QEMU.
    */
   connect(spec: Starting<VmAction>, start: Start, done: Done): void {
     const { id } = start;
@@ -201,7 +202,7 @@ export class QemuStart {
     return Math.max(ANSWER_MS, end - this.#ports.clock.now());
   }
 
-  /** Runs the command that prepares a volume, if there is one. */
+  /** Runs the command, if any, that initializes the volume for the firmware's variables. */
   #prepare(start: Start, command: readonly string[] | null, done: Done): void {
     if (command === null) return done(null);
     const { process: processes } = this.#ports;
@@ -307,7 +308,7 @@ export class QemuStart {
 
 /**
  * Returns the command line without `-action` for QEMU before 6.0, which does not know that option
- * and keeps a guest that panics anyway.
+ * and keeps running after a guest panic even without it.
  */
 export function knownTo(version: string, words: readonly string[]): readonly string[] {
   const at = words.indexOf("-action");

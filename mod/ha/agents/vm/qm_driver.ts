@@ -175,7 +175,8 @@ export class QmDriver implements KindDriver<VmAction> {
     const { command, timeoutMs } = way;
     this.#run(spec, { command, timeoutMs, role: "undo" }, (result) => {
       this.look(spec, (now) => {
-        // If the virtual machine is certainly down, the stop has succeeded, whatever `qm` reported.
+        // If the virtual machine is known to be down, the stop has succeeded, whatever `qm`
+        // reported.
         const isDown = now !== null && "runs" in now
           ? !now.runs
           : way.proves === true && result.status === 0;
@@ -190,8 +191,8 @@ export class QmDriver implements KindDriver<VmAction> {
       if (state === null) return this.#monitorWithout(spec, "qm is no longer installed", done);
       if ("why" in state) return this.#monitorWithout(spec, state.why, done);
       if (!state.runs) return done({ state: "stopped" });
-      // Proxmox VE lets a guest leave the state "prelaunch" immediately, except during a backup in
-      // stop mode, which reads the guest's disks first.
+      // Under Proxmox VE, "prelaunch" is not a failure. A guest normally leaves that state
+      // immediately, but stays in it while a backup in stop mode reads its disks.
       if (state.detail === "prelaunch") {
         return done({
           state: "running",
@@ -203,8 +204,8 @@ export class QmDriver implements KindDriver<VmAction> {
   }
 
   /**
-   * Called if `qm` does not answer, because of `why`. That happens during an upgrade of Proxmox VE,
-   * for instance, and says nothing about the virtual machine.
+   * Monitors the virtual machine when `qm` does not respond; `why` is the error. That happens
+   * during an upgrade of Proxmox VE, for instance, and says nothing about the virtual machine.
    */
   #monitorWithout(
     spec: StartSpec<VmAction>,

@@ -1,13 +1,15 @@
 /**
  * Encodes and decodes messages of the QEMU Machine Protocol (QEMU, docs/interop/qmp-spec): one JSON
- * object per line. The guest may have taken over the QEMU at the other end, so the size and the
- * format of everything that it sends are checked.
+ * object per line. The guest may have compromised the QEMU process at the other end, so the size
+ * and the format of everything that it sends are checked.
  *
  * @module
  */
 import { concat, encodeText } from "../../../base/codec/bytes.ts";
 
-/** Maximum size of a line in bytes. The answers that pentad needs take a few hundred at most. */
+/**
+ * Maximum size of a line in bytes. The answers that pentad needs are a few hundred bytes at most.
+ */
 export const QMP_LINE_MAX = 64 * 1024;
 /**
  * Maximum number of events and of answers to other clients that are skipped while pentad waits for

@@ -19,7 +19,7 @@ export type QmpResult =
   /** `absent` is true if nothing listens on the monitor's socket. */
   | { readonly why: string; readonly absent: boolean };
 
-/** The interfaces to the host that a conversation with QEMU's monitor uses. */
+/** The host services that a conversation with QEMU's monitor uses. */
 export interface QmpPorts {
   readonly guest: GuestPort;
   readonly clock: ClockPort;

@@ -18,7 +18,7 @@ const FIND = untilDone(["notReady"]) +
   'device=$(drbdadm sh-dev "$2") && echo "$device" && cat "/sys/class/block/${device##*/}/size"';
 const SECTOR_BYTES = 512;
 const FOUND = /^(Primary|Secondary)\S*\n(\/dev\/[\w.-]+)\n(\d{1,15})\n$/;
-/** Both copies have all data, and the nodes are connected: drbdadm(8), `dstate`. */
+/** The output of `drbdadm dstate` when the nodes are connected and both copies are up to date. */
 const BOTH_CURRENT = "UpToDate/UpToDate";
 
 type Spec = Starting<VmAction>;
@@ -66,12 +66,15 @@ export class VmDisks {
     for (const [name, user] of this.#users) if (user.id === id) this.#users.delete(name);
   }
 
-  /** The steps that release the disks. */
+  /** Returns the cleanup steps that release the disks. */
   demotions(places: readonly DiskPlace[]): readonly Undo[] {
     return places.filter(({ isShared }) => !isShared).map(({ name }) => this.#drbd.demotion(name));
   }
 
-  /** Lets this node write to the disks. {@link demotions} must be recorded first. */
+  /**
+   * Lets this node write to the disks. The caller must first record the cleanup steps from
+   * {@link demotions}.
+   */
   promote(
     spec: { readonly id: ResourceId; readonly timeoutMs: Millis },
     places: readonly DiskPlace[],
@@ -93,7 +96,7 @@ export class VmDisks {
         `that resource`;
   }
 
-  /** Fails unless the other node has all data of these disks, and is connected. */
+  /** Fails unless the other node is connected and its copies of these disks are up to date. */
   confirm(id: ResourceId, names: readonly string[], done: Done): void {
     eachInTurn(names, (name, next) => {
       const command = ["drbdadm", "dstate", name];

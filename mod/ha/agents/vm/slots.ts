@@ -14,8 +14,8 @@ interface Slot {
 }
 
 /**
- * Devices of one kind with consecutive numbers, from `first` on, which occupy consecutive PCI
- * slots, from `slot` on.
+ * Devices of one kind with consecutive numbers, starting at `first`, which occupy consecutive PCI
+ * slots, starting at `slot`.
  */
 interface Run extends Slot {
   readonly first: number;

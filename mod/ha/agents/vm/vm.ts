@@ -30,7 +30,10 @@ const FAILED: ReadonlyMap<string, string> = new Map([
 /** The subdirectories of a node's directory that contain guest definitions, by kind of guest. */
 export const DEFINITION_FOLDERS = { vm: "qemu-server", ct: "lxc" } as const;
 
-/** Path of a guest's definition, which is unique in the cluster. */
+/**
+ * Returns the path of a guest's definition. Each guest has only one definition in the whole
+ * cluster.
+ */
 export function definitionPath(
   node: string,
   vmid: number,

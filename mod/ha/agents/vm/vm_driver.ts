@@ -34,7 +34,7 @@ export class VmDriver implements KindDriver<VmAction> {
     const failure = ownershipFailure(spec.action, spec.node);
     if (failure !== null) return done(failure);
     this.#qm.look(spec, (state) => {
-      // If `qm` exists but does not answer, the virtual machine must not be started without it.
+      // Run QEMU directly only if `qm` is not installed, never because `qm` fails to respond.
       if (state === null) this.#qemu.start(spec, done);
       else this.#qm.start(spec, done);
     });

@@ -40,7 +40,7 @@ let file: DatabaseFile | null = null;
 /** Why the database file is not open; requests fail with this message. */
 let whyClosed = "the database is not open";
 let filePath = "";
-/** True while a check of the free pages is scheduled. */
+/** True while a check for free pages is scheduled. */
 let vacuuming = false;
 
 scope.onmessage = ({ data: ask }) => {
@@ -105,8 +105,8 @@ function vacuumIn(ms: number): void {
 }
 
 /**
- * Rewrites the seal file beside the database if that is due. Called after a commit has been
- * acknowledged: if the seal file cannot be written, the next commit fails.
+ * Rewrites the seal file beside the database if an update is due. Called after a commit has been
+ * acknowledged, so if the seal file cannot be written, it is the next commit that fails.
  */
 function tendSeal(): void {
   try {

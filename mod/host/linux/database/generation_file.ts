@@ -19,7 +19,7 @@ export const SEAL_SUFFIX = "-seal";
 /** Format version of the seal file. */
 const FORMAT = 1;
 
-/** The content of the seal file. */
+/** The contents of the seal file. */
 export interface Seal {
   /** Random id of the database. A database that replaces a lost one has a new id. */
   readonly uuid: string;
@@ -28,8 +28,8 @@ export interface Seal {
   readonly term: number;
   readonly vote: number;
   /**
-   * True if `term` and `vote` are the newest ones that this node has ever stored. Otherwise it may
-   * have cast a vote that it has no record of.
+   * True if `term` and `vote` are the newest ones that this node has ever stored. Otherwise the
+   * node may have cast a vote that it has no record of.
    */
   readonly known: boolean;
   readonly applied: number;
@@ -66,7 +66,7 @@ export function readSeal(path: string): Seal | string | null {
   return { ...rest, sealed: { spec: decoded && { index, body: decoded }, settled, alone } };
 }
 
-/** Replaces the seal file, which is durable when this function returns. */
+/** Replaces the seal file; the new file is durable by the time this function returns. */
 export function writeSeal(path: string, seal: Seal): void {
   const { sealed, ...rest } = seal;
   const spec = sealed?.spec ?? null;
@@ -91,8 +91,8 @@ export interface SealedState {
 }
 
 /**
- * Returns why a database does not match its seal file: it is another database, or an older copy.
- * Returns null if it matches.
+ * Returns why a database does not match its seal file: it is a different database, or an older
+ * copy. Returns null if it matches.
  */
 export function staleness(seal: Seal, found: SealedState): string | null {
   const { uuid, opens, term, vote, applied, last } = found;

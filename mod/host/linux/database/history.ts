@@ -1,7 +1,7 @@
 /**
- * The history in the database: applied transactions with the state before them, limited by size and
- * age. It exists only for administrators: the node does not read it at startup, and works even if
- * it is damaged.
+ * The history in the database: applied transactions, each with the state that preceded it, limited
+ * by size and age. It exists only for administrators: the node does not read it at startup, and
+ * works even if it is damaged.
  *
  * @module
  */
@@ -21,7 +21,7 @@ export interface HistoryLimits {
   /** Maximum age of a transaction, counted from when this node applied it. */
   readonly seconds: number;
   /**
-   * Number of newest transactions that are kept regardless of age, so that a clock that was wrong
+   * Number of recent transactions that are kept regardless of age, so that a clock that was wrong
    * for an hour does not delete the whole history.
    */
   readonly kept: number;
@@ -29,8 +29,7 @@ export interface HistoryLimits {
 
 const DAY_SECONDS = 24 * 60 * 60;
 /**
- * The default limits of the history: a little more than a year, or 256 MiB if that is reached
- * first.
+ * The default history limits: a little more than a year or 256 MiB, whichever is reached first.
  */
 export const HISTORY_LIMITS: HistoryLimits = {
   bytes: 256 * 1024 * 1024,
@@ -50,18 +49,18 @@ const SIZE = `length(body) + coalesce(length(undo), 0) + ${ROW_BYTES}`;
  */
 const FRESH_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * The history may always use this much space, even on a full disk, so that the newest changes can
- * be explained.
+ * The history may always use this much space, even on a full disk, so that an administrator can
+ * still look up the most recent changes.
  */
 const BYTES_MIN = 1024 * 1024;
 /**
- * The free disk space is checked again after this many bytes were added to the history, or after a
- * second.
+ * The free disk space is checked again after this many bytes have been added to the history, or
+ * after a second.
  */
 const UNCHECKED_BYTES_MAX = 1024 * 1024;
 /**
- * Maximum number of rows that one commit deletes from the history. One commit adds fewer rows, so
- * the history does shrink to its limits.
+ * Maximum number of rows that one commit deletes from the history. A commit always adds fewer rows
+ * than this, so the history eventually shrinks to its limits.
  */
 const PRUNE_MAX = 2048;
 
@@ -74,8 +73,8 @@ export class HistoryWriter {
   }
 
   /**
-   * Adds a record to the history, and returns its size in bytes. The record is written when
-   * {@link flush} is called, or earlier. `storedAt` is a time in seconds since 1970.
+   * Adds a record to the history, and returns its size in bytes. The record is written no later
+   * than the next call to {@link flush}. `storedAt` is a time in seconds since 1970.
    */
   put(record: HistoryRecord, storedAt: number): number {
     const { index, term, request, problem, why, body, undo } = record;

@@ -138,7 +138,7 @@ export interface DamagedRecord {
 /** The result of checking some rows of the history. */
 export interface CheckedRows {
   readonly rows: number;
-  /** Index of the last checked row. */
+  /** Index of the last row that was checked. */
   readonly last: number;
   readonly damaged: readonly DamagedRecord[];
   /** True if the history may contain more rows after index `last`. */

@@ -1,7 +1,7 @@
 /**
- * Writes the newest log entries to the file beside the database, from the node's own thread: the
- * write itself waits for the disk in another thread, which is woken much faster than a Worker.
- * `tail_format.ts` describes the file.
+ * Writes the newest log entries to the tail file beside the database. The node's own thread starts
+ * each write, which then waits for the disk on a background thread; such a thread wakes up much
+ * faster than a Worker. `tail_format.ts` describes the file.
  *
  * @module
  */
@@ -16,24 +16,27 @@ import {
   writeRecord,
 } from "./tail_format.ts";
 
-/** What the database's next transactions must contain. */
+/** A database transaction that the caller must commit. */
 export interface Transaction {
   readonly batch: DatabaseBatch;
-  /** The epoch that begins with this transaction; null if the current epoch continues. */
+  /**
+   * The tail file's new epoch, which invalidates all its existing records; null if the epoch does
+   * not change.
+   */
   readonly epoch: number | null;
 }
 
-/** The newest log entries of an open database. */
+/** The tail file, which holds the newest log entries until they are committed to the database. */
 export class LogTail {
   readonly #file: number;
   readonly #buffer = new Uint8Array(RECORD_BYTES_MAX);
   #epoch: number;
   #number = 0;
-  /** Where the next record begins. */
+  /** File offset at which the next record will be written. */
   #end = 0;
-  /** Index of the last entry of the log. */
+  /** Index of the last log entry. */
   #last: number;
-  /** Entries that no transaction contains yet. */
+  /** Log entries that are in the tail file but not yet in the database. */
   #pending: StoredEntry[] = [];
 
   private constructor(file: number, epoch: number, last: number) {
@@ -43,8 +46,8 @@ export class LogTail {
   }
 
   /**
-   * Opens the file beside the database at `path`. Returns null if that fails: then every commit is
-   * a transaction. `last` is the index of the last entry of the log.
+   * Opens the tail file beside the database at `path`. Returns null on failure, in which case every
+   * commit must use a database transaction. `last` is the index of the last log entry.
    */
   static open(path: string, epoch: number, last: number): LogTail | null {
     const name = new TextEncoder().encode(`${path}${TAIL_SUFFIX}\0`);
@@ -53,9 +56,9 @@ export class LogTail {
   }
 
   /**
-   * Writes the entries of a batch that does nothing but append them. Returns null if the batch must
-   * become a transaction. Otherwise resolves to true once the entries are durable, or to false if
-   * that failed. Only one write may be under way.
+   * Writes a batch to the tail file if all it does is append log entries. Returns null if the batch
+   * needs a database transaction instead. Otherwise resolves to true once the entries are durable,
+   * or to false if the write failed. Only one write may be in progress at a time.
    */
   append({ entries = [], ...rest }: DatabaseBatch): Promise<boolean> | null {
     if (entries[0]?.index !== this.#last + 1 || Object.keys(rest).length > 0) return null;
@@ -75,14 +78,14 @@ export class LogTail {
     return Number(await pwriteLater(this.#file, this.#buffer, BigInt(size), at)) === size;
   }
 
-  /** True if this file contains entries that were never part of a transaction. */
+  /** True if the tail file contains log entries that are not yet in the database. */
   get isAhead(): boolean {
     return this.#pending.length > 0;
   }
 
   /**
-   * Returns the transaction that moves all remaining entries into the database and makes this file
-   * obsolete. It must be the last call before {@link close}.
+   * Returns the transaction that moves all remaining entries into the database and makes the tail
+   * file obsolete. It must be the last call before {@link close}.
    */
   retire(): Transaction {
     return { batch: { entries: this.#pending }, epoch: this.#restart() };
@@ -90,19 +93,20 @@ export class LogTail {
 
   /**
    * Returns the transactions that write a batch to the database, together with the entries that
-   * only this file contains. The caller must carry them out before the next call of `append`.
+   * exist only in the tail file. The caller must commit them before it calls `append` again.
    */
   transactions(batch: DatabaseBatch): Transaction[] {
     const { truncateFrom, entries = [], install } = batch;
     const pending = this.#pending;
     this.#pending = [];
     this.#last = lastAfter(this.#last, batch);
-    // Entries removed from the log must not be restored from this file, so a new epoch begins.
+    // Entries that are removed from the log must not be restored from the tail file after a crash,
+    // so begin a new epoch, which invalidates all existing records.
     const restart = truncateFrom !== undefined || install !== undefined ||
       this.#end > TAIL_BYTES / 2;
     const epoch = restart ? this.#restart() : null;
     if (pending.length === 0) return [{ batch, epoch }];
-    // An installed state replaces the log, and is written in a separate transaction.
+    // Installing another replica's state replaces the log, so it needs a separate transaction.
     if (install !== undefined) {
       return [{ batch: { entries: pending }, epoch: null }, { batch, epoch }];
     }
@@ -119,7 +123,7 @@ export class LogTail {
     return this.#epoch;
   }
 
-  /** Closes the file. No write may be under way. */
+  /** Closes the file. Must not be called while a write is in progress. */
   close(): void {
     fileLibrary().close(this.#file);
   }

@@ -58,7 +58,7 @@ const OPENING_BYTES = 512 * 1024;
 /** The database contains the whole tree, private files included, so only its owner may read it. */
 const PRIVATE_MODE = 0o600;
 
-/** An open database that was found intact. */
+/** An open database that was found to be intact. */
 export interface Opening {
   readonly database: DatabaseSync;
   readonly meta: Meta;
@@ -198,7 +198,7 @@ function makePrivate(path: string): void {
 }
 
 function configure(database: DatabaseSync): void {
-  // Do this first: it has no effect once the database file contains a page.
+  // Enable vacuuming first: the setting has no effect once the database file contains a page.
   allowVacuum(database);
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;");
   // A long transaction makes the write-ahead log grow. Without this limit, SQLite would overwrite
@@ -271,7 +271,7 @@ function kindOf(error: unknown, text: string): DamageKind {
 }
 
 /**
- * Returns the term and vote of the seal file or the database, whichever is newer. If the database
+ * Returns the term and vote from the seal file or the database, whichever is newer. If the database
  * is an older copy, only the seal file counts. Without a readable seal file, there is no way to
  * tell whether the database is an older copy, so the node may have cast a vote that it has no
  * record of.
@@ -317,8 +317,8 @@ export function databaseExists(path: string): boolean {
 }
 
 /**
- * Returns the message of a failed SQLite call, followed by the real cause if the message hides it:
- * SQLite reports even a full disk as "disk I/O error", except when it writes rows.
+ * Returns the error message from a failed SQLite call, followed by the real cause if the message
+ * hides it: SQLite reports even a full disk as "disk I/O error", except when it writes rows.
  */
 export function whyFailed(path: string, error: unknown): string {
   const said = messageOf(error);

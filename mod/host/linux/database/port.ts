@@ -64,7 +64,7 @@ export function takeDirectoryLock(directory: string): DirectoryLock {
 
 /** A database port that can report when all its databases are closed. */
 export interface LinuxDatabasePort extends DatabasePort {
-  /** Resolves when the files of every closed database are released. Never rejects. */
+  /** Resolves once every closed database has released its files. Never rejects. */
   settled(): Promise<void>;
 }
 
@@ -122,16 +122,22 @@ class WorkerDatabase implements Database {
   readonly #reads = new Map<number, HistoryDone>();
   #worker: Worker | null = null;
   #verify: VerifyDone | null = null;
-  /** The newest log entries; null if every commit is a transaction. */
+  /**
+   * The tail file, which holds the newest log entries; null if every commit goes directly to the
+   * database.
+   */
   #tail: LogTail | null = null;
-  /** Commits queued behind the current write to the tail; null if no write is in progress. */
+  /**
+   * Commits queued behind the current write to the log's tail file; null if no write is in
+   * progress.
+   */
   #behind: { readonly batch: DatabaseBatch; readonly done: CommitDone }[] | null = null;
   /**
-   * Number of transactions under way that later log entries must wait for, because they change the
-   * log or the tail's epoch.
+   * Number of database transactions in progress that change the log or invalidate the records in
+   * its tail file. Later log entries must wait for these transactions.
    */
   #ordered = 0;
-  /** Resolves when the last write to the tail has completed. */
+  /** Resolves when the last write to the log's tail file has completed. */
   #written = Promise.resolve();
   #number = 0;
   #opened = false;
@@ -158,7 +164,8 @@ class WorkerDatabase implements Database {
     const behind = this.#behind ?? [];
     this.#behind = null;
     if (!ok && this.#tail !== null) {
-      // The database may still accept the entries; if not, it reports what is wrong with the disk.
+      // The write to the tail file failed, so commit the entries to the database instead. If that
+      // fails too, the database reports what is wrong with the disk.
       this.#send(this.#tail.retire(), done);
       this.#dropTail();
     }
@@ -171,7 +178,10 @@ class WorkerDatabase implements Database {
     this.#tail = null;
   }
 
-  /** Commits a batch, and all entries that only the tail contains, in the database itself. */
+  /**
+   * Commits a batch to the database itself, along with all log entries that so far exist only in
+   * the tail file.
+   */
   #transact(batch: DatabaseBatch, done: CommitDone): void {
     const all = this.#tail?.transactions(batch) ?? [{ batch, epoch: null }];
     const isOrdered = !isDerived(batch) || all.some(({ epoch }) => epoch !== null);
@@ -219,7 +229,8 @@ class WorkerDatabase implements Database {
    */
   close(): void {
     if (this.#closed) return;
-    // Commit the entries that only the tail contains, and the batches queued behind a write to it.
+    // Commit the log entries that exist only in the tail file, and the batches that are queued
+    // behind a write to that file.
     if (this.#tail?.isAhead) this.#transact({}, () => {});
     for (const { batch, done } of this.#behind ?? []) this.#transact(batch, done);
     if (this.#behind === null) this.#dropTail();
@@ -319,7 +330,8 @@ class WorkerDatabase implements Database {
 }
 
 /**
- * Returns `batch` without the rows and requests of a state to be installed, which are sent packed.
+ * Returns `batch` without the rows and requests of any snapshot that it installs; those are packed
+ * and sent separately.
  */
 function ownBytes(batch: DatabaseBatch): DatabaseBatch {
   const { install } = batch;

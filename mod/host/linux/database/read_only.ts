@@ -81,7 +81,7 @@ export class DatabaseView {
     return readEntries(this.#database, this.meta);
   }
 
-  /** Yields the requested transactions of the history, one by one. */
+  /** Yields the requested transactions from the history, one by one. */
   records(ask: HistoryRequest): Iterable<HistoryRecord> {
     return this.#history.records(ask);
   }
@@ -165,8 +165,9 @@ export function vacuumInto(path: string, target: string): void {
   } finally {
     database.close();
   }
-  // The copy has no tail file with newer log entries, so every version that knows its tables can
-  // read it.
+  // The original may be marked as having a tail file, a separate file with its newest log entries.
+  // The copy has no such file, so remove the mark: versions of pentad that do not support tail
+  // files can then read the copy too.
   const copy = new DatabaseSync(target);
   try {
     if (pragma(copy.prepare("PRAGMA user_version")) === FORM_TAIL) endTail(copy);

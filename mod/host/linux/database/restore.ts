@@ -1,4 +1,8 @@
-/** Creates the database of a new cluster's only member from a copy of an older database. @module */
+/**
+ * Creates the database for the only member of a new cluster from a copy of an older database.
+ *
+ * @module
+ */
 import { DatabaseSync } from "node:sqlite";
 import { contentOf } from "../../../base/codec/content_sum.ts";
 import type { StoredSpec } from "../../ports.ts";
@@ -7,9 +11,9 @@ import { Damage, entryCrc, freshOrigin, readMeta, readTree } from "./rows.ts";
 
 /** What the new cluster's database starts with, and what is removed from the copy. */
 export interface Beginning {
-  /** The cluster spec of the new cluster, encoded as in its log entry. */
+  /** The new cluster's spec, encoded as in its log entry. */
   readonly spec: Uint8Array;
-  /** Bodies of the first entries of the new cluster's log. */
+  /** Bodies of the first entries in the new cluster's log. */
   readonly entries: readonly Uint8Array[];
   /** Names of additional tables to delete, such as the one that describes a backup. */
   readonly drop: readonly string[];

@@ -17,7 +17,7 @@ const SIZES = [16, 4, 1] as const;
  */
 const SHORT_BYTES_MAX = 16 * 1024;
 
-/** Writes rows of one table; a row replaces an existing one with the same key. */
+/** Writes rows to one table; a row replaces an existing one with the same key. */
 export class RowWriter {
   readonly #columns: number;
   readonly #statements: readonly StatementSync[];
@@ -32,7 +32,7 @@ export class RowWriter {
     );
   }
 
-  /** Adds a row, which is written by {@link flush} at the latest. */
+  /** Adds a row, which is written no later than the next call to {@link flush}. */
   put(...values: readonly SQLInputValue[]): void {
     if (values.some(isLong)) {
       this.flush();

@@ -34,7 +34,7 @@ export interface Meta {
   baseChain: number;
   specIndex: number;
   spec: Uint8Array | null;
-  /** No transaction after this log index is missing from the history. */
+  /** The history contains every transaction after this log index. */
   since: number;
   /**
    * Content hash of the tree and the file locks, computed from the state in memory; null if it was
@@ -194,7 +194,7 @@ export function readLocks(database: DatabaseSync): StoredLocks[] {
   return rows.map(locksFrom);
 }
 
-/** Decodes the file locks of one inode; throws {@link Damage} if they fail their CRC-32. */
+/** Decodes the file locks on one inode; throws {@link Damage} if they fail their CRC-32. */
 export function locksFrom(row: Row): StoredLocks {
   const each = { key: Number(row.key), body: bytesOf(row.body) };
   if (locksCrc(each) !== row.crc) {
@@ -203,7 +203,7 @@ export function locksFrom(row: Row): StoredLocks {
   return each;
 }
 
-/** Returns the bytes of a column; empty if the column contains none. */
+/** Returns a column value as bytes; the result is empty if the value is not a blob. */
 export function bytesOf(value: unknown): Uint8Array {
   return value instanceof Uint8Array ? value : new Uint8Array(0);
 }
@@ -233,7 +233,7 @@ export function originCrc({ uuid, opens, recovery }: Origin): number {
   return crcOf([opens, nonce, known ? 1 : 0], [uuid, why]);
 }
 
-/** The CRC-32 that is stored with an entry of the log. */
+/** The CRC-32 that is stored with a log entry. */
 export function entryCrc({ index, term, body }: StoredEntry): number {
   return crcOf([index, term], [], body);
 }
@@ -245,7 +245,7 @@ export function rowCrc(
   return crcOf([ino, parent, mtime, version, writer], [name, kind], data);
 }
 
-/** The CRC-32 that is stored with the locks of one inode. */
+/** The CRC-32 that is stored with the file locks on one inode. */
 export function locksCrc({ key, body }: StoredLocks): number {
   return crcOf([key], [], body);
 }
@@ -256,8 +256,8 @@ export function requestCrc({ index, request, problem, why }: StoredRequest): num
 }
 
 /**
- * Buffer in which the numbers and texts of a row are hashed; a row with longer texts gets a buffer
- * of its own.
+ * Buffer in which a row's numbers and strings are hashed; a row whose strings do not fit gets a
+ * buffer of its own.
  */
 const SCRATCH = new DataView(new ArrayBuffer(4096));
 const NUMBER_BYTES = 8;

@@ -39,9 +39,9 @@ export const FORM = 5;
  * may be in the tail file beside the database.
  */
 export const FORM_TAIL = 6;
-/** The first schema version in which a database has an identity. */
+/** The first schema version in which each database has a unique id. */
 export const FORM_ORIGIN = 3;
-/** The first schema version that stores the file locks of programs. */
+/** The first schema version that stores the file locks that programs hold. */
 export const FORM_LOCKS = 4;
 /**
  * The oldest schema version that can be read without a migration, because later ones only added

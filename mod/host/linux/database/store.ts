@@ -4,8 +4,8 @@
  *
  * SQLite uses a write-ahead log with `synchronous=FULL`: a transaction is on the disk when COMMIT
  * returns. Every row has a CRC-32 of its values, which is checked at startup; rows of the history
- * are checked when they are read. A missing log entry shows as a gap. A missing row of the tree
- * shows in the CRC of the whole state, which the core compares with that of its peers. `open.ts`
+ * are checked when they are read. A missing log entry shows up as a gap. A missing row of the tree
+ * shows up in the CRC of the whole state, which the core compares with that of its peers. `open.ts`
  * opens and renews databases.
  *
  * @module
@@ -38,8 +38,8 @@ import { RowWriter } from "./row_writer.ts";
 import { entryCrc, locksCrc, type Meta, type Origin, requestCrc, rowCrc } from "./rows.ts";
 
 /**
- * The rows and requests of a state that is to be installed. They may be unpacked one by one while
- * they are written.
+ * The rows and remembered requests of a snapshot that is being installed. They may be unpacked one
+ * by one while they are written.
  */
 export interface InstalledState {
   readonly rows: Iterable<StoredRow>;
@@ -125,8 +125,8 @@ export class DatabaseFile {
   }
 
   /**
-   * Rebuilds a file that an older version of pentad created, which may also contain more history
-   * than allowed.
+   * Rebuilds a database file that an older version of pentad created, and trims its history if that
+   * exceeds the size limit.
    */
   #rebuild(): void {
     const { begin, commit } = this.#statements;
@@ -149,8 +149,8 @@ export class DatabaseFile {
 
   /**
    * Commits one durable transaction. Throws if that fails; the file must not be used afterwards. If
-   * the batch installs a state, `installed` provides its rows and requests. `epoch` is the epoch of
-   * the log's tail from this transaction on; null if it stays the same.
+   * the batch installs a snapshot, `installed` provides its rows and requests. `epoch` is the new
+   * epoch of the log's tail file (see `tail_format.ts`); null if it does not change.
    */
   commit(
     batch: DatabaseBatch,
@@ -179,15 +179,16 @@ export class DatabaseFile {
     this.#broken = false;
     if (sealed) this.#sealed = sealed;
     if (recovery !== undefined) this.#unproven = false;
-    // Write the seal before any other node learns the new term, vote or cluster spec, so that an
-    // older copy of the database is recognised.
+    // Write the seal file before any other node learns the new term, vote or cluster spec, so that
+    // an older copy of the database is recognised.
     if (hardState || sealed || recovery !== undefined || install) this.#seal();
     else this.#unsealed++;
   }
 
   /**
-   * Allows the caller to write log entries to the file beside the database (`tail_format.ts`), until
-   * this file is closed. Returns the epoch of that file; null if every commit must be a transaction.
+   * Allows the caller to write log entries to the tail file beside the database (`tail_format.ts`)
+   * until the database is closed. Returns the epoch that the tail file's records must carry; null
+   * if every commit must go directly to the database.
    */
   beginTail(): number | null {
     return beginTail(this.#database, this.#path);
@@ -202,9 +203,9 @@ export class DatabaseFile {
   }
 
   /**
-   * Called between commits. Releases a few pages that deleted rows have freed to the file system.
-   * Returns true if there may be more of them. Errors are ignored: the next commit will report what
-   * is wrong with the disk.
+   * Called between commits. Hands a few unused pages, left over from deleted rows, back to the file
+   * system. Returns true if there may be more of them. Errors are ignored: the next commit will
+   * report what is wrong with the disk.
    */
   vacuum(): boolean {
     try {
@@ -313,8 +314,8 @@ export class DatabaseFile {
     else this.#database.exec("DELETE FROM log");
     this.#history.forgetExpected();
     if (!keepHistory) this.#history.clear();
-    // A snapshot skips the transactions after the last applied one. A repair skips none, so the
-    // history stays complete.
+    // A snapshot that is ahead of the applied index skips transactions, which leaves a gap in the
+    // history. A snapshot that only repairs the state skips none, so the history stays complete.
     if (!keepHistory || base.index > this.#meta.applied) this.#meta.since = base.index;
     Object.assign(this.#meta, { applied: base.index, appliedTerm: base.term, stateCrc, content });
     this.#begin(base, spec);

@@ -1,12 +1,13 @@
 /**
- * The database's side of the log's tail (`tail_format.ts`): which records of that file are valid,
- * and what happens to them after a crash.
+ * How the database keeps track of its tail file, which holds the newest log entries
+ * (`tail_format.ts`): which records in that file are valid, and what happens to them after a crash.
  *
  * While a daemon may write to the file, the database has a schema version of its own. A version of
- * pentad that does not know the file refuses such a database, because it would lack the newest log
- * entries. A clean shutdown moves them all to the database, and restores the usual schema version.
+ * pentad that does not support the file refuses such a database, because it would lack the newest
+ * log entries. A clean shutdown moves them all to the database, and restores the usual schema
+ * version.
  *
- * A failed upgrade must be able to roll back to 0.1.0, which does not know the file, even if the
+ * A failed upgrade must be able to roll back to 0.1.0, which does not support the file, even if the
  * new version has crashed. So the file is used only after this version has closed the same database
  * cleanly: see `markOf`.
  *
@@ -31,13 +32,14 @@ import {
 
 /**
  * Prepares the tail file beside the database at `path`, and begins a new epoch. Returns the epoch;
- * null if 0.1.0 was the last to use this database, or if the file could not be created, for example
- * because the disk is full.
+ * null if pentad 0.1.0 was the last version to use this database, or if the file could not be
+ * created, for example because the disk is full.
  */
 export function beginTail(database: DatabaseSync, path: string): number | null {
   if (pragma(database.prepare("PRAGMA application_id")) !== markOf(database)) return null;
   if (!allocate(`${path}${TAIL_SUFFIX}`)) return null;
-  // A random epoch, because the file may contain records of another database.
+  // Pick a random epoch, because the tail file may still contain records from another database,
+  // which must not count as valid.
   const [random = 0] = crypto.getRandomValues(new Uint32Array(1));
   const epoch = 1 + random % EPOCH_MAX;
   inTransaction(database, () => {
@@ -48,8 +50,9 @@ export function beginTail(database: DatabaseSync, path: string): number | null {
 }
 
 /**
- * Makes the records of `epoch` the valid ones. The epoch is stored in a header field that SQLite
- * itself does not use, and is committed atomically with the current transaction.
+ * Marks the tail file's records with this `epoch` as the valid ones. The epoch is stored in a
+ * header field that SQLite itself does not use, and is committed atomically with the current
+ * transaction.
  */
 export function putEpoch(database: DatabaseSync, epoch: number): void {
   database.exec(`PRAGMA application_id = ${epoch}`);
@@ -64,9 +67,9 @@ export function endTail(database: DatabaseSync): void {
 }
 
 /**
- * Returns the number that replaces the epoch when the database is closed cleanly. It depends on the
- * end of the log, so it no longer matches after 0.1.0 has changed the log. It is 0, as in every new
- * database, while the log is empty.
+ * Returns the clean-shutdown mark, which is stored in the database header in place of the tail
+ * file's epoch. It depends on the end of the log, so it no longer matches once pentad 0.1.0 has
+ * changed the log. While the log is empty it is 0, as in every new database.
  */
 function markOf(database: DatabaseSync): number {
   const { base, term } = database.prepare("SELECT base, term FROM meta").get() ?? {};
@@ -80,7 +83,7 @@ function lastIndex(database: DatabaseSync): number {
 }
 
 /**
- * Moves the log entries that only the tail file contains to the database at `path`, if its daemon
+ * Moves the log entries that exist only in the tail file into the database at `path`, if its daemon
  * did not shut down cleanly. Throws {@link Damage} if some of them are missing.
  */
 export function takeTail(database: DatabaseSync, path: string): void {
@@ -89,7 +92,8 @@ export function takeTail(database: DatabaseSync, path: string): void {
   const bytes = bytesOf(`${path}${TAIL_SUFFIX}`);
   const found = readTail(bytes, epoch);
   if (typeof found === "string") throw new Damage(found);
-  // The transaction that began the next epoch was acknowledged, but is missing.
+  // The tail file has records from the next epoch, so the transaction that began that epoch was
+  // committed. The database lacks this transaction, so it must be an older copy.
   if (readTail(bytes, nextEpoch(epoch)).length > 0) {
     throw new Damage("the database is older than the file with its newest log entries");
   }
@@ -138,8 +142,8 @@ function allocate(path: string): boolean {
   try {
     using file = Deno.openSync(path, { create: true, write: true, mode: 0o600 });
     if (file.statSync().size >= TAIL_BYTES) return true;
-    // Write block by block: the kernel accounts each later write as if it were as large as the one
-    // that first filled that part of the file.
+    // Write block by block: the kernel counts each later write as being as large as the write that
+    // first filled that part of the file.
     const zeros = new Uint8Array(BLOCK_BYTES);
     for (let at = 0; at < TAIL_BYTES;) at += file.writeSync(zeros);
     file.syncSync();

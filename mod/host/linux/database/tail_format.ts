@@ -9,9 +9,9 @@
  * complete. A broken last record cannot be distinguished from one that was never finished.
  *
  * The file is reused, starting from the first block. The database determines which records are
- * valid: those of its current epoch. A transaction that changes the epoch contains all entries of
- * the previous epoch. So nothing in the file needs to be deleted, and entries that a transaction
- * removes from the log do not come back.
+ * valid: it stores a number, the epoch, and only records with that epoch count. A transaction that
+ * changes the epoch contains all entries of the previous epoch. So nothing in the file needs to be
+ * deleted, and entries that a transaction removes from the log do not come back.
  *
  * @module
  */
@@ -20,7 +20,7 @@ import type { StoredEntry } from "../../ports.ts";
 
 /** Suffix of the file with the newest log entries, which is beside the database. */
 export const TAIL_SUFFIX = "-tail";
-/** Size of the file. */
+/** Size of the tail file. */
 export const TAIL_BYTES = 4 * 1024 * 1024;
 /**
  * Records begin at multiples of this size, which is the page size and the sector size of most
@@ -36,16 +36,18 @@ export const RECORD_BYTES_MAX = 16 * BLOCK_BYTES;
 export const EPOCH_MAX = 2 ** 31 - 1;
 /** The first four bytes of each record: "tail". */
 const MAGIC = 0x7461696c;
-/** Magic number, epoch, number of the record, length of its entries, CRC-32 of all these. */
+/**
+ * Size of a record header: magic number, epoch, record number, length of the entries, and CRC-32.
+ */
 const HEADER_BYTES = 20;
 const CRC_AT = 16;
-/** Index, term, and length of the body. */
+/** Size of a log entry's header: index, term and body length. */
 const ENTRY_BYTES = 20;
 
 /** The position of a record: its epoch, and its number in that epoch. */
 export interface RecordPlace {
   readonly epoch: number;
-  /** Number of the record in its epoch, from 0. */
+  /** Sequence number of the record within its epoch, starting at 0. */
   readonly number: number;
 }
 
@@ -84,8 +86,8 @@ export function writeRecord(
 }
 
 /**
- * Returns the entries of an epoch, in the order in which they were written; an error message if one
- * of its records is damaged.
+ * Returns the log entries from the records with this epoch, in the order in which they were
+ * written, or an error message if one of those records is damaged.
  */
 export function readTail(bytes: Uint8Array, epoch: number): StoredEntry[] | string {
   const entries: StoredEntry[] = [];

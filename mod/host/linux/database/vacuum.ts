@@ -1,5 +1,5 @@
 /**
- * Vacuums the configuration's database while the node is running: pages that deleted rows have left
+ * Vacuums the configuration database while the node is running: pages that deleted rows have left
  * free are returned to the file system.
  *
  * SQLite's `VACUUM` rewrites the whole file, and blocks all commits until it finishes. A file with
@@ -18,7 +18,10 @@ import { RESERVED_BYTES, reserveWal, WAL_SUFFIX } from "./wal_check.ts";
 const INCREMENTAL = 2;
 /** Minimum number of free pages that are kept for the next writes. */
 const SPARE_PAGES = 256;
-/** Minimum share of the file that is kept free, if that is more than {@link SPARE_PAGES}. */
+/**
+ * Minimum fraction of the file that is kept as free pages, if that is more than
+ * {@link SPARE_PAGES}.
+ */
 const SPARE_RATIO = 1 / 8;
 /**
  * Number of pages that one step returns to the file system. A step takes a few milliseconds, and
@@ -108,8 +111,8 @@ export class Vacuum {
   }
 
   /**
-   * True while a long read keeps SQLite from emptying its write-ahead log, which each step would
-   * make longer.
+   * True while a long read keeps SQLite from emptying its write-ahead log, which each vacuum step
+   * would make even longer.
    */
   #isHeldUp(): boolean {
     return Deno.statSync(this.#log).size > 2 * RESERVED_BYTES;

@@ -38,7 +38,7 @@ const STEP_ROWS = 128;
 type Row = Record<string, unknown>;
 
 /**
- * Verifies a database file; each call of `next` runs one step. Throws if the file cannot be opened.
+ * Verifies a database file; each call to `next` runs one step. Throws if the file cannot be opened.
  */
 export function* verifySteps(
   path: string,
@@ -53,7 +53,7 @@ export function* verifySteps(
   }
 }
 
-/** Verifies a database file without pauses. */
+/** Verifies a database file in one go, without pausing. */
 export function verifyFile(
   path: string,
   options: { readonly immutable?: boolean } = {},
@@ -172,7 +172,9 @@ class Check {
     }
   }
 
-  /** Counts a row that was read. Returns true if enough rows or bytes were read for one step. */
+  /**
+   * Counts a row that was read. Returns true if enough rows or bytes have been read for one step.
+   */
   #isLong(row: Row): boolean {
     this.#bytes += bytesOf(row.body).length + bytesOf(row.data).length;
     this.#since++;

@@ -58,7 +58,7 @@ export function reserveWal(database: string): void {
     while (at < RESERVED_BYTES) at += file.writeSync(zeros);
     file.syncSync();
   } catch {
-    // A failure only costs performance: the content of the log is unchanged.
+    // A failure only affects performance: the contents of the log are unchanged.
   }
 }
 

@@ -27,12 +27,15 @@ export type DatabaseRequest =
     readonly number: number;
     /**
      * The batch without the parts that are sent packed: the entries and applied changes, and the
-     * rows and requests of a state to be installed.
+     * rows and requests of any snapshot that it installs.
      */
     readonly batch: DatabaseBatch;
     readonly packed: PackedBatch | null;
     readonly state: PackedState | null;
-    /** The epoch of the log's tail that begins with this transaction; null if none does. */
+    /**
+     * The new epoch of the log's tail file, which invalidates all records in that file; null if the
+     * epoch does not change.
+     */
     readonly epoch: number | null;
   }
   | { readonly kind: "history"; readonly number: number; readonly ask: HistoryRequest }
@@ -44,7 +47,10 @@ export type DatabaseRequest =
  * be pending.
  */
 export type DatabaseAnswer =
-  /** `epoch` is the epoch of the log's tail; null if there is no tail file. */
+  /**
+   * `epoch` is the number that valid records in the log's tail file must carry; null if there is no
+   * tail file.
+   */
   | { readonly kind: "opened"; readonly content: DatabaseContent; readonly epoch: number | null }
   | { readonly kind: "damaged"; readonly damage: DatabaseDamage }
   | { readonly kind: "committed"; readonly number: number; readonly failure: string | null }

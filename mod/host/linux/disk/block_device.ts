@@ -37,8 +37,8 @@ class DeviceDisk implements WorkerDisk {
   }
 
   /**
-   * Not supported: in one COMPARE AND WRITE, the tested targets accept at most one block of 512
-   * bytes, which is too little for any caller.
+   * Not supported: the targets that were tested accept at most one 512-byte block per COMPARE AND
+   * WRITE, which is too little for any caller.
    */
   compareAndWrite(): DiskFailure | null {
     return {
@@ -88,7 +88,7 @@ export function openWorkerDisk(name: string, nexus: string): WorkerDisk | DiskFa
   let path: string;
   let info: Deno.FileInfo;
   try {
-    // Links give one disk several names, so use its real path.
+    // A disk can have several names through symbolic links, so use its real path.
     path = Deno.realPathSync(name);
     info = Deno.statSync(path);
   } catch (error) {

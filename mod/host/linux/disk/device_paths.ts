@@ -18,9 +18,9 @@ export interface DevicePlace {
 
 /** Where sysfs is mounted. */
 const SYS = "/sys";
-/** Major number of SCSI generic devices: SCSI_GENERIC_MAJOR of linux/major.h. */
+/** Major number of SCSI generic devices: SCSI_GENERIC_MAJOR in linux/major.h. */
 const SG_MAJOR = 21;
-/** Maximum number of paths to one disk; more count as an error. */
+/** Maximum number of paths to one disk; any more is treated as an error. */
 export const PATHS_MAX = 64;
 
 /**

@@ -68,7 +68,7 @@ export class DirectFile {
     return new Uint8Array(Deno.UnsafePointerView.getArrayBuffer(this.#buffer, length).slice(0));
   }
 
-  /** Writes `bytes` at `offset`. They are durable when this returns null. */
+  /** Writes `bytes` at `offset`. If this returns null, the data is durable. */
   write(offset: number, bytes: Uint8Array): DiskFailure | null {
     const fault = transferFault(offset, bytes.length, this.sizeBytes);
     if (fault !== null) return fault;
@@ -114,7 +114,7 @@ export function transferFault(
   if (offset + length > sizeBytes) {
     return {
       failure: "io",
-      detail: `${length} bytes at ${offset} extend past the end at ${sizeBytes}`,
+      detail: `${length} bytes at ${offset} extend past the end of the disk at ${sizeBytes}`,
     };
   }
   return null;

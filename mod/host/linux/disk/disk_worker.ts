@@ -1,6 +1,7 @@
 /**
- * Main function of a disk process. It carries out the calls for one disk one by one and blocks on
- * each. If a path hangs, only this process is stuck in uninterruptible sleep.
+ * Main function of a disk process, a child process that executes the calls for one disk
+ * sequentially and blocks on each. If a path to the disk hangs, only this process is stuck in
+ * uninterruptible sleep.
  *
  * @module
  */
@@ -85,7 +86,7 @@ function failed({ failure, detail }: DiskFailure): Result {
   return { kind: "failed", failure, detail: detail.slice(0, DETAIL_LENGTH_MAX) };
 }
 
-/** Writes an answer; returns false if the daemon has exited and can no longer read it. */
+/** Writes a response; returns false if the daemon has exited and can no longer read it. */
 function writeAll(bytes: Uint8Array): boolean {
   try {
     for (let at = 0; at < bytes.length;) at += Deno.stdout.writeSync(bytes.subarray(at));

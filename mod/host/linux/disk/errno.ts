@@ -1,4 +1,4 @@
-/** Translates the errno of a disk call into a failure. @module */
+/** Translates the errno from a disk call into a `DiskFailure`. @module */
 import {
   EACCES,
   EBADE,
@@ -14,7 +14,7 @@ import {
 import type { DiskFailure } from "../../ports.ts";
 import { errnoText } from "../system/errno_text.ts";
 
-/** Returns the failure of a call that set errno to `code`. */
+/** Returns the `DiskFailure` for a call that set errno to `code`. */
 export function failureOfErrno(code: number, call: string): DiskFailure {
   const detail = `${call} failed with ${errnoText(code)}`;
   if (code === EBADE) return { failure: "conflict", detail };

@@ -8,7 +8,7 @@
  *
  * Among those programs, fencing is reliable. Each write holds a shared lock while it checks that
  * its nexus may write and then writes; each reservation command holds the exclusive lock. So when a
- * PREEMPT AND ABORT returns, every write of the victim has either landed or will be refused.
+ * PREEMPT AND ABORT returns, every write from the victim has either landed or will be refused.
  *
  * @module
  */
@@ -29,8 +29,8 @@ import {
 import { type CompareAndWrite, isFailure, type WorkerDisk } from "./worker_disk.ts";
 
 /**
- * One open handle to the file that stands in for a disk. Each handle is a separate nexus, like
- * the session of one initiator with its target. Every method blocks.
+ * One open handle to the file that stands in for a disk. Each handle is a separate nexus, like one
+ * initiator's session with its target. Every method blocks.
  */
 export class LunFile implements WorkerDisk {
   readonly kind = "file";
@@ -53,7 +53,8 @@ export class LunFile implements WorkerDisk {
   }
 
   /**
-   * Opens a regular file by its real path. `nexus`: 16 random hex digits that identify this handle.
+   * Opens a regular file by its real path. `nexus` is a string of 16 random hex digits that
+   * identify this handle.
    */
   static open(path: string, nexus: string): LunFile | DiskFailure {
     const data = DirectFile.open(path);
@@ -89,8 +90,8 @@ export class LunFile implements WorkerDisk {
   }
 
   /**
-   * Returns immediately: no earlier write can be pending, because each process is a separate nexus
-   * and holds the lock while it writes.
+   * Returns immediately: no earlier write can be pending, because each process counts as a separate
+   * initiator and holds the file lock while it writes.
    */
   drain(): DiskFailure | null {
     return null;
@@ -165,7 +166,10 @@ export class LunFile implements WorkerDisk {
     return parseState(text) ?? damaged(this.#statePath());
   }
 
-  /** Replaces the whole state file, which is durable when this function returns. */
+  /**
+   * Replaces the whole reservation state file; the new file is durable by the time this function
+   * returns.
+   */
   #store(state: LunState): void {
     const fresh = `${this.#statePath()}.new`;
     const file = Deno.openSync(fresh, { write: true, create: true, truncate: true, mode: 0o600 });

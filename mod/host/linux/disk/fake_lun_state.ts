@@ -33,9 +33,9 @@ export interface Registration {
 /** How real targets deviate from the standard. */
 export interface Habits {
   /**
-   * The amount by which PRGENERATION increases for each listed registration. 3PAR and Clariion
-   * share one registration between two of their ports: a host with four paths registers four times,
-   * and two registrations are listed.
+   * The amount by which PRGENERATION increases for each registration that READ KEYS lists. 3PAR and
+   * Clariion share one registration between two of their ports: a host with four paths registers
+   * four times, and two registrations are listed.
    */
   readonly counts: number;
   /**
@@ -175,14 +175,14 @@ export function preempt(
   return bump(afterRemoval({ ...state, registrations, ...taken }));
 }
 
-/** True if the reservation allows `nexus` to read or to write, as `access` says. */
+/** True if the reservation allows `nexus` to read or to write, depending on `access`. */
 export function allows(state: LunState, nexus: string, access: "read" | "write"): boolean {
   if (state.holder === null || state.type === null || state.holder === nexus) return true;
   if (access === "read" && (state.type === 1 || state.type === 5 || state.type === 7)) return true;
   return state.type >= 5 && keyOf(state, nexus) !== null;
 }
 
-/** Returns the answer to READ KEYS and READ RESERVATION. */
+/** Returns the response to READ KEYS and READ RESERVATION. */
 export function report(state: LunState): ReservationState {
   const holder = state.holder === null ? null : keyOf(state, state.holder);
   return {
@@ -193,7 +193,7 @@ export function report(state: LunState): ReservationState {
   };
 }
 
-/** Returns the answer to READ FULL STATUS, with the nexus as the name of the initiator port. */
+/** Returns the response to READ FULL STATUS, with the nexus as the name of the initiator port. */
 export function registrations(state: LunState): Registered[] {
   return state.registrations.map(({ nexus, key }) => ({
     key,
@@ -204,12 +204,12 @@ export function registrations(state: LunState): Registered[] {
   }));
 }
 
-/** Encodes the state as the text of its file. */
+/** Serialises the reservation state for storage in its file. */
 export function printState(state: LunState): string {
   return JSON.stringify({ format: "pentad.reservations/1", ...state }) + "\n";
 }
 
-/** Parses a text that {@link printState} returned; null for any other text. */
+/** Parses the output of {@link printState}; returns null for any other input. */
 export function parseState(text: string): LunState | null {
   if (text.length > STATE_BYTES_MAX) return null;
   let value: unknown;

@@ -25,7 +25,7 @@ import {
 
 /** A call for a disk, such as a read: a request without its tag. */
 export type DiskCall = DiskRequest["call"];
-/** The result of a call: an answer without its tag. */
+/** The result of a call: a response without its tag. */
 export type DiskResult = DiskAnswer["result"];
 /** Called with the result of one call. */
 export type DiskDone = (result: DiskResult) => void;
@@ -142,7 +142,7 @@ const WHERE_IT_CAN = { persist: null, allTargetPorts: false, initiatorPorts: [] 
 
 type Framed = Extract<DiskCall, { kind: "command" }>["command"];
 
-/** Returns the command as it is sent, with defaults for what was omitted. */
+/** Returns the command in the form in which it is sent, with defaults for any omitted fields. */
 export function complete(command: ReservationCommand): Framed {
   if (command.kind === "preempt") return { ...command, abort: command.abort ?? true };
   if (command.kind !== "register") return command;
@@ -184,8 +184,8 @@ function plain(done: (failure: DiskFailure | null) => void): DiskDone {
 }
 
 /**
- * Returns the failure that an answer reports. An answer of an unexpected kind counts as a failure,
- * too.
+ * Returns the failure that a response reports. A response of an unexpected kind counts as a
+ * failure, too.
  */
 export function failureOf(result: DiskResult): DiskFailure {
   if (result.kind === "failed") return { failure: result.failure, detail: result.detail };

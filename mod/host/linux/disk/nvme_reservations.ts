@@ -1,5 +1,5 @@
 /**
- * Reservations of an NVMe namespace. A registration belongs to the host, which is identified by its
+ * Reservations on an NVMe namespace. A registration belongs to the host, which is identified by its
  * host identifier (`hostid` in sysfs), and covers all its paths. Any path can carry a command. If a
  * path fails, the next one is tried, unless the command may already have changed something.
  *
@@ -25,7 +25,7 @@ import { NO_KEY } from "../../scsi/command.ts";
 import { failureOfErrno, isNoSuchCall } from "./errno.ts";
 import { isFailure, type ReservationWay } from "./worker_disk.ts";
 
-/** Timeout of one command, the same as in the kernel's own driver. */
+/** Timeout for one command, the same as in the kernel's own driver. */
 const COMMAND_MS = 30_000;
 
 /** A device file that accepts NVMe commands. */
@@ -37,7 +37,7 @@ export interface NvmeTarget {
 
 type Register = Extract<ReservationCommand, { kind: "register" }>;
 
-/** Reservations of one NVMe namespace. Every method blocks. */
+/** Reservations on one NVMe namespace. Every method blocks. */
 export class NvmeWay implements ReservationWay {
   readonly #files: readonly NvmeTarget[];
   /** The path that returned the last response. It is tried first. */
@@ -52,7 +52,7 @@ export class NvmeWay implements ReservationWay {
   /** Opens every path that can be opened. */
   static open(names: readonly string[]): NvmeWay | DiskFailure {
     const files: NvmeFile[] = [];
-    let failure: DiskFailure = { failure: "absent", detail: "The disk has no path" };
+    let failure: DiskFailure = { failure: "absent", detail: "There is no path to the disk" };
     for (const name of names) {
       const file = NvmeFile.open(name);
       if (typeof file !== "number") files.push(file);
@@ -167,7 +167,7 @@ export class NvmeWay implements ReservationWay {
         failure = isNoSuchCall(sent.errno)
           ? { failure: "unsupported", detail: `"${file.path}" does not accept NVMe commands` }
           : failureOfErrno(sent.errno, `${command.name} on "${file.path}"`);
-        // The kernel did not send the command, or its answer was lost. Retry it on the next
+        // The kernel did not send the command, or the response was lost. Retry it on the next
         // path, unless it may have changed something.
         if (command.transfer.way === "out") return failure;
         continue;

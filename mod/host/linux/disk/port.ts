@@ -1,8 +1,8 @@
 /**
- * The disk port. It starts one child process for each open disk: the same program, as a disk
- * worker. For a file or witness folder that stands in for a disk, the child is also the nexus (the
- * session of an initiator): its registration stays after the child has exited, and a new child is a
- * new nexus.
+ * The disk port. It starts one child process for each open disk: this same program, running as a
+ * disk worker. For a file or witness folder that stands in for a disk, the child is also the nexus
+ * (the session of an initiator): its registration stays after the child has exited, and a new child
+ * is a new nexus.
  *
  * @module
  */
@@ -30,13 +30,13 @@ export const MEMORY_VARIABLE = "PENTAD_WITNESS_MEMORY";
 export const DISK_WORKER_ARGUMENT = "disk-worker";
 
 /**
- * Maximum number of processes of one disk that may be stuck in the kernel after they were told to
- * exit: not even SIGKILL terminates a process that is waiting for a write. While there are this
- * many, the next process starts only when one of them is gone.
+ * Maximum number of worker processes per disk that may be stuck in the kernel after being told to
+ * exit: not even SIGKILL terminates a process that is waiting for a write. Once this limit is
+ * reached, the next process starts only when one of them has exited.
  */
 export const STUCK_MAX = 3;
 
-/** Options of the disk port. */
+/** Options for the disk port. */
 export interface DiskProcessOptions {
   /** How to start this same program: `[deno, "run", flags…, "main.ts"]`, or `[executable]`. */
   readonly selfCommand: readonly string[];
@@ -47,7 +47,7 @@ export interface DiskProcessOptions {
   readonly memory?: string;
 }
 
-/** Shared disks of a Linux host. */
+/** Shared disks on a Linux host. */
 export class DiskProcessPort implements DiskPort {
   readonly #options: DiskProcessOptions;
   readonly #workers = new Set<Worker>();
@@ -133,7 +133,7 @@ class Worker implements DiskLine {
     this.gone = this.#listen();
   }
 
-  /** True once the child was told to exit. */
+  /** True once the child has been told to exit. */
   get ended(): boolean {
     return this.#ended;
   }

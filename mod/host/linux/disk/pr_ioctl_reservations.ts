@@ -1,7 +1,7 @@
 /**
- * Reservations through the block layer (linux/pr.h), for disks that accept no SCSI commands from
- * pentad. Reading reservations needs Linux 6.19; on an older kernel it fails with a message to that
- * effect.
+ * Reservations through the block layer (linux/pr.h), for disks that do not accept SCSI commands
+ * from pentad. Reading reservations requires Linux 6.19; on an older kernel it fails with a message
+ * to that effect.
  *
  * @module
  */
@@ -18,7 +18,7 @@ import { isFailure, type ReservationWay } from "./worker_disk.ts";
  */
 const SNAPSHOTS_MAX = 8;
 
-/** Reservations of one disk through the block layer. Every method blocks. */
+/** Manages the reservations on one disk through the block layer. Every method blocks. */
 export class PrWay implements ReservationWay {
   readonly #file: CommandFile;
 
@@ -124,7 +124,7 @@ function failureOf(end: PrEnd, call: string): DiskFailure | null {
 
 function readFailure(end: PrEnd): DiskFailure {
   if (end.end === "errno" && isNoSuchCall(end.errno)) {
-    const detail = "Reading the reservations of this disk requires Linux 6.19 or newer";
+    const detail = "Reading this disk's reservations requires Linux 6.19 or newer";
     return { failure: "unsupported", detail };
   }
   return failureOf(end, "IOC_PR_READ") ?? { failure: "io", detail: "No answer" };

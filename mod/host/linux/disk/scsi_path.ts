@@ -1,6 +1,6 @@
 /**
  * One path to a SCSI disk, which is one I_T nexus. Sends commands through SG_IO and reads the
- * answers.
+ * responses.
  *
  * @module
  */
@@ -40,9 +40,9 @@ import { failureOfErrno, isNoSuchCall } from "./errno.ts";
 import { isFailure } from "./worker_disk.ts";
 
 /**
- * Timeout of one command, the same as in the kernel's own disk driver. With a shorter one, the
- * kernel would reset the unit, which every other nexus would notice. Callers have their own
- * deadlines.
+ * Timeout for one command, the same as in the kernel's own disk driver. A shorter timeout would
+ * make the kernel reset the logical unit sooner, which every other nexus would notice. Callers have
+ * their own deadlines.
  */
 const COMMAND_MS = 30_000;
 /** Initial allocation length for reading reservations. It has room for 511 keys. */
@@ -60,7 +60,7 @@ const LENGTH_MAX = ALLOCATION_MAX & ~3;
  */
 const SNAPSHOTS_MAX = 8;
 
-/** The target's answers to READ KEYS and READ RESERVATION, decoded and raw. */
+/** The target's responses to READ KEYS and READ RESERVATION, decoded and raw. */
 export interface Snapshot {
   readonly state: ReservationState;
   readonly keys: Uint8Array;
@@ -68,8 +68,8 @@ export interface Snapshot {
 }
 
 /**
- * What a path reaches. `unit`: the disk. `target`: only the target, which reports that the disk
- * must be accessed over another path. `nowhere`: nothing responds.
+ * How far commands get over a path. `unit`: the disk. `target`: only the target, which reports that
+ * the disk must be accessed over another path. `nowhere`: nothing responds.
  */
 export type Reach = "unit" | "target" | "nowhere";
 
@@ -82,7 +82,7 @@ export interface ScsiFile {
   close(): void;
 }
 
-/** Opens the device file of a path; returns an errno if that fails. */
+/** Opens the device file for a path to the disk; returns an errno if that fails. */
 export type OpenScsi = (name: string) => ScsiFile | number;
 
 function openDevice(name: string): ScsiFile | number {
@@ -104,8 +104,8 @@ export class ScsiPath {
   }
 
   /**
-   * Opens the device file of a path. Fails with `unsupported` if the kernel accepts no SCSI
-   * commands for it.
+   * Opens the device file for a path to the disk. Fails with `unsupported` if the kernel does not
+   * accept SCSI commands for it.
    */
   static open(name: string, openFile: OpenScsi = openDevice): ScsiPath | DiskFailure {
     const file = openFile(name);
@@ -159,7 +159,10 @@ export class ScsiPath {
     this.#ejected = false;
   }
 
-  /** Returns what this path reaches. Clears pending unit attentions. */
+  /**
+   * Returns whether this path reaches the disk, only the target, or nothing. Clears pending unit
+   * attentions.
+   */
   reach(): Reach {
     const outcome = this.run(testUnitReady());
     if (outcome.end === "lost") return "nowhere";
@@ -185,7 +188,8 @@ export class ScsiPath {
   }
 
   /**
-   * How many times a key was registered over this path. Each registration increments PRGENERATION.
+   * How many times a key has been registered over this path. Each registration increments
+   * PRGENERATION.
    */
   get registrations(): number {
     return this.#registrations;
@@ -199,7 +203,7 @@ export class ScsiPath {
     return outcome;
   }
 
-  /** Returns the complete answer to a PERSISTENT RESERVE IN. */
+  /** Returns the complete response to a PERSISTENT RESERVE IN. */
   ask(action: PrInAction): Uint8Array | DiskFailure {
     const build = (length: number) => persistentReserveIn(action, length);
     if (action !== "capabilities") {
@@ -250,7 +254,7 @@ export class ScsiPath {
     }
   }
 
-  /** Returns the answers to READ KEYS and READ RESERVATION from the same generation. */
+  /** Returns the responses to READ KEYS and READ RESERVATION from the same generation. */
   snapshot(): Snapshot | DiskFailure {
     for (let tries = 0; tries < SNAPSHOTS_MAX; tries++) {
       const keys = this.ask("keys");
@@ -268,7 +272,7 @@ export class ScsiPath {
     return { failure: "io", detail: "The registrations changed while pentad was reading them" };
   }
 
-  /** Returns the answer to REPORT CAPABILITIES; null if the target does not support it. */
+  /** Returns the response to REPORT CAPABILITIES; null if the target does not support it. */
   capabilities(): { value: ReservationCapabilities; raw: Uint8Array } | null | DiskFailure {
     const raw = this.ask("capabilities");
     if (isFailure(raw)) return raw.failure === "unsupported" ? null : raw;
@@ -281,7 +285,7 @@ export class ScsiPath {
   }
 }
 
-/** The failure for an answer that violates the standard. */
+/** Builds the failure for a response that violates the standard. */
 export function damaged(name: string, bytes: Uint8Array): DiskFailure {
   return { failure: "io", detail: `${name}: malformed response ${toHex(bytes.subarray(0, 64))}` };
 }

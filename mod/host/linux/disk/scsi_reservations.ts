@@ -1,10 +1,10 @@
 /**
- * Reservations of a SCSI disk, over all the paths that lead to it.
+ * Reservations on a SCSI disk, over all the paths that lead to it.
  *
  * A registration belongs to a path. So REGISTER is sent over every path; otherwise the node would
  * lose access when its multipath driver switches to another one. RELEASE is sent over every path,
  * too, because it has an effect only over the path that holds the reservation. Every other command
- * is sent over one path: a command whose answer was lost may have been executed, and a second
+ * is sent over one path: a command whose response was lost may have been executed, and a second
  * PREEMPT would be told that its victim is gone. Only after a conflict, which proves that the
  * command was not executed, is the next path tried.
  *
@@ -52,7 +52,7 @@ type Flags = Pick<PrOut, "persist" | "allTargetPorts" | "initiatorPorts">;
  */
 const JOINS_MAX = 4;
 
-/** Options of {@link ScsiWay.open}. */
+/** Options for {@link ScsiWay.open}. */
 export interface ScsiWayOptions {
   /**
    * Returns the current paths to the disk, if they may change. Called whenever the registrations
@@ -62,7 +62,7 @@ export interface ScsiWayOptions {
   readonly openFile?: OpenScsi;
 }
 
-/** Reservations of one SCSI disk. Every method blocks. */
+/** Reservations on one SCSI disk. Every method blocks. */
 export class ScsiWay implements ReservationWay {
   readonly #options: ScsiWayOptions;
   #paths: readonly ScsiPath[];
@@ -153,7 +153,7 @@ export class ScsiWay implements ReservationWay {
   /**
    * Sends a COMPARE AND WRITE that uses the same random block as the expected and the new data: it
    * changes nothing, whatever is on the disk, but the target treats it as a write. A target without
-   * this command gets a WRITE of no blocks. It may accept that without checking the reservation, as
+   * this command gets a zero-length WRITE. It may accept that without checking the reservation, as
    * LIO does, but a conflict is conclusive.
    */
   tryWrite(): DiskFailure | null {
@@ -250,7 +250,7 @@ export class ScsiWay implements ReservationWay {
 
   /**
    * Replaces the key `old`, which must still be registered over at least one path: this proves that
-   * no other node has removed it. Paths without any key of ours are registered after that.
+   * no other node has removed it. The new key is then also registered over any path that had none.
    */
   #replace(old: string, key: string): DiskFailure | null {
     const bare: ScsiPath[] = [];
@@ -285,9 +285,9 @@ export class ScsiWay implements ReservationWay {
   }
 
   /**
-   * Registers `key` over paths that have no key of ours, while other paths have it. If another node
-   * preempted us in the meantime, this would register us again without our noticing. So
-   * PRGENERATION must have been incremented only by our own commands. Otherwise the new
+   * Registers `key` over the paths that are not registered yet, when other paths already are. If
+   * another node preempted us in the meantime, this would register us again without our noticing.
+   * So PRGENERATION must have been incremented only by our own commands. Otherwise the new
    * registrations are removed, and the next read shows whether we were preempted.
    */
   #join(
@@ -376,8 +376,8 @@ export class ScsiWay implements ReservationWay {
   }
 
   /**
-   * Returns the first path that leads to the disk, else the first one over which the target
-   * answers.
+   * Returns the first path that leads to the disk or, failing that, the first one over which the
+   * target responds.
    */
   #best(reachOf: (path: ScsiPath) => Reach): ScsiPath | DiskFailure {
     let spare: ScsiPath | null = null;
@@ -394,8 +394,7 @@ export class ScsiWay implements ReservationWay {
 const REGISTER = "REGISTER";
 const ENDS_NOTHING: DiskFailure = {
   failure: "unsupported",
-  detail:
-    "The target accepts PREEMPT AND ABORT, but does not abort the commands of the preempted node",
+  detail: "The target accepts PREEMPT AND ABORT, but does not abort the preempted node's commands",
 };
 
 /** True if the outcome shows that the path does not lead to the disk at the moment. */
@@ -417,7 +416,10 @@ function onPath(
   return { failure, detail: `${detail} ("${path.name}")` };
 }
 
-/** Translates the options of a registration; fails if the target does not support one of them. */
+/**
+ * Translates registration options into SCSI flags; fails if the target does not support one of
+ * them.
+ */
 function flagsOf(ask: Register, path: ScsiPath): Flags | DiskFailure {
   const told = path.capabilities();
   if (isFailure(told)) return told;

@@ -1,7 +1,8 @@
 /**
- * Stores the newest result of each test of each disk in the state directory, in a separate small
+ * Stores the latest result of each test on each disk in the state directory, in a separate small
  * file that is replaced atomically. Two programs write there (the daemon and `pentad storage
- * check`), and neither reads before it writes. A file that cannot be parsed is only reported.
+ * check`), and neither reads before it writes. A file that cannot be parsed is reported, but
+ * otherwise ignored.
  *
  * @module
  */
@@ -19,7 +20,7 @@ export const TESTS_MAX = 64;
  */
 const NAMES_MAX = 4096;
 /**
- * Maximum length of the file of one result. A result that {@link boundedTest} returns is shorter.
+ * Maximum size of a result file. A result that {@link boundedTest} returns is shorter.
  */
 const BYTES_MAX = 256 * 1024;
 const NAME = /^(daily|check)-[0-9a-f]{32}\.json$/;

@@ -1,5 +1,6 @@
 /**
- * The disk of a disk process: a device, or a file or witness folder that stands in for one.
+ * The disk that a disk I/O process has open: a device, or a file or witness folder that stands in
+ * for one.
  *
  * @module
  */
@@ -20,7 +21,8 @@ export interface WorkerDisk {
   write(offset: number, bytes: Uint8Array): DiskFailure | null;
   compareAndWrite(ask: CompareAndWrite): DiskFailure | null;
   /**
-   * Ensures that no earlier write of this host reaches the disk later, as `Disk.drain` describes.
+   * Flushes this host's queued writes, so that none of them can reach the disk after this call. See
+   * `Disk.drain`.
    */
   drain(): DiskFailure | null;
   command(command: ReservationCommand): DiskFailure | null;
@@ -39,7 +41,7 @@ export interface ReservationWay {
   close(): void;
 }
 
-/** True if the value is a failure, not an answer. */
+/** True if the value is a failure rather than a result. */
 export function isFailure(value: unknown): value is DiskFailure {
   return typeof value === "object" && value !== null && "failure" in value;
 }

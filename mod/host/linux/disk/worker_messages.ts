@@ -26,7 +26,10 @@ import { REGISTRATIONS_MAX } from "../../scsi/reply.ts";
 import { PATHS_MAX } from "./device_paths.ts";
 import { TRANSFER_BYTES_MAX } from "./direct_io.ts";
 
-/** Maximum length of a frame: the longest transfer and the other fields of its message. */
+/**
+ * Maximum length of a frame: the largest read or write, plus room for the other fields of the
+ * message.
+ */
 export const FRAME_BYTES_MAX = TRANSFER_BYTES_MAX + 4096;
 /** Maximum length of a path: linux/limits.h, PATH_MAX. */
 export const PATH_BYTES_MAX = 4096;
@@ -48,10 +51,10 @@ const TYPE: Schema<ReservationType> = {
     return ([1, 3, 5, 6, 7, 8] as const)[type] ?? 1;
   },
 };
-/** Names of initiator ports, models and disks. */
+/** Encoding for the names of initiator ports, disk models and disks. */
 const NAME = text(1024);
 const PATH = text(PATH_BYTES_MAX);
-/** A target's answer as it was received. */
+/** Encoding for a raw response from a target. */
 const RAW = bytes(ALLOCATION_MAX);
 
 const COMMANDS = union({
@@ -133,7 +136,7 @@ export const DISK_ASK = struct({
   }),
 });
 
-/** The answer to the request with the same tag. */
+/** The response to the request with the same tag. */
 export const DISK_ANSWER = struct({
   tag: u32,
   result: union({
@@ -176,7 +179,8 @@ export class FrameReader<T> {
   }
 
   /**
-   * Adds received bytes. Returns the values that are complete now; null if the stream is malformed.
+   * Adds received bytes. Returns the values from all frames that are now complete; null if the
+   * stream is malformed.
    */
   push(chunk: Uint8Array): T[] | null {
     const joined = new Uint8Array(this.#held.length + chunk.length);

@@ -1,4 +1,8 @@
-/** Replaces whole files: after a crash, either the old or the new content is there. @module */
+/**
+ * Replaces files atomically: after a crash, a file has either its old or its new contents.
+ *
+ * @module
+ */
 import { statfsSync } from "node:fs";
 import { folderOf } from "./files.ts";
 
@@ -20,9 +24,9 @@ export function bytesDurable(path: string, bytes: Uint8Array<ArrayBuffer>): void
 }
 
 /**
- * Throws if this many bytes cannot be written to the file system of a directory, because it is
- * full, read-only or broken. The bytes are actually written, because statfs(2) also counts blocks
- * that ext4 never allocates.
+ * Throws if this many bytes cannot be written to the file system that contains a directory, because
+ * it is full, read-only or broken. The bytes are actually written, because statfs(2) also counts
+ * blocks that ext4 never allocates.
  */
 export function mustHold(folder: string, bytes: number): void {
   const path = `${folder}/room`;
@@ -38,8 +42,8 @@ export function mustHold(folder: string, bytes: number): void {
 }
 
 /**
- * Opens the file for the test; the error mentions inodes if they are the only thing that has run
- * out.
+ * Creates the temporary file for the write test. If that fails only because the file system has run
+ * out of inodes, the error says so.
  */
 function openRoom(path: string, folder: string): Deno.FsFile {
   try {
@@ -48,7 +52,7 @@ function openRoom(path: string, folder: string): Deno.FsFile {
     const { files, ffree, bavail } = statfsSync(folder);
     // File systems without a fixed number of inodes report 0 files.
     if (files === 0 || ffree > 0 || bavail === 0) throw error;
-    const why = `No space left for another file on the disk of "${folder}": all inodes are in use`;
+    const why = `No space left for another file in "${folder}": all inodes are in use`;
     throw new Error(why, { cause: error });
   }
 }

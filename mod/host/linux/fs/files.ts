@@ -8,7 +8,7 @@
 /** Errors (errno(3)) that mean that a path does not exist. */
 const NOWHERE: readonly unknown[] = ["ENOENT", "ENOTDIR", "ENAMETOOLONG"];
 
-/** Returns the content of a file; null if there is none. */
+/** Returns the contents of a file; null if it does not exist. */
 export function bytesAt(path: string): Uint8Array<ArrayBuffer> | null {
   return orNull(() => Deno.readFileSync(path));
 }
@@ -17,9 +17,9 @@ export function bytesAt(path: string): Uint8Array<ArrayBuffer> | null {
 export const SMALL_BYTES_MAX = 1024 * 1024;
 
 /**
- * Returns the text of one of pentad's own files. Throws if there is none (`Deno.errors.NotFound`),
- * if it is not a regular file (opening a FIFO would block forever, and a device may have no end),
- * or if it is longer than anything that pentad writes there.
+ * Returns the text of one of pentad's own files. Throws if it does not exist
+ * (`Deno.errors.NotFound`), if it is not a regular file (opening a FIFO would block forever, and a
+ * device may have no end), or if it is longer than anything that pentad writes there.
  */
 export function smallText(path: string, bytesMax = SMALL_BYTES_MAX): string {
   mustBeFile(path);

@@ -16,12 +16,12 @@ const TRIED_BYTES = 1024 * 1024;
  * value, so that small fluctuations do not cause new events.
  */
 const ENDS_BYTES = 1.5 * LOW_SPACE_BYTES;
-/** How long the result of one measurement is used. */
+/** How long a free space measurement is cached. */
 const FRESH_MS = 5000;
 
 /**
- * Free bytes in the file system of a path, without the blocks that are reserved for root. Null if
- * they cannot be read.
+ * Returns the number of free bytes on the file system that contains a path, excluding the blocks
+ * reserved for root; null if that cannot be determined.
  */
 export function freeBytesAt(path: string): number | null {
   try {
@@ -32,7 +32,7 @@ export function freeBytesAt(path: string): number | null {
   }
 }
 
-/** Size of the file system of a path, in bytes; null if it cannot be read. */
+/** Size in bytes of the file system that contains a path; null if it cannot be determined. */
 export async function diskBytesAt(path: string): Promise<number | null> {
   try {
     const { blocks, bsize } = await statfs(path);
@@ -43,8 +43,8 @@ export async function diskBytesAt(path: string): Promise<number | null> {
 }
 
 /**
- * Monitors the free space of one directory. Reading a property never waits for the disk, which may
- * hang.
+ * Monitors the free space available to one directory. Reading a property never waits for the disk,
+ * which may hang.
  */
 export class FreeSpace {
   readonly #folder: string;

@@ -1,4 +1,4 @@
-/** Directories whose content only this user may change. @module */
+/** Directories whose contents only this user may change. @module */
 import type { Account } from "../../../base/account.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { folderOf } from "./files.ts";
@@ -7,7 +7,7 @@ import { folderOf } from "./files.ts";
 const OTHERS_MAY_WRITE = 0o022;
 
 /**
- * Creates a directory with the given mode if there is none. An existing one must belong to this
+ * Creates a directory with the given mode if it does not exist. An existing one must belong to this
  * user or to root, and no other user may write in it, because that user could have replaced
  * pentad's files. Its read permissions are left as they are, because other users may have files in
  * it, too. Throws `node.open-directory`.
@@ -33,10 +33,11 @@ export function ownDirectory(path: string, mode: number): void {
 const STICKY = 0o1000;
 
 /**
- * Returns why another user could replace a file that this user writes in a directory, as a clause;
- * null if no other user could. A user who owns a directory above the file, or may write in one, can
- * replace everything below: two calls with the same path may then reach different files. `sudoer`
- * is the user who ran sudo, and is trusted because they could act as this user anyway.
+ * Returns a message that explains how another user could replace a file that this user writes in a
+ * directory; null if no other user could. A user who owns a directory above the file, or may write
+ * in one, can replace everything below: two calls with the same path may then reach different
+ * files. `sudoer` is the user who ran sudo, and is trusted because they could act as this user
+ * anyway.
  */
 export function exchangeFault(directory: string, sudoer: Account | null = null): string | null {
   const users = [0, Deno.uid(), sudoer?.uid];

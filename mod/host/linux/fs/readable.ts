@@ -15,7 +15,7 @@ export function readableText(path: string): string | null {
 }
 
 /**
- * Returns the value of a kernel attribute or of a file with one line, without the newline; null if
+ * Returns the value of a kernel attribute or of a single-line file, without the newline; null if
  * it cannot be read.
  */
 export function readableValue(path: string): string | null {

@@ -1,7 +1,7 @@
 /**
  * Aborts the mount of a killed daemon that cannot exit. That happens if one of the daemon's threads
- * was telling the kernel that a name has changed (`NOTIFY_INVAL_ENTRY`): the thread waits for the
- * lock of a directory, and the program that holds this lock waits for the daemon. The thread keeps
+ * was telling the kernel that a name has changed (`NOTIFY_INVAL_ENTRY`): the thread waits for a
+ * directory lock, and the program that holds this lock waits for the daemon. The thread keeps
  * /dev/fuse open, so the kernel does not abort the connection automatically, and the state
  * directory stays locked. So the keeper, which outlives the daemon, has to abort the connection.
  *
@@ -19,7 +19,7 @@ import { isUndead, type ProcessName } from "../process/proc.ts";
  */
 const CONNECTIONS = "/sys/fs/fuse/connections";
 
-/** The mount point of the tree, and the daemon that serves it. */
+/** The mount point of the configuration tree, and the daemon that serves it. */
 export interface DaemonMount {
   readonly daemon: ProcessName;
   readonly target: string;

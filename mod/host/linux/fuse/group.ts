@@ -1,6 +1,6 @@
 /**
- * Finds the group that may read the tree, in addition to root: `www-data`, as on Proxmox VE, if the
- * host has it.
+ * Finds the group that may read the configuration tree, in addition to root: `www-data`, as on
+ * Proxmox VE, if the host has it.
  *
  * @module
  */
@@ -8,7 +8,7 @@
 const GROUP = "www-data";
 
 /**
- * Returns the id of the group that may read the tree; 0, the group of root, if this host has no
+ * Returns the id of the group that may read the tree; 0 (root's group) if this host has no
  * such group.
  */
 export function treeGroup(path = "/etc/group"): number {

@@ -15,9 +15,9 @@ import { freeFolder } from "./mount_point.ts";
 const FILE = "mount-point";
 
 /**
- * Records the mount point of this node, after making the previous mount point an ordinary directory
- * again. Returns false if it cannot be recorded, because the disk is full or the previous one still
- * has to be freed: then the directory must not be made immutable.
+ * Records this node's mount point, after making the previous mount point an ordinary directory
+ * again. Returns false if it cannot be recorded, because the disk is full or the previous mount
+ * point is still immutable. In that case the new one must not be made immutable.
  */
 export async function noteMountPoint(state: string, target: string): Promise<boolean> {
   if (notedAt(state) === target) return true;
@@ -36,8 +36,8 @@ export function isTemporary(target: string): boolean {
 }
 
 /**
- * Makes the recorded mount point an ordinary directory again, if there is one. Returns false if that
- * is not possible now: then the record stays.
+ * Makes the recorded mount point an ordinary directory again, if there is one. Returns false if
+ * that is not possible at the moment, in which case the mount point stays recorded.
  */
 export async function freeMountPoint(state: string): Promise<boolean> {
   const before = notedAt(state);
@@ -46,8 +46,8 @@ export async function freeMountPoint(state: string): Promise<boolean> {
   try {
     Deno.removeSync(`${state}/${FILE}`);
   } catch {
-    // If the record cannot be removed, for example from a read-only disk, the immutable attribute
-    // is cleared again later, which is harmless.
+    // If the file that records the mount point cannot be removed, for example because the disk is
+    // read-only, the immutable attribute is cleared again later, which is harmless.
   }
   return true;
 }

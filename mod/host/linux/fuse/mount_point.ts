@@ -3,8 +3,8 @@
  * and whether it may be taken over.
  *
  * A foreign mount is never accessed, not even with stat(2), which would hang if its server does not
- * answer. Every access to a path runs on another thread, with a time limit. If the access hangs,
- * that thread stays blocked, and the error message says that the file system hangs.
+ * respond. Every access to a path runs on another thread, with a time limit. If the access hangs,
+ * that thread stays blocked, and the error message says that the file system is hung.
  *
  * @module
  */
@@ -25,7 +25,7 @@ export const TYPE = "fuse.pentad";
 const CALL_MS = 2000;
 /** Errors that mean that the server of a FUSE mount has exited. */
 const DEAD: readonly string[] = ["ENOTCONN", "ECONNABORTED"];
-/** Maximum number of dead mounts on top of each other that pentad removes. */
+/** Maximum number of stacked dead mounts that pentad removes from one mount point. */
 const STALE_MAX = 8;
 
 /**
@@ -58,7 +58,8 @@ export async function prepareTarget(
 /**
  * Makes the immutable directory at a former mount point an ordinary one again, and removes any dead
  * pentad mount from it. Returns false if that must be tried again later, because something else is
- * mounted there or the file system hangs; true also if the directory is gone.
+ * mounted there or the file system is hung. If the directory no longer exists, that counts as
+ * success.
  */
 export async function freeFolder(target: string): Promise<boolean> {
   try {
@@ -74,7 +75,7 @@ export async function freeFolder(target: string): Promise<boolean> {
 /**
  * Returns the path of an existing mount point as /proc/self/mountinfo shows it, with links
  * resolved. The mount itself is not accessed. Throws if there is no such directory or its file
- * system hangs.
+ * system is hung.
  */
 export async function mountPathOf(target: string): Promise<string> {
   const { parent, name } = partsOf(target);
@@ -150,7 +151,7 @@ function describeForeign({ target, type, source }: Mount): string {
   const what = `"${target}" has a file system of type "${type}" from "${source}" mounted on it`;
   // Recognise pmxcfs by its mount point, because it has no distinctive file system type or source.
   const pmxcfs = type === "fuse" && source === "/dev/fuse" && target === "/etc/pve";
-  return pmxcfs ? `${what}: pmxcfs of Proxmox VE; stop pve-cluster first` : what;
+  return pmxcfs ? `${what}: this is Proxmox VE's pmxcfs; stop pve-cluster first` : what;
 }
 
 /**

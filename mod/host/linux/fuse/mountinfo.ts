@@ -1,11 +1,11 @@
 /**
- * Reads what is mounted where from /proc/self/mountinfo (proc(5)). Reading that file accesses no
- * mount, so it never hangs.
+ * Reads what is mounted where from /proc/self/mountinfo (proc(5)). Reading that file does not
+ * access any mount, so it never hangs.
  *
  * @module
  */
 
-/** One mount of this mount namespace. */
+/** One mount in this mount namespace. */
 export interface Mount {
   /** Identifies the mount until it is unmounted. */
   readonly id: number;
@@ -18,7 +18,7 @@ export interface Mount {
   readonly source: string;
 }
 
-/** Returns all mounts of this mount namespace. */
+/** Returns all mounts in this mount namespace. */
 export function readMounts(): Mount[] {
   return parseMounts(Deno.readTextFileSync("/proc/self/mountinfo"));
 }

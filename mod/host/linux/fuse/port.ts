@@ -23,7 +23,7 @@ import { mountAt, readMounts } from "./mountinfo.ts";
  */
 const BUFFER_BYTES = 1024 * 1024 + 4096;
 
-/** Options of the FUSE port. */
+/** Options for the FUSE port. */
 export interface LinuxFuseOptions {
   /** Path of the FUSE device, normally `/dev/fuse`. */
   readonly device: string;

@@ -3,9 +3,9 @@
  *
  * Another thread waits for requests (poll(2)), so that timers, sockets and the watchdog keep
  * working. This thread reads them, because switching threads costs more than most requests. After
- * each request, the device is read for a moment longer, because a program's open, read and close
- * come in quick succession. However many requests are waiting, this thread handles them only for a
- * limited time before the event loop continues: heartbeats come first.
+ * each request, this thread keeps polling the device for a moment, because a program's open, read
+ * and close come in quick succession. However many requests are waiting, this thread handles them
+ * only for a limited time before the event loop continues: heartbeats come first.
  *
  * @module
  */
@@ -24,8 +24,8 @@ import { type Mount, mountAt, readMounts } from "./mountinfo.ts";
 /** How long the device is polled for another request after each request. */
 export const SPIN_MS = 0.03;
 /**
- * Time after which no further request is read before the event loop continues. The last request may
- * take longer.
+ * How long requests are handled before control returns to the event loop. A request that has
+ * already started may run past this limit.
  */
 export const TURN_MS = 2;
 /**
@@ -36,14 +36,14 @@ export const NOTICES_AT_ONCE_MAX = 4;
 /** Maximum number of notifications waiting to be written; more are dropped. */
 export const NOTICES_MAX = 65_536;
 /**
- * Number of consecutive errors of read(2) that end the session. A single error may be spurious,
+ * Number of consecutive read(2) errors that end the session. A single error may be spurious,
  * because other calls change errno, too.
  */
 const READ_ERRORS_MAX = 3;
 /** Error number for an aborted connection, from asm-generic/errno.h. */
 const ECONNABORTED = 103;
 
-/** The functions of the device that a session uses. */
+/** The FUSE device functions that a session uses. */
 export type FuseChannel = Pick<
   FuseDevice,
   "read" | "write" | "writeAside" | "wait" | "ring" | "close"
@@ -94,9 +94,9 @@ export class LinuxFuseSession implements FuseSession {
   }
 
   reply(bytes: Uint8Array): void {
-    // Errors of this write need no handling. ENOENT: the request was aborted. ENODEV: the mount is
-    // gone, which the next read reports. EINVAL: the reply was malformed, and the kernel has turned
-    // it into an EIO.
+    // Errors from this write need no handling. ENOENT: the request was aborted. ENODEV: the mount
+    // is gone, which the next read reports. EINVAL: the reply was malformed, and the kernel has
+    // turned it into an EIO.
     if (!this.#closed) this.#device.write(ownBytes(bytes));
   }
 
@@ -162,11 +162,11 @@ export class LinuxFuseSession implements FuseSession {
   /**
    * First tries a normal unmount, while requests are still answered. If files are open, or requests
    * are no longer answered, it uses force: MNT_FORCE aborts pending requests, so that no program
-   * waits forever for an answer.
+   * waits forever for a reply.
    */
   async #unmount(): Promise<void> {
     for (const flags of [0, MNT_DETACH | MNT_FORCE]) {
-      // Do not remove a foreign mount that covers the mount of this session.
+      // Do not remove a foreign mount that covers this session's mount.
       if (mountAt(readMounts(), this.#mount.target)?.id !== this.#mount.id) return;
       if (await unmount(this.#mount.target, flags | UMOUNT_NOFOLLOW)) return;
     }

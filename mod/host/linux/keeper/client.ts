@@ -1,7 +1,7 @@
 /**
- * The daemon's client of the keeper (keeper_main.ts), which kills the node's resources when the
- * lease ends. It connects to the running keeper or starts a new one, resends the node's whole state
- * on each new connection, and notices when the keeper is lost.
+ * The client that the daemon uses to talk to the keeper (keeper_main.ts), which kills the node's
+ * resources when the lease expires. The client connects to the running keeper or starts a new one,
+ * resends the node's whole state on each new connection, and notices when the keeper is lost.
  *
  * @module
  */
@@ -25,7 +25,8 @@ const ANSWER_MS: Millis = 3000;
 /**
  * Once this many requests are unanswered, the client monitors the keeper: if no answer arrives
  * within ANSWER_MS, the keeper counts as hung, and is killed and replaced. The number alone does
- * not show that the keeper hangs, because a new connection starts with a request for each resource.
+ * not prove that the keeper is hung, because a new connection starts with a request for each
+ * resource.
  */
 const UNANSWERED_MAX = 64;
 /**
@@ -33,12 +34,14 @@ const UNANSWERED_MAX = 64;
  */
 const ATTEMPTS_MAX = 20;
 const RETRY_MS: Millis = 50;
-/** Time for reading answers that have already arrived, before the keeper counts as hung. */
+/**
+ * Grace period for reading replies that have already arrived, before the keeper is considered hung.
+ */
 const READ_MS: Millis = 50;
 /** Pause between two rounds of attempts to reach or start a keeper. */
 const ROUND_MS: Millis = 1000;
 
-/** Options of the keeper's client. */
+/** Options for the keeper client. */
 export interface KeeperOptions {
   /** How to start this same program: `[deno, "run", flags…, "main.ts"]`, or `[executable]`. */
   readonly selfCommand: readonly string[];
@@ -46,13 +49,13 @@ export interface KeeperOptions {
   readonly runDirectory: string;
 }
 
-/** The result of a request: the text of the answer, or why there is none. */
+/** The result of a request: the text of the keeper's reply, or why the request failed. */
 type Answer = { readonly ok: string } | { readonly no: string };
 
-/** The daemon's client of the keeper. */
+/** The client that the daemon uses to talk to the keeper. */
 export class Keeper {
   readonly runDirectory: string;
-  /** Token that identifies the processes of this node. */
+  /** Token that identifies this node's processes. */
   readonly token: string;
   readonly #command: readonly string[];
   readonly #replays: (() => readonly KeeperRequest[])[] = [];
@@ -105,9 +108,9 @@ export class Keeper {
   }
 
   /**
-   * Sends a request; resolves with null for `ok`, else with the reason. A request that contains its
-   * own send time is passed as a function, because the keeper may have to be started first, which
-   * takes seconds on a busy host.
+   * Sends a request; resolves with null if the keeper replies `ok`, and otherwise with the reason
+   * for the failure. A request that contains its own send time is passed as a function, because the
+   * keeper may have to be started first, which takes seconds on a busy host.
    */
   async ask(
     ask: KeeperRequest | (() => KeeperRequest),
@@ -122,8 +125,8 @@ export class Keeper {
   }
 
   /**
-   * Sends a message without waiting for the answer. While no keeper is connected, the message is
-   * dropped, because the functions of {@link onConnect} will resend it.
+   * Sends a message without waiting for the reply. While no keeper is connected, the message is
+   * dropped, because the callbacks registered with {@link onConnect} will resend it.
    */
   tell(ask: KeeperRequest): void {
     this.#link?.ask(ask, ANSWER_MS);
@@ -179,8 +182,8 @@ export class Keeper {
     this.#why = "";
     const [program = Deno.execPath(), ...prefix] = this.#command;
     try {
-      // If the run directory was lost, the keeper would create another token and find none of our
-      // processes.
+      // Restore the token that marks our processes, in case the run directory was lost. Otherwise
+      // the new keeper would create a different token and find none of them.
       if (nodeToken(this.runDirectory, this.token) !== this.token) return false;
       const child = new Deno.Command(program, {
         args: [...prefix, KEEPER_ARGUMENT, this.runDirectory],
@@ -225,9 +228,9 @@ export class Keeper {
   }
 }
 
-const HUNG = "the keeper does not answer";
+const HUNG = "the keeper is not responding";
 
-/** One connection to the keeper: sends requests in order, and matches the answers by tag. */
+/** One connection to the keeper: sends requests in order, and matches the replies by tag. */
 class Link {
   readonly #connection: Deno.UnixConn;
   readonly #onEnd: (why: string) => void;
@@ -299,8 +302,8 @@ class Link {
   }
 
   /**
-   * Starts the timer that declares the keeper lost unless it responds. If this process itself
-   * was delayed, answers may be waiting unread, so they are read first.
+   * Starts the timer that declares the keeper lost unless it responds. If this process itself was
+   * delayed, replies may be waiting unread, so they are read first.
    */
   #loseLater(): ReturnType<typeof setTimeout> {
     return setTimeout(() => {

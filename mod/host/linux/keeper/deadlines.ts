@@ -12,14 +12,14 @@ import { after, earliest, EPOCH, type Instant, type Millis, NEVER } from "../../
 import type { ProcessName } from "../process/proc.ts";
 
 /**
- * Pause after the first failed attempt to kill everything, for example because a process could
+ * Pause after the first failed attempt to kill all resources, for example because a process could
  * not be killed or a cleanup command failed.
  */
 const PAUSE_MS_MIN: Millis = 50;
 /**
- * Maximum pause between two attempts. The pause doubles after each failed attempt, because the next
- * one runs the failed cleanup command again. The maximum is shorter than the shortest watchdog
- * timeout.
+ * Maximum pause between two attempts to kill all resources. The pause doubles after each failed
+ * attempt, because the next one runs the failed cleanup command again. The maximum is shorter than
+ * the shortest watchdog timeout.
  */
 const PAUSE_MS_MAX: Millis = 1000;
 
@@ -32,7 +32,7 @@ interface Armed {
   until: Instant;
 }
 
-/** Decides when the keeper must act, from the lease and the watchdog of one node. */
+/** Decides when the keeper must act, based on the node's lease and watchdog. */
 export class KeeperDuty {
   #lease: Instant | null = null;
   /** True if the keeper has already acted on the end of the current lease. */
@@ -40,7 +40,7 @@ export class KeeperDuty {
   #wanted = 0;
   #killed = 0;
   #pauseMs: Millis = 0;
-  /** Time before which no further attempt to kill everything is due. */
+  /** Earliest time for the next attempt to kill all resources. */
   #againAt = EPOCH;
   #armed: Armed | null = null;
 
@@ -62,28 +62,34 @@ export class KeeperDuty {
     return this.#lease !== null;
   }
 
-  /** Requests that everything be killed immediately. */
+  /** Requests that all resources be killed immediately. */
   want(): void {
     this.#wanted++;
   }
 
   /**
-   * Called when a resource was started, or something else was created for it. If the lease has
-   * ended, it came too late and must be killed. The kill at the end of the lease covers it, unless
-   * that has begun already.
+   * Called when a resource has been started, or something such as an address has been set up for
+   * it. If the lease has already expired, the resource must be killed. The kill that the expiry
+   * triggers takes care of that, unless it has already begun, in which case another one is
+   * requested.
    */
   started(now: Instant): void {
     if (!this.held(now) && !this.#lapses(now)) this.want();
   }
 
-  /** Records that a kill has left nothing behind. `seen`: what {@link begin} returned for it. */
+  /**
+   * Records that a kill has left nothing behind. `seen` is the value that {@link begin} returned
+   * for that kill.
+   */
   killed(seen: number): void {
     this.#killed = Math.max(this.#killed, seen);
     this.#pauseMs = 0;
     this.#againAt = EPOCH;
   }
 
-  /** Records that a kill that finished at `now` has left something behind. */
+  /**
+   * Records that an attempt to kill all resources finished at `now` without removing everything.
+   */
   failed(now: Instant): void {
     this.#pauseMs = Math.min(Math.max(PAUSE_MS_MIN, 2 * this.#pauseMs), PAUSE_MS_MAX);
     this.#againAt = after(now, this.#pauseMs);
@@ -114,7 +120,7 @@ export class KeeperDuty {
     return this.#armed?.daemon ?? null;
   }
 
-  /** When the result of {@link due} will change next. */
+  /** When the result of {@link due} will next change. */
   deadline(): Instant {
     const lease = this.#lease === null || this.#lapsed ? NEVER : this.#lease;
     return earliest(lease, this.#armed?.until ?? NEVER);

@@ -30,7 +30,7 @@ const LOOK_MS: Millis = 50;
 const SOON_MS: Millis = 300;
 /** How often the keeper checks whether it may exit. */
 const IDLE_MS: Millis = 400;
-/** A daemon that sends nothing for this long may be dead. */
+/** A daemon that sends nothing for this long may have died. */
 const SILENCE_MS: Millis = 2000;
 /**
  * Number of consecutive idle checks after which the keeper exits. One is not enough, because the
@@ -49,7 +49,7 @@ const LOG_BYTES_MAX = 64 * 1024;
 const PRIVATE_MODE = 0o600;
 const ENCODER = new TextEncoder();
 
-/** Runs the keeper of the run directory that `args` names; returns the exit code. */
+/** Runs the keeper for the run directory given in `args`; returns the exit code. */
 export async function keeperMain(args: readonly string[]): Promise<number> {
   const [folder] = args[0] === KEEPER_ARGUMENT ? args.slice(1) : args;
   if (folder === undefined) return 64;
@@ -67,7 +67,8 @@ export async function keeperMain(args: readonly string[]): Promise<number> {
   try {
     listener = listenAlone(folder, self);
   } catch (error) {
-    // The daemon reads this text and reports it. A keeper's standard error is discarded.
+    // Write the error to standard output, where the daemon reads it; the keeper's standard error is
+    // discarded.
     Deno.stdout.writeSync(ENCODER.encode(`${error instanceof Error ? error.message : error}\n`));
     return FAILED;
   }
@@ -94,8 +95,8 @@ function listenAlone(folder: string, self: string): Deno.Listener<Deno.UnixConn>
   } catch {
     // There is no old socket to remove.
   }
-  // Set the mode of the socket by umask, not afterwards, so that no other user can connect in
-  // between.
+  // Set the socket's mode through the umask rather than afterwards, so that there is no window in
+  // which another user could connect.
   const umask = Deno.umask(0o777 & ~PRIVATE_MODE);
   try {
     return Deno.listen({ transport: "unix", path: paths.keeperSocket });
@@ -121,7 +122,7 @@ class Keeper {
   readonly #ended = Promise.withResolvers<number>();
   /** Resources that the daemon may start at any moment. */
   readonly #pending = new Set<ResourceId>();
-  /** Callbacks of unanswered `kill-all` requests. */
+  /** Callbacks for unanswered `kill-all` requests. */
   #waiting: ((why: string | null) => void)[] = [];
   #connection: Deno.UnixConn | null = null;
   #heardAt = boottime();
@@ -299,8 +300,8 @@ class Keeper {
   }
 
   /**
-   * Cleans up what resources hold besides processes. Returns null, or why something could not be
-   * cleaned up.
+   * Releases whatever the resources hold apart from processes, such as IP addresses. Returns null,
+   * or why something could not be cleaned up.
    */
   async #undoAll(): Promise<string | null> {
     const why = await this.#undoBeside(new Set());
@@ -309,7 +310,7 @@ class Keeper {
     return why ?? (left.length > 0 ? describeLeft(left) : null);
   }
 
-  /** Cleans up after all resources except `living`. */
+  /** Cleans up after all resources except those in `living`. */
   async #undoBeside(living: ReadonlySet<ResourceId>): Promise<string | null> {
     const ids = this.#held.ids();
     if (ids === null) return UNLISTED;
@@ -334,7 +335,7 @@ class Keeper {
 
   /**
    * Called when the daemon sent no keepalive in time. Kills the resources first, then the daemon
-   * and all its helpers.
+   * and all its helper processes.
    */
   async #bite(): Promise<void> {
     const daemon = this.#duty.daemon;
@@ -348,7 +349,8 @@ class Keeper {
     const hung = await signalPentad(daemon, SIGKILL);
     await signalAll(helpers, SIGKILL);
     const left = await this.#hunt.killAll({}, KILL_LIMIT_MS);
-    // Helpers of a daemon that was already dead are found by the node's token.
+    // If the daemon was already dead, its helper processes can still be found by the node's token
+    // in their environment.
     await signalAll((await markedBy(this.#token)).marked, SIGKILL);
     const what = hung
       ? `bit daemon ${daemon.pid}: it sent no keepalive in time`
@@ -391,7 +393,8 @@ class Keeper {
     try {
       if (!await endStuckMount(this.#mount)) return;
     } catch (error) {
-      // The keeper's main task does not depend on the mount; the next check tries again.
+      // Only log the error: killing resources does not depend on the mount, and the next check will
+      // try again.
       return this.#write(`cannot abort the mount of a killed daemon: ${String(error)}`);
     }
     this.#write(

@@ -14,7 +14,7 @@
  * | `arm` | watchdog timeout in ms, time of sending, pid and start time of the daemon |
  * | `pet` | time of sending: a keepalive for the watchdog |
  * | `disarm` | none |
- * | `mount` | pid and start time of the daemon, its mount point of the tree (percent-encoded) |
+ * | `mount` | pid and start time of the daemon, where it mounts the tree (percent-encoded) |
  *
  * @module
  */
@@ -35,7 +35,7 @@ export const KEEPER_LINE_MAX = 16_384;
 
 /** The argument that starts the program as a keeper; the run directory follows it. */
 export const KEEPER_ARGUMENT = "keeper";
-/** A keeper prints this once it listens; any other output is the reason why it cannot. */
+/** A keeper prints this once it is listening; any other output explains why it could not start. */
 export const KEEPER_READY = "ready";
 
 /** A request from the daemon, as in the table at the top of this file. */
@@ -142,7 +142,7 @@ export class LineReader {
   readonly #decoder = new TextDecoder();
   #rest = "";
 
-  /** Returns the lines that are complete now; null if one is too long. */
+  /** Returns the lines that are now complete; null if one is too long. */
   push(bytes: Uint8Array): string[] | null {
     const lines = (this.#rest + this.#decoder.decode(bytes, { stream: true })).split("\n");
     this.#rest = lines.pop() ?? "";

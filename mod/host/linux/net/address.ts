@@ -1,4 +1,4 @@
-/** Converts between addresses as users write them and as Deno expects them. @module */
+/** Converts addresses between the form that users write and the form that Deno expects. @module */
 import { type Address, parseAddress } from "../../../base/address.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Ethernet frames that ask neighbours about an address or announce which host has it now: ARP (RFC
+ * Ethernet frames that ask neighbours about an address or announce which host now has it: ARP (RFC
  * 826, RFC 5227) for IPv4, neighbour discovery (RFC 4861, RFC 4862) for IPv6.
  *
  * @module
@@ -41,7 +41,7 @@ export function probeFrame(address: Uint8Array, mac: Uint8Array): Bytes {
 }
 
 /**
- * Builds the frames that tell all neighbours which host has `address` now. Some switches and
+ * Builds the frames that tell all neighbours which host now has `address`. Some switches and
  * routers learn only from the request form of a gratuitous ARP, others only from the reply form, so
  * both are sent.
  */

@@ -1,4 +1,4 @@
-/** Finds the interface of each address of this host, and whether it has a carrier. @module */
+/** Finds the interface for each of this host's addresses, and whether it has a carrier. @module */
 import { parseAddress } from "../../../base/address.ts";
 import { formatIp, parseIp } from "../../../base/ip.ts";
 import { linksByIndex, readAll } from "./virtual_address.ts";
@@ -14,7 +14,8 @@ export interface OwnInterface {
 }
 
 /**
- * How long the kernel's answer is reused. Every status request needs it, and links rarely change.
+ * How long the kernel's list of interfaces is cached. Every status request needs it, and links
+ * rarely change.
  */
 const FRESH_MS = 1000;
 
@@ -28,7 +29,7 @@ function outwardIp(address: string): Uint8Array | null {
   return isLoopback ? null : ip;
 }
 
-/** The interfaces of the given addresses, as they were at most {@link FRESH_MS} ago. */
+/** The interfaces that have the given addresses, as they were at most {@link FRESH_MS} ago. */
 export class OwnInterfaces {
   readonly #wanted: readonly { readonly address: string; readonly ip: string }[];
   /**
@@ -54,7 +55,7 @@ export class OwnInterfaces {
 
   #look(): readonly OwnInterface[] {
     const [links, all] = [linksByIndex(), readAll("addresses")];
-    // If the kernel does not answer, no interface is known to be down.
+    // If the kernel query fails, report nothing: no interface is known to be down.
     if (typeof links === "number" || typeof all === "number") return [];
     const owners = new Map(all.addresses.map((each) => [formatIp(each.address), each.index]));
     return this.#wanted.map(({ address, ip }) => {

@@ -1,5 +1,5 @@
 /**
- * Encodes and decodes messages of rtnetlink(7): linux/netlink.h, linux/rtnetlink.h,
+ * Encodes and decodes rtnetlink(7) messages: linux/netlink.h, linux/rtnetlink.h,
  * linux/if_addr.h, linux/if_link.h. Numbers are in the host's byte order, which is little-endian on
  * all supported hosts.
  *
@@ -21,13 +21,13 @@ const RTM_GETLINK = 18;
 const RTM_NEWADDR = 20;
 const RTM_DELADDR = 21;
 const RTM_GETADDR = 22;
-/** Attributes and flags of addresses, from linux/if_addr.h. */
+/** Address attributes and flags, from linux/if_addr.h. */
 const IFA_ADDRESS = 1;
 const IFA_LOCAL = 2;
 const IFA_BROADCAST = 4;
 const IFA_CACHEINFO = 6;
 const IFA_F_NODAD = 0x02;
-/** Attributes of interfaces, from linux/if_link.h. */
+/** Interface attributes, from linux/if_link.h. */
 const IFLA_ADDRESS = 1;
 const IFLA_IFNAME = 3;
 const IFLA_MASTER = 10;
@@ -37,7 +37,7 @@ const IFLA_AF_SPEC = 26;
 const IFLA_INET_CONF = 1;
 /** The promote_secondaries setting of an interface, from linux/ip.h. */
 const IPV4_DEVCONF_PROMOTE_SECONDARIES = 20;
-/** Flags of interfaces, from linux/if.h. */
+/** Interface flags, from linux/if.h. */
 const IFF_UP = 0x1;
 const IFF_LOOPBACK = 0x8;
 const IFF_POINTOPOINT = 0x10;
@@ -71,11 +71,11 @@ export interface AddressInfo {
   readonly prefix: number;
 }
 
-/** The content of one datagram from the kernel. */
+/** The contents of one datagram from the kernel. */
 export interface NetlinkNews {
   readonly links: LinkInfo[];
   readonly addresses: AddressInfo[];
-  /** 0 or an errno once the answer is complete; null while there is more to come. */
+  /** 0 or an errno once the reply is complete; null while there is more to come. */
   readonly end: number | null;
   /**
    * True if something changed while the kernel was building the list, so that entries may be
@@ -160,7 +160,7 @@ export function readNews(bytes: Uint8Array, seq: number): NetlinkNews | null {
   const addresses: AddressInfo[] = [];
   let end: number | null = null;
   let torn = false;
-  // The loop ends, because each message has at least a header.
+  // This loop terminates, because every message is at least as long as its header.
   for (let at = 0; at + HEADER <= bytes.length;) {
     const length = view.getUint32(at, true);
     if (length < HEADER || at + length > bytes.length) return null;

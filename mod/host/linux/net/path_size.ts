@@ -1,7 +1,7 @@
 /**
- * Measures the longest packet that reaches another host, with ICMP echoes of many sizes at once.
- * Needs root. If a host sends longer packets than the path carries, and no router reports it, every
- * connection that carries much data hangs: SSH, storage, migrations.
+ * Measures the largest packet that can reach another host, by sending ICMP echo requests of many
+ * sizes at once. Needs root. If a host sends larger packets than the path can carry, and no router
+ * reports it, every connection that carries a lot of data hangs: SSH, storage, migrations.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { parseIp } from "../../../base/ip.ts";
 import { HERE } from "../../ffi/abi.ts";
 import { RawSocket } from "../../ffi/socket.ts";
 
-/** Sizes of the longest packets on the path to another host, in bytes, including headers. */
+/** Sizes of the largest packets on the path to another host, in bytes, including headers. */
 export interface PathSize {
   /** Size of the largest packet that this host sends to the other one. */
   readonly sends: number;
@@ -22,7 +22,7 @@ export interface PathSize {
  * whether the host answers at all.
  */
 const SMALL_BYTES = 576;
-/** Longest packet that is tried. Only the loopback interface has longer ones. */
+/** Largest packet size that is tried. Only the loopback interface supports larger packets. */
 const LONGEST_BYTES = 16_000;
 /**
  * Number of packet sizes that are tried at once. With 16, four rounds are enough to find any size
@@ -39,7 +39,7 @@ const [ID_AT, PLACE_AT] = [4, 6];
 
 type Bytes = Uint8Array<ArrayBuffer>;
 
-/** Constants of an address family. */
+/** Constants for one address family. */
 interface Family {
   readonly domain: number;
   readonly protocol: number;
@@ -64,8 +64,8 @@ const V6: Family = {
 };
 
 /**
- * Measures the longest packet on the path to a host; null if this process lacks the permission, or
- * if there is no path at all.
+ * Measures the largest packet that the path to a host can carry; null if this process lacks
+ * permission, or if there is no path at all.
  */
 export async function measurePath(host: string): Promise<PathSize | null> {
   const address = parseIp(host);
@@ -170,7 +170,7 @@ function socketAddress({ domain }: Family, address: Bytes): Bytes {
   return bytes;
 }
 
-/** The checksum of RFC 1071; the checksum field must be zero. */
+/** Computes the Internet checksum (RFC 1071); the checksum field must be zero. */
 function checksum(view: DataView): number {
   let sum = 0;
   for (let at = 0; at + 1 < view.byteLength; at += 2) sum += view.getUint16(at);

@@ -3,8 +3,8 @@
 const WAIT_SECONDS = 1;
 
 /**
- * True if `host` answers; null if this host has no ping(8). `bytes`: size of the ICMP payload,
- * which is sent unfragmented.
+ * True if `host` answers; null if this host has no ping(8). `bytes` is the size of the ICMP
+ * payload, which is sent unfragmented.
  */
 export async function answersPing(host: string, bytes: number): Promise<boolean | null> {
   const args = ["-n", "-q", "-c", "1", "-W", String(WAIT_SECONDS), "-M", "do"];

@@ -29,13 +29,13 @@ const SSH_FAILED = 255;
 const SSHD = "/usr/sbin/sshd";
 const SCAN_SECONDS = 5;
 const CONNECT_SECONDS = 10;
-/** Interval of keepalives. After three without an answer, the connection is dropped. */
+/** Interval between keepalives. After three go unanswered, the connection is dropped. */
 const ALIVE_SECONDS = 5;
 /** A master connection stays open this long after its last use. */
 const PERSIST_SECONDS = 60;
 const COPY_SILENCE_SECONDS = 30;
 
-/** The Debian package of each program. */
+/** The Debian package that provides each program. */
 const PACKAGES: Readonly<Record<string, string>> = {
   "ssh": "openssh-client",
   "ssh-keygen": "openssh-client",
@@ -115,8 +115,8 @@ export class Ssh {
   readonly #options: readonly string[];
 
   /**
-   * `knownHosts`: absolute path of a file with the host's keys; no other key is trusted. `folder`:
-   * a private directory for the control socket.
+   * `knownHosts` is the absolute path of a file with the host's keys; no other key is trusted.
+   * `folder` is a private directory for the control socket.
    */
   constructor(target: SshTarget, knownHosts: string, folder: string, interactive: boolean) {
     this.#target = target;
@@ -132,13 +132,14 @@ export class Ssh {
       ...option("ForwardAgent", "no"),
       ...option("ForwardX11", "no"),
       ...option("ControlMaster", "auto"),
-      // Relative to the directory, because the path of a socket has at most 107 bytes (unix(7)).
+      // The control socket's path is relative to its private directory, because a socket path is
+      // limited to 107 bytes (unix(7)).
       ...option("ControlPath", crypto.randomUUID()),
       ...option("ControlPersist", String(PERSIST_SECONDS)),
     ];
   }
 
-  /** Runs a program on the other host. Throws a ProblemError if ssh(1) opened no session. */
+  /** Runs a program on the other host. Throws a ProblemError if ssh(1) could not open a session. */
   async run(words: readonly string[], input?: Uint8Array): Promise<ProgramResult> {
     const { user, host, port } = this.#target;
     const ports = port === null ? [] : ["-p", String(port)];
@@ -179,13 +180,13 @@ export class Ssh {
     try {
       new Deno.Command("ssh", { args, cwd: this.#folder, stdin: "null" }).outputSync();
     } catch {
-      // Without ssh(1) or the directory, there is no connection.
+      // If ssh(1) or the control socket's directory is missing, there is no connection to close.
     }
   }
 }
 
 /**
- * Returns why ssh(1) opened no session, derived from its output: the host has an unexpected key,
+ * Determines from its output why ssh(1) could not open a session: the host has an unexpected key,
  * refused the login, or cannot be reached.
  */
 export function wayFault(place: string, stderr: string): ProblemError {
@@ -226,7 +227,7 @@ async function runProgram(
 
 /**
  * Writes a program's input. Ignores errors: a program that exits before it has read everything
- * reports that by its exit code.
+ * reports the problem through its exit code.
  */
 async function feed(child: Deno.ChildProcess, input: Uint8Array): Promise<void> {
   const writer = child.stdin.getWriter();
@@ -250,7 +251,7 @@ function lastLine(text: string): string {
   return text.trim().split("\n").at(-1)?.trim() || "the program exited without a message";
 }
 
-/** Encodes a value as JSON for the input of a program. */
+/** Encodes a value as JSON, to be passed to a program's standard input. */
 export function inputOf(value: unknown): Uint8Array {
   return encodeText(JSON.stringify(value));
 }

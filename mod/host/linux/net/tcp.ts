@@ -7,7 +7,7 @@ import { limitSegments } from "../../ffi/tcp_options.ts";
 import { formatAddress, listenAddress, unboundText } from "./address.ts";
 
 /**
- * Maximum TCP segment size of connections that this host accepts: with its headers, a segment fits
+ * Maximum TCP segment size for connections that this host accepts: with its headers, a segment fits
  * into a packet of 1280 bytes, which every IPv6 path carries. Hosts with jumbo frames would send
  * longer packets. If a switch silently drops those, the connection hangs as soon as it carries a
  * lot of data.
@@ -59,8 +59,8 @@ function shorten(port: number): void {
   try {
     limitSegments(port, SEGMENT_BYTES);
   } catch {
-    // This fails without /proc or a known C library. Then connections still work wherever the MTU
-    // is right.
+    // This fails without /proc or a known C library. The segment size is then not limited, but
+    // connections still work as long as the MTU is configured correctly.
   }
 }
 

@@ -10,15 +10,15 @@ import type { UdpPort, UdpSocket } from "../../ports.ts";
  */
 const DATAGRAM_BYTES_MAX = 65_536;
 /**
- * Maximum number of datagrams waiting for the kernel to accept them. More are dropped, as a full
- * queue in the network would do.
+ * Maximum number of datagrams waiting for the kernel to accept them. More are dropped, just as they
+ * would be by a full queue in the network.
  */
 const SENDING_MAX = 1024;
 /** Pause after a failed receive, so that a persistent error does not keep a processor busy. */
 const FAULT_PAUSE_MS = 20;
 /**
- * Maximum number of parsed addresses that are cached: answers to unknown senders must not fill the
- * memory.
+ * Maximum number of parsed addresses that are cached: replies to unknown senders must not use up
+ * all memory.
  */
 const ADDRESSES_MAX = 1024;
 

@@ -1,12 +1,12 @@
-/** Sends datagrams to a service on a Unix socket of this host: unix(7), SOCK_DGRAM. @module */
+/** Sends datagrams to a service on a local Unix socket: unix(7), SOCK_DGRAM. @module */
 
 const CLOSE_MS = 1000;
 
-/** Socket paths and queue limit of {@link Datagrams}. */
+/** Socket paths and queue limit for {@link Datagrams}. */
 export interface DatagramsOptions {
   /** Path of the sending socket, in a private directory. */
   readonly own: string;
-  /** Path of the service's socket; null to send nothing. */
+  /** Path of the service's socket; if it is null, nothing is sent. */
   readonly to: string | null;
   /**
    * Maximum number of datagrams that are queued while the service is not reading; more are dropped.
@@ -15,7 +15,7 @@ export interface DatagramsOptions {
 }
 
 /**
- * Sends datagrams and ignores errors: a service that is missing or hangs must not stop a cluster
+ * Sends datagrams and ignores errors: a service that is missing or hung must not stop a cluster
  * node.
  */
 export class Datagrams {

@@ -31,7 +31,10 @@ const EADDRNOTAVAIL = 99;
 const PROBES = 3;
 const PROBE_EVERY_MS: Millis = 100;
 const PROBE_LOOK_MS: Millis = 10;
-/** Maximum number of attempts to read a list, which may change while the kernel is building it. */
+/**
+ * Maximum number of attempts to read the list of interfaces or addresses, which may change while
+ * the kernel is building it.
+ */
 const LISTS_MAX = 10;
 /** Maximum number of datagrams in one reply from the kernel. */
 const DATAGRAMS_MAX = 4096;
@@ -41,7 +44,7 @@ const FRAMES_MAX = 1024;
 /**
  * Socket filter that passes only neighbour discovery, which is ICMPv6 types 135 and 136.
  * Without it, the answer to a probe could be lost among other packets on a busy network. Each line
- * is a struct sock_filter { u16 code; u8 jt, jf; u32 k; } of linux/filter.h.
+ * is a struct sock_filter { u16 code; u8 jt, jf; u32 k; } from linux/filter.h.
  */
 const ND_ONLY: readonly (readonly [number, number, number, number])[] = [
   [0x30, 0, 0, 20], // load the next-header field
@@ -64,7 +67,7 @@ export class LinuxAddressPort implements AddressPort {
     for (const each of addresses.addresses) {
       const link = links.get(each.index);
       if (link === undefined || !sameNetwork(each.address, bytes, each.prefix)) continue;
-      // Skip single addresses, which define no network.
+      // Skip addresses with a full-length or zero prefix, which do not define a network.
       if (each.prefix === 8 * bytes.length || each.prefix === 0) continue;
       if (best === null || each.prefix > best.prefix) {
         best = { interface: link.name, prefix: each.prefix };
@@ -86,7 +89,7 @@ export class LinuxAddressPort implements AddressPort {
     if (!present) {
       return { present, why: `"${spec.interface}" does not have the address ${spec.address}` };
     }
-    return link.up || { present, why: `the link of "${spec.interface}" is down` };
+    return link.up || { present, why: `the link on "${spec.interface}" is down` };
   }
 
   probe(spec: AddressSpec, done: (result: ProbeResult) => void): void {
@@ -95,7 +98,7 @@ export class LinuxAddressPort implements AddressPort {
     const fail = (failure: string) => queueMicrotask(() => done({ failure }));
     if (address === null) return fail(`"${spec.address}" is not an IP address`);
     if (typeof link === "string") return fail(link);
-    if (!link.up) return fail(`the link of "${spec.interface}" is down`);
+    if (!link.up) return fail(`the link on "${spec.interface}" is down`);
     if (!link.neighbours) return queueMicrotask(() => done({ holder: null }));
     const socket = listen(link, address);
     if (typeof socket === "number") {
@@ -224,7 +227,7 @@ export function askKernel(request: (seq: number) => Uint8Array<ArrayBuffer>): nu
 }
 
 /**
- * Sends a request and reads the answer, which is available as soon as the kernel has accepted the
+ * Sends a request and reads the reply, which is available as soon as the kernel has accepted the
  * request. Returns 0, or an errno.
  */
 function converse(
@@ -287,7 +290,7 @@ function whereIs(spec: Pick<AddressSpec, "address" | "interface">): AddressInfo[
  * if that fails.
  */
 function listen(link: LinkInfo, address: Uint8Array): RawSocket | number {
-  // Open the socket without a protocol: then it receives nothing until it is bound.
+  // Open the socket without a protocol, so that it receives nothing until it is bound.
   const socket = RawSocket.open(AF_PACKET, 0);
   if (typeof socket === "number") return socket;
   const v6 = address.length === 16;

@@ -18,7 +18,7 @@ const TERM_MS: Millis = 1000;
 const KILL_MS: Millis = 5000;
 /** How often the size of an operation's output is checked. */
 const SIZE_LOOK_MS: Millis = 50;
-/** Size of the output at which an operation is stopped. */
+/** An operation is stopped if its output exceeds this size. */
 const OUTPUT_BYTES_MAX = 4 * 1024 * 1024;
 /**
  * Number of characters from the end of an operation's output that are copied to the resource's log.
@@ -26,7 +26,7 @@ const OUTPUT_BYTES_MAX = 4 * 1024 * 1024;
 export const LOGGED_MAX = 4096;
 
 /**
- * The kind of control group that the processes of an operation belong to, by the operation's role.
+ * The kind of control group that the processes of an operation belong to, for each operation role.
  */
 export const KIND_OF: Readonly<Record<Operation["role"], GroupKind>> = {
   start: "resource",
@@ -86,7 +86,7 @@ export async function runOperation(
   const result = typeof end === "string"
     ? await cutShort(operation, { owner, child, why: end, log })
     : resultOf(end, await readEnd(log));
-  // Only a start may leave processes behind.
+  // Only a start operation may leave processes running.
   if (role !== "start") await owner.hunt.clearAway(id);
   note(operation, { owner, result, log });
   return result;
@@ -157,8 +157,8 @@ async function readEnd(log: string): Promise<string> {
 }
 
 /**
- * Appends the output of an operation to the resource's log; the output of a check (`look`) only if
- * the check failed.
+ * Appends the output of an operation to the resource's log; the output of a check (`look`) is
+ * appended only if the check failed.
  */
 function note(
   { id, role, command, output }: Operation,

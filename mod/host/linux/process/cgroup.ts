@@ -1,5 +1,5 @@
 /**
- * Control groups of resources (cgroups(7), Documentation/admin-guide/cgroup-v2.rst). Child
+ * Control groups for resources (cgroups(7), Documentation/admin-guide/cgroup-v2.rst). Child
  * processes stay in the group of their parent, unless a program with root privileges deliberately
  * moves them. So a child that left the session, cleared its environment and lost its parents is
  * still found.
@@ -35,7 +35,7 @@ export class ControlGroups {
   }
 
   /**
-   * Creates the directory for the control groups of one kind; returns null if that is impossible.
+   * Creates the directory for one kind of control group; returns null if that is impossible.
    */
   static of(token: string, kind: GroupKind): ControlGroups | null {
     for (const mount of mounts()) {
@@ -50,13 +50,13 @@ export class ControlGroups {
     return null;
   }
 
-  /** Removes all empty control groups of a node, of every kind. */
+  /** Removes all of a node's empty control groups, whatever their kind. */
   static removeAll(token: string): void {
     for (const kind of GROUP_KINDS) ControlGroups.of(token, kind)?.remove();
   }
 
   /**
-   * Creates the control group of resource `id`. A process joins it by writing 0 into its
+   * Creates the control group for resource `id`. A process joins it by writing 0 to its
    * `cgroup.procs`.
    */
   make(id: ResourceId): string {
@@ -91,7 +91,7 @@ export class ControlGroups {
     }
   }
 
-  /** True if a process runs in the control group of resource `id`. */
+  /** True if any process is running in the control group of resource `id`. */
   isBusy(id: ResourceId): boolean {
     return tree(`${this.#folder}/${id}`).some((folder) =>
       readPids(`${folder}/cgroup.procs`).length > 0

@@ -13,7 +13,10 @@ import { HeldList, UNDO_LIMIT_MS, UNLISTED } from "./cleanup_records.ts";
 import type { Keeper } from "../keeper/client.ts";
 import type { KeeperRequest } from "../keeper/protocol.ts";
 
-/** The state of the process port, which decides whether a resource may be created. */
+/**
+ * The state that determines whether a resource may be created, such as the lease and any kill in
+ * progress.
+ */
 export interface HoldingGround {
   /** How many times all resources have been killed so far. */
   readonly kills: number;
@@ -21,7 +24,10 @@ export interface HoldingGround {
   readonly lease: Instant | null;
 }
 
-/** Records what resources hold besides processes. */
+/**
+ * Records what resources hold apart from processes, such as IP addresses, so that it can be cleaned
+ * up.
+ */
 export class Holdings {
   readonly #keeper: Keeper;
   readonly #ground: () => HoldingGround;
@@ -32,8 +38,8 @@ export class Holdings {
    */
   readonly #since = new Map<ResourceId, number>();
   /**
-   * Resources that are recorded, but not yet known to be created. Each new keeper must be told of
-   * them.
+   * Resources that have a cleanup record but are not yet known to have been created. Each new
+   * keeper must be told about them.
    */
   readonly #unmade = new Set<ResourceId>();
 
@@ -43,7 +49,7 @@ export class Holdings {
     this.#held = new HeldList(keeper.runDirectory, keeper.token);
   }
 
-  /** Returns all resources that have a record; null if the records cannot be read. */
+  /** Returns all resources that have a cleanup record; null if the records cannot be read. */
   ids(): ResourceId[] | null {
     return this.#held.ids();
   }
@@ -54,15 +60,15 @@ export class Holdings {
   }
 
   /**
-   * Records a resource before any part of it is created (`ProcessPort.hold`). Returns null, or why
-   * it must not be created.
+   * Writes a resource's cleanup record before any part of the resource is created
+   * (`ProcessPort.hold`). Returns null, or why it must not be created.
    */
   async hold(held: Held): Promise<string | null> {
     const { id } = held;
     const { kills } = this.#ground();
     if (this.#held.read(id) !== null) return `The last run of "${id}" has not been cleaned up yet`;
-    // Write the record first: once the keeper has agreed, it must know how to clean up after this
-    // resource.
+    // Write the cleanup record first: once the keeper has agreed, it must know how to clean up
+    // after this resource.
     this.#held.write(held);
     this.#unmade.add(id);
     const refused = await this.#keeper.ask({ verb: "add", id });
@@ -74,7 +80,7 @@ export class Holdings {
     return why;
   }
 
-  /** Replaces the record of a resource, if there is one (`ProcessPort.amend`). */
+  /** Replaces a resource's cleanup record, if it has one (`ProcessPort.amend`). */
   amend(held: Held): void {
     if (this.#held.read(held.id) !== null) this.#held.write(held);
   }
@@ -108,8 +114,8 @@ export class Holdings {
   }
 
   /**
-   * Returns the note that a resource's driver has stored in its record; empty if the record cannot
-   * be read, null if there is none.
+   * Returns the note that a resource's driver has stored in the cleanup record; empty if the record
+   * cannot be read, null if there is none.
    */
   note(id: ResourceId): string | null {
     const held = this.#held.read(id);
@@ -128,8 +134,8 @@ export class Holdings {
   }
 
   /**
-   * Cleans up in place of a missing keeper, except after the resources in `living`. Returns null,
-   * or why something could not be cleaned up.
+   * Cleans up after all resources except those in `living`; used when there is no keeper to do it.
+   * Returns null, or why something could not be cleaned up.
    */
   async undoAll(living: ReadonlySet<ResourceId> = new Set()): Promise<string | null> {
     const ids = this.ids();

@@ -1,7 +1,7 @@
 /**
- * Records in the run directory of what resources hold on this host besides processes. A record is
- * written before anything is created, so that the daemon and the keeper know how to undo it even
- * after a restart.
+ * Cleanup records, stored in the run directory. They list what resources hold on this host apart
+ * from processes, such as IP addresses. A record is written before anything is created, so that the
+ * daemon and the keeper know how to undo it even after a restart.
  *
  * @module
  */
@@ -17,7 +17,7 @@ import { LinuxAddressPort } from "../net/virtual_address.ts";
 const FORMAT = 1;
 const BYTES_MAX = 256 * 1024;
 const STEPS_MAX = 16;
-/** Time limit of one cleanup command when everything is killed. */
+/** Time limit for one cleanup command when all resources are being killed. */
 export const UNDO_LIMIT_MS = 10_000;
 const KILL_MS = 2000;
 /**
@@ -30,9 +30,12 @@ const LIMIT_VARIABLE = "OCF_RESKEY_CRM_meta_timeout";
  * The failure that is reported while the records directory is unreadable: nothing counts as cleaned
  * up then.
  */
-export const UNLISTED = "the cleanup records of the resources cannot be read";
+export const UNLISTED = "the resources' cleanup records cannot be read";
 
-/** The records of what the resources of one node hold besides processes. */
+/**
+ * One node's cleanup records, which list what its resources hold apart from processes, such as IP
+ * addresses.
+ */
 export class HeldList {
   readonly #folder: string;
   readonly #logs: string;
@@ -67,7 +70,7 @@ export class HeldList {
   write(held: Held): void {
     const text = JSON.stringify({ format: FORMAT, boot: kernelBoot(), ...held });
     if (text.length > BYTES_MAX) {
-      throw new Error(`The record for cleaning up "${held.id}" is too long`);
+      throw new Error(`The cleanup record for "${held.id}" is too long`);
     }
     // No resource ID begins with a dot, so a temporary file that a crash leaves behind is never
     // mistaken for a record.
@@ -76,7 +79,10 @@ export class HeldList {
     Deno.renameSync(temporary, `${this.#folder}/${held.id}`);
   }
 
-  /** Returns the record of resource `id`; null if there is none, `damaged` if it cannot be read. */
+  /**
+   * Returns the cleanup record for resource `id`; null if there is none, `damaged` if it cannot be
+   * read.
+   */
   read(id: ResourceId): Held | "damaged" | null {
     const path = `${this.#folder}/${id}`;
     let text: string;
@@ -109,13 +115,13 @@ export class HeldList {
   }
 
   /**
-   * Undoes what resource `id` holds, each step within `limitMs`. Returns null, or why it failed.
-   * The record is kept.
+   * Releases whatever resource `id` holds, allowing `limitMs` for each step. Returns null on
+   * success, or the reason for a failure. The cleanup record is kept.
    */
   async undo(id: ResourceId, limitMs: number): Promise<string | null> {
     const held = this.read(id);
     if (held === null) return null;
-    if (held === "damaged") return `the record for cleaning up "${id}" cannot be read`;
+    if (held === "damaged") return `the cleanup record for "${id}" cannot be read`;
     for (const step of held.undo) {
       const why = await this.#step(id, step, limitMs);
       if (why !== null) return `"${id}" is not cleaned up: ${why}`;
@@ -123,7 +129,10 @@ export class HeldList {
     return null;
   }
 
-  /** Kills a cleanup of `id` that another process (daemon or keeper) has started. */
+  /**
+   * Kills any cleanup command for resource `id` that another process (daemon or keeper) has
+   * started.
+   */
   async interrupt(id: ResourceId): Promise<void> {
     if (this.#hunt.groups?.isBusy(id) === false) return;
     await this.#hunt.killAll({ id }, KILL_MS);

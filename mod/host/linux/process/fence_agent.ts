@@ -31,7 +31,7 @@ const OUTPUT_MS: Millis = 500;
 export class LinuxFencePort implements FencePort {
   readonly #path: string;
 
-  /** `path`: the PATH in which agents and their helper programs are looked up. */
+  /** `path` is the PATH in which agents and their helper programs are looked up. */
   constructor(path = SYSTEM_PATH) {
     this.#path = path;
   }

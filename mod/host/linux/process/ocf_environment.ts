@@ -9,7 +9,7 @@ import type { AgentPlaces } from "../../process_port.ts";
 
 const OCF_ROOT = "/usr/lib/ocf";
 /**
- * Directory in which OCF agents keep their state: HA_RSCTMP of resource-agents. On hosts with
+ * Directory in which OCF agents keep their state: HA_RSCTMP in resource-agents. On hosts with
  * systemd, tmpfiles.d creates it.
  */
 const AGENT_STATE = "/run/resource-agents";
@@ -22,9 +22,9 @@ const NAMES = [
 ];
 
 /**
- * The script that stands in for each of these Pacemaker programs. It stores attributes on this
- * node, for the agents of this node only. Queries that only Pacemaker could answer fail with a
- * message. The options `-n` and `-N` have different meanings in different programs, so the script
+ * The script that stands in for each Pacemaker program in {@link NAMES}. It stores attributes on
+ * this node, visible only to this node's agents. Queries that only Pacemaker could answer fail with
+ * a message. The options `-n` and `-N` have different meanings in different programs, so the script
  * parses the options of each program separately.
  *
  * Promotable agents get more information, because pentad manages their instances: PENTAD_WRITER is

@@ -38,7 +38,7 @@ export async function endFormerIncarnation(run: string, state: string): Promise<
   const boot = kernelBoot();
   const [formerBoot, former] = noted(path);
   if (formerBoot === boot && former === token) return;
-  // After a reboot, no process of the earlier boot is left.
+  // After a reboot, no process from the previous boot is left.
   if (formerBoot === boot && former !== undefined) await end(former);
   try {
     bytesDurable(path, new TextEncoder().encode(`${boot} ${token}\n`));
@@ -48,8 +48,8 @@ export async function endFormerIncarnation(run: string, state: string): Promise<
 }
 
 /**
- * Returns the token of a run directory. A damaged token is replaced, because the processes that it
- * marked cannot be found either way.
+ * Returns the token stored in a run directory, which marks the node's processes. A damaged token is
+ * replaced, because the processes that it marked cannot be found either way.
  */
 function tokenOf(run: string): string {
   try {

@@ -26,9 +26,9 @@ import { startFault, startSession, wordsOf, writeRecords } from "./session.ts";
 
 /** How often the daemon checks processes that are not its children. */
 const ADOPTED_LOOK_MS: Millis = 250;
-/** Interval between checks of processes that were asked to exit. */
+/** Interval between checks on processes that were asked to exit. */
 const STOP_LOOK_MS: Millis = 20;
-/** Time limit for the keeper to kill everything, clean up and answer. */
+/** Time limit for the keeper to kill all resources, clean up and reply. */
 const KEEPER_KILL_MS: Millis = KILL_LIMIT_MS + UNDO_LIMIT_MS + 2000;
 
 interface Entry {
@@ -37,7 +37,7 @@ interface Entry {
   readonly adopted: boolean;
   /** See `ProcessPort.sumOf`. */
   readonly sum: string | undefined;
-  /** True if the exit of the process is expected or has already been reported. */
+  /** True if the process's exit is expected or has already been reported. */
   quiet: boolean;
 }
 
@@ -46,7 +46,7 @@ export class LinuxProcessPort implements ProcessPort {
   readonly places: AgentPlaces;
   readonly #keeper: Keeper;
   readonly #hunt: ProcessHunt;
-  /** Trackers of the processes that monitor resources or clean up after them. */
+  /** Trackers for the processes that monitor resources or clean up after them. */
   readonly #asides: Readonly<Record<"monitor" | "undo", ProcessHunt>>;
   readonly #holdings: Holdings;
   readonly #entries = new Map<ResourceId, Entry>();
@@ -178,8 +178,8 @@ export class LinuxProcessPort implements ProcessPort {
   }
 
   /**
-   * Releases what this object uses, except the keeper's client. The resources keep running, and the
-   * keeper keeps watching them.
+   * Releases everything that this object uses, except the keeper client. The resources keep
+   * running, and the keeper keeps watching them.
    */
   close(): void {
     this.#closed = true;
@@ -198,8 +198,8 @@ export class LinuxProcessPort implements ProcessPort {
     const connected = await this.#keeper.connect();
     // After `close`, a lost keeper must not be mistaken for one that never existed.
     if (this.#closed) return;
-    // A keeper that never received a lease did not watch what is running here, so everything is
-    // killed.
+    // A keeper that never received a lease has not been supervising the resources on this host, so
+    // they are all killed.
     const unguarded = connected === null || connected.fresh;
     if (unguarded && this.#lease === null) await this.#sweep();
     else for (const ask of this.#replay()) this.#keeper.tell(ask);
@@ -223,8 +223,8 @@ export class LinuxProcessPort implements ProcessPort {
       this.#hunt.know({ ...main, id });
       this.#entries.set(id, { main, adopted: true, sum, quiet: false });
     }
-    // Search for processes that are not in these records: the previous daemon may have died after
-    // it started a process and before it recorded it.
+    // Search for processes that are missing from the list of running resources: the previous daemon
+    // may have died after it started a process and before it recorded it.
     const found = await this.#hunt.find({ environments: true });
     for (const { id, pid, start } of found.toSorted((a, b) => a.start - b.start)) {
       if (this.#entries.has(id) || !await isLeader(pid)) continue;
@@ -290,8 +290,8 @@ export class LinuxProcessPort implements ProcessPort {
   }
 
   /**
-   * Starts the resource's process. Synchronous, so that nothing else happens between the check of
-   * the lease and the fork.
+   * Starts the resource's process. Synchronous, so that nothing else happens between the lease
+   * check and the fork.
    */
   #launch(spec: ProcessSpec, kills: number): string | null {
     const { id } = spec;
@@ -373,8 +373,8 @@ export class LinuxProcessPort implements ProcessPort {
   }
 
   /**
-   * Kills everything, through this process and the keeper at the same time, because either may be
-   * slow.
+   * Kills all resources, both from this process and through the keeper at the same time, because
+   * either may be slow.
    */
   async #sweep(): Promise<string | null> {
     await this.#adopted;
@@ -406,8 +406,8 @@ export class LinuxProcessPort implements ProcessPort {
   async #lookAtAdopted(): Promise<void> {
     await this.#adopted;
     const adopted = [...this.#entries].filter(([, entry]) => entry.adopted);
-    // Stop checking once no adopted process is left: every process that is added later is a child
-    // of this daemon.
+    // Stop checking once no process from an earlier daemon is left. Every process that is added
+    // later is a child of this daemon, so its exit is reported without polling.
     if (adopted.length === 0) clearInterval(this.#timer);
     for (const [id, entry] of adopted) {
       if (!entry.quiet && await isAlive(entry.main) === false) {
@@ -431,8 +431,8 @@ export class LinuxProcessPort implements ProcessPort {
     try {
       writeRecords(this.#paths.records, records);
     } catch {
-      // If the list cannot be written, the processes are still found by the marks in their
-      // environment.
+      // If the list of running resources cannot be written, the processes are still found by the
+      // marks in their environment.
     }
   }
 

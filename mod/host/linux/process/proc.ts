@@ -18,7 +18,10 @@ export interface ProcessStat extends ProcessName {
   readonly leader: boolean;
 }
 
-/** Indexes of the fields of /proc/PID/stat after the name in parentheses, from 0. */
+/**
+ * Zero-based indexes of the fields in /proc/PID/stat, counted from the field after the
+ * parenthesised name.
+ */
 const STATE = 0;
 const PARENT = 1;
 const SESSION = 3;
@@ -73,8 +76,8 @@ export function parseStat(text: string): ProcessStat | null {
 }
 
 /**
- * True while exactly this process exists; {@link UNREAD} if the process with this pid cannot be
- * read.
+ * True while this very process exists, rather than another one with the same pid; {@link UNREAD} if
+ * the process with this pid cannot be read.
  */
 export async function isAlive({ pid, start }: ProcessName): Promise<boolean | typeof UNREAD> {
   const stat = await lookAt(pid);
@@ -82,7 +85,7 @@ export async function isAlive({ pid, start }: ProcessName): Promise<boolean | ty
 }
 
 /**
- * Returns all living processes, except those whose pid `skip` accepts. `unread`: the pids of
+ * Returns all living processes, except those whose pid `skip` accepts. `unread` lists the pids of
  * processes that could not be read.
  */
 export async function lookAtAll(
@@ -103,7 +106,7 @@ export async function lookAtAll(
 
 /**
  * Returns the inode of a process in /proc, or null if the process is gone. It identifies the
- * process as long as it exists, as its start time does, but is read far more cheaply and without a
+ * process as long as it exists, as its start time does, but is much cheaper to read and needs no
  * lock that another process could hold (fs/proc/base.c: each process has its own inode).
  */
 export function inodeOf(pid: number): number | null {
@@ -130,7 +133,7 @@ export async function isBlank(pid: number): Promise<boolean> {
 
 /**
  * Returns the rest of the variable that starts with `prefix`, which is `NAME=` or longer; null if
- * no variable of the environment does.
+ * the environment has no such variable.
  */
 export function valueOf(environment: string, prefix: string): string | null {
   let at = environment.indexOf(prefix);
@@ -143,8 +146,8 @@ export function valueOf(environment: string, prefix: string): string | null {
 let boot: string | null = null;
 
 /**
- * The kernel's boot id. Files that name processes contain it, because a reboot makes them invalid.
- * Throws if it cannot be read: it is then unknown whether such a file is still valid.
+ * The kernel's boot id. It is stored in files that refer to processes, because a reboot makes them
+ * invalid. Throws if it cannot be read: it is then unknown whether such a file is still valid.
  */
 export function kernelBoot(): string {
   try {

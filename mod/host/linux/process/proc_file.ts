@@ -18,13 +18,13 @@ import type { Millis } from "../../../base/time.ts";
  */
 const READ_LIMIT_MS: Millis = 250;
 /**
- * Maximum number of reads at a time: each takes one of about 30 threads of the runtime, and the
+ * Maximum number of reads at a time: each takes one of the runtime's 30 or so threads, and the FUSE
  * mount needs some of them, too.
  */
 const READS_AT_ONCE_MAX = 8;
 /**
- * Maximum number of overdue reads, which keep their threads. While there are this many, nothing
- * more is read.
+ * Maximum number of overdue reads, each of which ties up a thread. At this limit, no further reads
+ * are started.
  */
 const LATE_MAX = 8;
 

@@ -27,18 +27,18 @@ import {
 } from "./proc.ts";
 import { UNREAD } from "./proc_file.ts";
 
-/** Environment variable of all processes of a node; its value is the node's token. */
+/** Environment variable that is set in all of a node's processes; its value is the node's token. */
 export const NODE_VARIABLE = "PENTAD_NODE";
 /**
- * Environment variable of a resource's processes: `TOKEN:ID`. Token and id share one variable,
- * because a resource may itself run a node, which replaces {@link NODE_VARIABLE} but still belongs
- * to the resource.
+ * Environment variable that marks a resource's processes: `TOKEN:ID`. Token and id share one
+ * variable, because a resource may itself run a node, which replaces {@link NODE_VARIABLE} but
+ * still belongs to the resource.
  */
 export const RESOURCE_VARIABLE = "PENTAD_RESOURCE";
-/** Environment variable of a monitor command: `TOKEN:ID`. */
+/** Environment variable that marks a monitor command: `TOKEN:ID`. */
 export const MONITOR_VARIABLE = "PENTAD_MONITOR";
 
-/** Environment variable of a cleanup command: `TOKEN:ID`. */
+/** Environment variable that marks a cleanup command: `TOKEN:ID`. */
 export const UNDO_VARIABLE = "PENTAD_UNDO";
 
 /** The environment variable that marks the processes of each kind. */
@@ -48,15 +48,16 @@ export const VARIABLE_OF: Readonly<Record<GroupKind, string>> = {
   undo: UNDO_VARIABLE,
 };
 
-/** How long pentad tries to kill everything before it reports a failure. */
+/** How long pentad tries to kill all resources before it reports a failure. */
 export const KILL_LIMIT_MS: Millis = 10_000;
-/** How long killed processes that a command left running may take to exit. */
+/** How long the processes that a command left running may take to exit after they are killed. */
 const CLEAR_MS: Millis = 5000;
-/** Interval between checks of processes that are about to exit. */
+/** Interval between checks on processes that are about to exit. */
 const LOOK_MS: Millis = 10;
 /**
  * Number of consecutive empty scans that prove that nothing is left. During a single scan of /proc,
- * a process may fork a child whose pid was already passed, and exit before its own pid is read.
+ * a process may fork a child whose pid the scan has already passed, and exit before its own pid is
+ * read.
  */
 const EMPTY_LOOKS = 2;
 /**
@@ -64,7 +65,7 @@ const EMPTY_LOOKS = 2;
  * never does is not ours.
  */
 const BLANK_LOOKS = 50;
-/** Age at which a process has certainly executed its program. */
+/** Age at which a process can safely be assumed to have called execve(2). */
 const SETTLED_MS: Millis = 10_000;
 /**
  * Unit of start times in /proc/PID/stat: USER_HZ is 100 wherever Linux runs Deno
@@ -74,7 +75,7 @@ const TICK_MS = 10;
 /** How many signals are sent at a time: each one needs a file descriptor. */
 const SIGNALS_AT_ONCE = 64;
 
-/** A process of a resource. */
+/** A process that belongs to a resource. */
 export interface OwnProcess extends ProcessName {
   readonly id: ResourceId;
 }
@@ -125,7 +126,7 @@ class SharedLook {
 /** Tracks the processes of one kind on this node. */
 export class ProcessHunt {
   readonly #prefix: string;
-  /** Control groups of the tracked processes; null if this process may not create any. */
+  /** Control groups for the tracked processes; null if this process may not create any. */
   readonly groups: ControlGroups | null;
   readonly #known = new Map<number, OwnProcess>();
   /**
@@ -143,8 +144,8 @@ export class ProcessHunt {
   };
 
   /**
-   * Tracks the processes of one kind. In their environment, the variable of this kind has the value
-   * `TOKEN:ID`.
+   * Tracks the processes of one kind. They are marked by that kind's environment variable, which
+   * has the value `TOKEN:ID`.
    */
   constructor(kind: GroupKind, token: string) {
     this.#prefix = `${VARIABLE_OF[kind]}=${token}:`;
@@ -157,8 +158,9 @@ export class ProcessHunt {
   }
 
   /**
-   * Returns all living processes of this node's resources. If a scan with environments finds none,
-   * but some process could not be classified as ours or foreign, the scan is repeated.
+   * Returns all live processes that belong to this node's resources. If a scan that reads their
+   * environments finds none, but some process could not be classified as ours or foreign, the scan
+   * is repeated.
    */
   async find(scope: HuntScope): Promise<readonly OwnProcess[]> {
     for (let looks = 1;; looks++) {
@@ -241,9 +243,9 @@ export class ProcessHunt {
   }
 
   /**
-   * Remembers processes that are not ours. They never become ours, because a process has its marks,
-   * its session and its parent from the start. Young processes are skipped: a process that we start
-   * shows our own environment until it executes its program.
+   * Remembers processes that are not ours. They never become ours, because a process has its
+   * environment variables, its session and its parent from the start. Recently started processes
+   * are skipped: a process that we start shows our own environment until it executes its program.
    */
   #noteStrangers(
     others: readonly ProcessStat[],
@@ -268,8 +270,8 @@ export class ProcessHunt {
   }
 
   /**
-   * Sends SIGKILL until no process of resource `id` is left, or of any resource if `id` is missing.
-   * Returns the processes that still exist after `limitMs`.
+   * Sends SIGKILL until resource `id` has no processes left; without `id`, this applies to all
+   * resources. Returns the processes that still exist after `limitMs`.
    */
   async killAll(
     scope: { readonly id?: ResourceId },
@@ -309,14 +311,17 @@ async function isAnother({ pid, start }: ProcessStat): Promise<boolean> {
   return now !== UNREAD && now !== null && now.start !== start;
 }
 
-/** Sends a signal to exactly this process; false if the process is gone or cannot be identified. */
+/**
+ * Sends a signal to this very process, never to another one that has reused its pid; false if the
+ * process is gone or cannot be identified.
+ */
 export async function signal(process: ProcessName, number: number): Promise<boolean> {
   return await signalProcess(process.pid, number, async () => await isAlive(process) === true);
 }
 
 /**
  * Like {@link signal}, for a daemon or keeper. Neither replaces itself by execve(2), so reading its
- * /proc/PID/stat never blocks (proc_file.ts), and a process that hangs elsewhere cannot delay the
+ * /proc/PID/stat never blocks (proc_file.ts), and another process that is hung cannot delay the
  * signal.
  */
 export async function signalPentad({ pid, start }: ProcessName, number: number): Promise<boolean> {
@@ -352,8 +357,8 @@ export async function descendants(root: ProcessName): Promise<ProcessName[]> {
 }
 
 /**
- * Returns all processes of a node, the daemon's helpers and its keeper included, except the calling
- * process. `unread`: true if some processes could not be read, which may belong to the node as
+ * Returns all of a node's processes except the caller, including the keeper and the daemon's helper
+ * processes. `unread` is true if some processes could not be read; they may belong to the node as
  * well.
  */
 export async function markedBy(

@@ -19,8 +19,8 @@ export interface RunPaths {
   readonly records: string;
   readonly logs: string;
   /**
-   * Directory with one file for each resource, which records what the resource holds besides
-   * processes, and how to undo that.
+   * Directory with one file for each resource, which records what the resource holds apart from
+   * processes, such as an IP address, and how to release it.
    */
   readonly held: string;
   /** Directory of the stand-ins for the Pacemaker programs that agents call. */
@@ -43,7 +43,7 @@ export function runPaths(folder: string): RunPaths {
 }
 
 /**
- * Returns the path of the API's socket for clients that may only read. It is outside the run
+ * Returns the path of the API socket for read-only clients. It is outside the run
  * directory, which only its owner's group may enter.
  */
 export function readersSocket(folder: string): string {
@@ -52,8 +52,8 @@ export function readersSocket(folder: string): string {
 
 /**
  * Returns the token that identifies this node's processes. It is created once and lasts as long as
- * the run directory, so that a restarted daemon finds what the previous one started. `own`: a token
- * that the caller already knows; it is written if the directory has none.
+ * the run directory, so that a restarted daemon finds what the previous one started. `own` is a
+ * token that the caller already knows; it is written if the directory has none.
  */
 export function nodeToken(folder: string, own: string | null = null): string {
   Deno.mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -79,8 +79,8 @@ export function nodeToken(folder: string, own: string | null = null): string {
 }
 
 /**
- * Removes a token file that contains no valid token. The processes with the old token can no longer
- * be found then, just as if the whole directory had been lost. Throws if the file cannot be
+ * Removes a token file that contains no valid token. The processes with the old token can then no
+ * longer be found, just as if the whole directory had been lost. Throws if the file cannot be
  * removed.
  */
 export function dropDamagedToken(folder: string): void {

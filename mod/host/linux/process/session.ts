@@ -19,9 +19,12 @@ const LOG_BYTES_MAX = 256 * 1024;
 const LOG_BYTES_KEPT = 64 * 1024;
 /** Exit statuses that shells and env(1) use to report that they could not run a command. */
 const NOT_RUN: readonly number[] = [126, 127];
-/** How long killed processes of a monitor command may take to exit. */
+/** How long a monitor command's processes may take to exit after they are killed. */
 const MONITOR_KILL_MS: Millis = 2000;
-/** Interval between attempts to start a process on a host that is short of resources. */
+/**
+ * Interval between attempts to start a process on a host that is short of file descriptors,
+ * processes or memory.
+ */
 const SCARCE_MS: Millis = 100;
 /** Default time limit for finding out whether a program can be started. */
 const FAULT_MS: Millis = 10_000;
@@ -53,11 +56,11 @@ const INTO_LOG = "{ echo 0 >/proc/self/oom_score_adj; } 2>/dev/null; " +
 export interface SessionOwner {
   readonly token: string;
   readonly kind: GroupKind;
-  /** File for the output of the command. */
+  /** File for the command's output. */
   readonly log: string;
-  /** File for the stderr of the command, if that does not go into the log. */
+  /** File for the command's stderr, if that does not go into the log. */
   readonly errors?: string;
-  /** Control groups for the processes of the session; null if there are none. */
+  /** Control groups for the session's processes; null if there are none. */
   readonly groups: ControlGroups | null;
 }
 
@@ -73,7 +76,9 @@ export async function startFault(
   const late = Promise.withResolvers<never>();
   const timer = setTimeout(() => {
     const [program] = spec.command;
-    late.reject(new Error(`the file system of "${program}" did not respond within ${limitMs} ms`));
+    late.reject(
+      new Error(`the file system that contains "${program}" did not respond within ${limitMs} ms`),
+    );
   }, limitMs);
   try {
     return await Promise.race([faultOf(spec), late.promise]);
@@ -125,7 +130,7 @@ export function startSession(spec: ProcessSpec, owner: SessionOwner): Deno.Child
 /**
  * Like {@link startSession}, for commands that only check a resource. The shell always exists, so a
  * failure means that the host is short of descriptors, processes or memory. The start is retried
- * until `limitMs` have passed; then the Error is thrown.
+ * until `limitMs` has elapsed; then the Error is thrown.
  */
 export async function startLook(
   spec: ProcessSpec,
@@ -197,7 +202,8 @@ export function boundLog(path: string): void {
     const kept = new Uint8Array(LOG_BYTES_KEPT);
     const length = file.readSync(kept) ?? 0;
     Deno.writeFileSync(`${path}.1`, kept.subarray(0, length), { mode: 0o600 });
-    // The writer appends, so it continues at the new end.
+    // The resource writes in append mode, so its next output goes to the start of the truncated
+    // file.
     file.truncateSync(0);
   } catch {
     // Ignore the error: usually there is no log yet.
@@ -213,8 +219,7 @@ export interface SessionRecord {
 }
 
 /**
- * Reads the list of running resources, without invalid entries and without those of an earlier
- * boot.
+ * Reads the list of running resources, skipping invalid entries and those from an earlier boot.
  */
 export function readRecords(path: string): SessionRecord[] {
   try {

@@ -1,5 +1,5 @@
 /**
- * Measures how much memory and processor time the resources of this host use, from their control
+ * Measures how much memory and processor time the resources on this host use, from their control
  * groups and /proc (proc_pid_stat(5), proc_pid_statm(5)).
  *
  * @module
@@ -12,12 +12,15 @@ import { readProcFile } from "./proc_file.ts";
 /** USER_HZ, the unit of processor times in /proc/PID/stat. */
 const TICKS_PER_SECOND = 100;
 const PAGE_BYTES = 4096;
-/** Indexes of utime and stime after the name in parentheses, from 0. */
+/**
+ * Zero-based indexes of utime and stime in /proc/PID/stat, counted from the field after the
+ * parenthesised name.
+ */
 const TIMES = [11, 12] as const;
 
 /** What one process uses. */
 interface ProcessUsage {
-  /** Memory of this process alone, in bytes. */
+  /** Memory that is private to this process, in bytes. */
   readonly own: number;
   /** Memory that it may share with others, such as PostgreSQL's buffers, in bytes. */
   readonly shared: number;
@@ -43,7 +46,7 @@ export class ResourceMeter {
   #before = new Map<number, number>();
   #at: number | null = null;
 
-  /** `processes` lists the pids of all resources; `read` returns the content of a file. */
+  /** `processes` lists the pids of all resources; `read` returns the contents of a file. */
   constructor(
     processes: () => ReadonlyMap<number, ResourceId>,
     read: (path: string) => Promise<unknown> = readProcFile,
@@ -81,7 +84,8 @@ export class ResourceMeter {
       times.set(pid, each.seconds);
       const sum = sums.get(id) ?? { own: 0, shared: 0, seconds: 0 };
       sum.own += each.own;
-      // Processes of one resource mostly share the same memory, so it must not be added up.
+      // A resource's processes mostly share the same memory, so take the maximum rather than the
+      // sum.
       sum.shared = Math.max(sum.shared, each.shared);
       sum.seconds += Math.max(0, each.seconds - (before.get(pid) ?? each.seconds));
       sums.set(id, sum);

@@ -1,10 +1,10 @@
 /** Finds out whether a watchdog has reset this host, if its watchdogs record that. @module */
 
 const FOLDER = "/sys/class/watchdog";
-/** Flag of linux/watchdog.h: the watchdog caused the last reset. */
+/** Flag from linux/watchdog.h: the watchdog caused the last reset. */
 const WDIOF_CARDRESET = 0x20;
 
-/** True if a watchdog reports that it caused the last reset. Many keep no such record. */
+/** True if a watchdog reports that it caused the last reset. Many watchdogs do not record this. */
 export function wasResetByWatchdog(folder = FOLDER): boolean {
   try {
     return [...Deno.readDirSync(folder)].some(({ name }) =>

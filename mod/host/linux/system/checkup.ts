@@ -20,7 +20,7 @@ import { processNames, systemdWatchdog } from "../watchdog/watchdog_claims.ts";
 export interface CheckupOptions {
   readonly root: string;
   readonly state: string;
-  /** Mount point of the tree; null if it is not to be mounted. */
+  /** Mount point of the configuration tree; null if it is not to be mounted. */
   readonly mount: string | null;
   readonly disks: readonly string[];
   /** Files that must belong to root, and the mode bits that none of them may have. */
@@ -36,12 +36,12 @@ export interface ModeFacts {
   readonly owner: number;
 }
 
-/** The watchdogs of this host, and what else may use them. */
+/** The watchdogs on this host, and what else may use them. */
 export interface WatchdogHost {
   readonly watchdogs: readonly WatchdogFacts[];
-  /** `RuntimeWatchdogSec=` of systemd; null if it is not set. */
+  /** systemd's `RuntimeWatchdogSec=` setting; null if it is not set. */
   readonly systemdWatchdog: string | null;
-  /** Why the kernel's software watchdog cannot be used if there is no other one; null if it can. */
+  /** Why the kernel's software watchdog (softdog) cannot be used as a fallback; null if it can. */
   readonly softdogRefusal: string | null;
   /** Names of all running processes. */
   readonly processes: ReadonlySet<string>;
@@ -61,7 +61,7 @@ export interface HostFacts extends WatchdogHost {
   readonly store: Mount | null;
   readonly freeBytes: number | null;
   /**
-   * Duration of the slowest of a few small durable writes to the directory of the node's files, in
+   * Duration of the slowest of a few small durable writes to the node's state directory, in
    * ms; null if nothing can be written there.
    */
   readonly syncMs: number | null;
@@ -161,7 +161,7 @@ function syncMs(folder: string): number | null {
     try {
       Deno.removeSync(path);
     } catch {
-      // If the file cannot be removed, it was not created.
+      // If the file cannot be removed, it was never created.
     }
   }
 }

@@ -1,13 +1,13 @@
-/** Provides the time of CLOCK_BOOTTIME, and timers that never fire early. @module */
+/** Provides the time from CLOCK_BOOTTIME, and timers that never fire early. @module */
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { after, type Instant, NEVER } from "../../../base/time.ts";
 import { boottime } from "../../ffi/pidfd.ts";
 import type { ClockPort, TimerHandle } from "../../ports.ts";
 
 /**
- * Maximum duration of one sleep of a timer. The runtime's timers pause while the host is
- * suspended, but CLOCK_BOOTTIME does not. So when the host resumes, a timer is late by at most this
- * long.
+ * The longest that a timer sleeps before it checks the clock again. The runtime's timers pause
+ * while the host is suspended, but CLOCK_BOOTTIME does not. So when the host resumes, a timer is
+ * late by at most this long.
  */
 const SLEEP_MS_MAX = 1000;
 

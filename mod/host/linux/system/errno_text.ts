@@ -1,4 +1,4 @@
-/** Names the errors of system calls in messages. @module */
+/** Describes system call errors for use in messages. @module */
 import { getSystemErrorMap } from "node:util";
 import { EBADE, EDQUOT, EOPNOTSUPP } from "../../ffi/file.ts";
 

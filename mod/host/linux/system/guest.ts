@@ -57,7 +57,7 @@ export class LinuxGuestPort implements GuestPort {
       return Deno.realPathSync(folder);
     } catch (error) {
       this.forgetKey(id);
-      return `cannot store the key for the migration: ${String(error)}`;
+      return `cannot store the migration key: ${String(error)}`;
     }
   }
 
@@ -65,7 +65,7 @@ export class LinuxGuestPort implements GuestPort {
     try {
       Deno.removeSync(`${this.socketsOf(id)}.keys`, { recursive: true });
     } catch {
-      // If the directory cannot be removed, there is no key.
+      // If the directory cannot be removed, it does not exist, so there is no key to delete.
     }
   }
 

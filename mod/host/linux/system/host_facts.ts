@@ -17,11 +17,11 @@ export interface NetworkFacts {
 }
 
 /**
- * Flags of temporary and deprecated addresses: IFA_F_TEMPORARY and IFA_F_DEPRECATED of
+ * Flags for temporary and deprecated addresses: IFA_F_TEMPORARY and IFA_F_DEPRECATED from
  * linux/if_addr.h.
  */
 const PASSING = 0x21;
-/** Flags of routes, from linux/route.h. */
+/** Route flags, from linux/route.h. */
 const RTF_UP = 0x1;
 const RTF_REJECT = 0x200;
 
@@ -39,8 +39,8 @@ export function hostAddress(): string | null {
 /**
  * Returns the first address of the interface that the default route uses, IPv4 before IPv6;
  * otherwise the first one that is neither loopback nor link-local. Skips temporary addresses, and
- * deprecated ones (such as those of resources), which the host does not use for outgoing
- * connections.
+ * deprecated ones (such as those that pentad adds for resources), which the host does not use for
+ * outgoing connections.
  */
 export function addressIn({ interfaces, route, ipv6_route, if_inet6 }: NetworkFacts) {
   const passing = if_inet6.split("\n").map((line) => line.trim().split(/\s+/))

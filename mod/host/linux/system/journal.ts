@@ -43,14 +43,14 @@ export function journalEntry(fields: JournalFields): Uint8Array {
 const NEWLINE = 0x0a;
 const END = new Uint8Array([NEWLINE]);
 
-/** Writes log entries to journald; does nothing if the host has none. */
+/** Writes log entries to journald; does nothing if the host does not run journald. */
 export class Journal {
   readonly #way: Datagrams;
   #dropped = 0;
 
   /**
-   * `folder`: a private directory for the sending socket; `to`: journald's socket, null to send
-   * nothing.
+   * `folder` is a private directory for the sending socket. `to` is journald's socket; if it is
+   * null, nothing is sent.
    */
   constructor(folder: string, to: string | null) {
     this.#way = new Datagrams({ own: `${folder}/journal.sock`, to, waitingMax: WAITING_MAX });
@@ -62,7 +62,7 @@ export class Journal {
     else this.#dropped++;
   }
 
-  /** Sends the entries that are still waiting, then closes. */
+  /** Sends the entries that are still waiting, then closes the socket. */
   async close(): Promise<void> {
     await this.#way.close();
   }

@@ -1,5 +1,5 @@
 /**
- * Finds out whether the kernel of this host has crashed. Where the firmware allows it, the kernel
+ * Finds out whether this host's kernel has crashed. Where the firmware allows it, the kernel
  * stores its last messages there (pstore), and systemd moves them to its own directory at the next
  * boot.
  *

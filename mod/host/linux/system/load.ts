@@ -16,13 +16,16 @@ const TEXT_LENGTH_MAX = 16 * 1024;
  */
 const SIZES_MS = 60_000;
 
-/** Options of the load port. */
+/** Options for the load port. */
 export interface LoadOptions {
-  /** Directory of the files: `/proc`, except in tests. */
+  /** The directory to read from: `/proc`, except in tests. */
   readonly proc: string;
   /** How many processors share the load average. */
   readonly processors: number;
-  /** Measures the resources; without it, samples contain no sizes. */
+  /**
+   * Measures each resource's memory and CPU usage; without it, load samples do not include these
+   * figures.
+   */
   readonly meter?: Pick<ResourceMeter, "measure">;
 }
 
@@ -34,7 +37,7 @@ export class LinuxLoadPort implements LoadPort {
   #sizes: HostSizes | null = null;
   #sizedAt = -Infinity;
 
-  /** `space`: the free space of the state directory. */
+  /** `space` reports whether the state directory is low on disk space. */
   constructor(space: Pick<FreeSpace, "isLow"> | null = null, options: LoadOptions = {
     proc: "/proc",
     processors: navigator.hardwareConcurrency,
@@ -56,7 +59,10 @@ export class LinuxLoadPort implements LoadPort {
     queueMicrotask(() => done(sample));
   }
 
-  /** Starts measuring the sizes of the resources, if that is due; the next sample contains them. */
+  /**
+   * Starts measuring each resource's memory and CPU usage if a measurement is due. The next load
+   * sample contains the results.
+   */
   #measure(): void {
     const { meter, processors: cores } = this.#options;
     const now = performance.now();
@@ -69,13 +75,14 @@ export class LinuxLoadPort implements LoadPort {
     meter.measure(now).then((resources) => {
       this.#sizes = { memory, cores, usedMemory, resources };
     }, () => {
-      // The next round tries again. Sizes only improve the choice of a node.
+      // Ignore the error: the next measurement tries again, and usage figures only help to choose a
+      // better node.
     });
   }
 
   /**
    * Returns the share of time that was spent waiting for I/O: from pressure stall information if
-   * the kernel has it, else from iowait since the last sample.
+   * the kernel has it, otherwise from iowait since the last sample.
    */
   #ioDelay(): number {
     const pressure = pressureOf(this.#read("pressure/io"));
@@ -99,8 +106,8 @@ interface CpuTicks {
 }
 
 /**
- * Returns the one-minute load average of /proc/loadavg, divided by the number of processors; at
- * most 1.
+ * Returns the one-minute load average from /proc/loadavg, divided by the number of processors and
+ * capped at 1.
  */
 export function loadOf(text: string, processors: number): number {
   const average = Number(/^(\d+(?:\.\d+)?) /.exec(text)?.[1] ?? 0);
@@ -114,14 +121,14 @@ export function memoryOf(text: string): number {
   return total > 0 && available !== undefined ? fraction(1 - Number(available) / total) : 0;
 }
 
-/** Returns the memory of the host in bytes, from /proc/meminfo; 0 if it is not stated. */
+/** Returns the host's total memory in bytes, from /proc/meminfo; 0 if it is not listed there. */
 export function totalMemoryOf(text: string): number {
   return 1024 * Number(/^MemTotal: +(\d+) kB$/m.exec(text)?.[1] ?? 0);
 }
 
 /**
  * Returns the share of the last 10 s in which at least one process waited for I/O, from
- * `some avg10` of /proc/pressure/io; null if there is no such value.
+ * `some avg10` in /proc/pressure/io; null if there is no such value.
  */
 export function pressureOf(text: string): number | null {
   const percent = /^some avg10=(\d+(?:\.\d+)?) /m.exec(text)?.[1];

@@ -1,6 +1,6 @@
 /**
  * Identifies this host, so that a copied state directory is recognised as a copy. It uses
- * `/etc/machine-id` (machine-id(5)) and the product UUID of the firmware (SMBIOS 7.2.1), which
+ * `/etc/machine-id` (machine-id(5)) and the firmware's product UUID (SMBIOS 7.2.1), which
  * differs in each clone of a virtual machine. Both are hashed, because neither may be disclosed
  * (machine-id(5)).
  *
@@ -28,14 +28,14 @@ export function thisMachine(root = ""): Machine {
 }
 
 /**
- * Returns why a state directory belongs to another host, or null. An identifier that is unknown on
- * either side is not compared. Several daemons may share one host.
+ * Returns the evidence that a state directory belongs to another host; null if there is none. An
+ * identifier that is unknown on either side is not compared. Several daemons may share one host.
  */
 export function otherMachine(made: Machine, here: Machine): string | null {
   const differs = (a: string | null, b: string | null) => a !== null && b !== null && a !== b;
   const what = [
     ...differs(made.id, here.id) ? [`${MACHINE_ID} is different`] : [],
-    ...differs(made.product, here.product) ? ["the product UUID of the firmware is different"] : [],
+    ...differs(made.product, here.product) ? ["the firmware's product UUID is different"] : [],
   ];
   return what.length === 0 ? null : what.join(", and ");
 }

@@ -1,5 +1,6 @@
 /**
- * Returns memory to the kernel that was needed only at startup or for a burst of work.
+ * Releases memory that was needed only at startup or for a burst of work, so that the kernel can
+ * reuse it.
  *
  * After a burst, most of this memory is in V8's heap, which keeps freed memory until a full
  * collection. Another part holds the runtime's own code and constants, which are mapped from its
@@ -15,12 +16,11 @@ import { HERE } from "../../ffi/abi.ts";
 import { openLibc } from "../../ffi/libc.ts";
 
 /**
- * Minimum growth of the memory in use since memory was last returned. Below this, returning memory
- * again is not worthwhile.
+ * How much memory usage must grow before it is worth returning memory to the kernel again.
  */
 const GROWN_BYTES = 12 * 2 ** 20;
 /**
- * A process is idle if, between two checks, its memory in use changed by less than this, and it
+ * A process is idle if, between two checks, its memory usage changed by less than this, and it
  * used less processor time than {@link REST_MS}.
  */
 const REST_BYTES = 2 * 2 ** 20;
@@ -40,7 +40,8 @@ const SYMBOLS = {
 } as const satisfies Deno.ForeignLibraryInterface;
 
 /**
- * Decides when to return memory to the kernel: after its use has grown, once the process is idle.
+ * Decides when to return memory to the kernel: after memory usage has grown, once the process is
+ * idle.
  */
 export class MemoryWatch {
   #seen = 0;
@@ -50,7 +51,7 @@ export class MemoryWatch {
 
   /**
    * True if memory should be returned now. Called every few seconds with the resident memory in
-   * bytes and the processor time since the process began.
+   * bytes and the processor time since the process started.
    */
   look(resident: number, spentMs: number): boolean {
     const rests = Math.abs(resident - this.#seen) < REST_BYTES && spentMs - this.#spentMs < REST_MS;
@@ -58,8 +59,8 @@ export class MemoryWatch {
     this.#spentMs = spentMs;
     this.#least = Math.min(this.#least, resident);
     if (!rests || resident < this.#least + GROWN_BYTES) return false;
-    // Let the next check set the new minimum: by then, the process has reloaded the memory that it
-    // still needs.
+    // Let the next check set the new minimum: by that time, the process will have reloaded the
+    // memory that it still needs.
     this.#least = Infinity;
     return true;
   }
@@ -73,8 +74,8 @@ export interface AddressRange {
 
 /**
  * Finds memory that can be dropped and read from the program's file again: mappings of that file
- * that the process may not write and has never written. `smaps`: the text of /proc/PID/smaps
- * (proc_pid_smaps(5)); `image`: an address at which the file's headers are mapped.
+ * that the process may not write and has never written. `smaps` is the text of /proc/PID/smaps
+ * (proc_pid_smaps(5)); `image` is an address at which the file's headers are mapped.
  */
 export function untouchedOf(smaps: string, image: bigint): AddressRange[] {
   const found: AddressRange[] = [];
@@ -104,20 +105,24 @@ function collectGarbage(): void {
   if (typeof collect === "function") collect();
 }
 
-/** Returns the memory that this process can spare. Does nothing if the host does not support it. */
+/**
+ * Releases the memory that this process can spare to the kernel. Does nothing if the host does not
+ * support it.
+ */
 export async function giveBackMemory(): Promise<void> {
   try {
     collectGarbage();
     const libc = openLibc(SYMBOLS);
     await libc.malloc_trim?.(0n);
     const image = libc.getauxval(BigInt(HERE.AT_PHDR));
-    // Other threads run between the check and the call. They neither unmap the program nor write to
-    // its read-only pages: the loader had finished its changes before the program began.
+    // Other threads may run between reading the mappings and calling madvise(2). That is safe,
+    // because they neither unmap the program nor write to its read-only pages: the loader had
+    // finished its changes before the program began.
     for (const { from, to } of untouchedOf(Deno.readTextFileSync("/proc/self/smaps"), image)) {
       libc.madvise(from, to - from, HERE.MADV_DONTNEED);
     }
   } catch {
-    // This fails with an unknown C library, or if /proc lacks some information. Then memory stays
-    // as it is.
+    // This fails with an unknown C library, or if /proc lacks some information. In that case no
+    // memory is released.
   }
 }

@@ -6,14 +6,16 @@
  * @module
  */
 
-/** The device of the management board. */
+/** The device file for the management board (BMC). */
 export const BOARD = "/dev/ipmi0";
-/** The drives of one host lose power together, so a few of them are enough. */
+/** All drives in a host lose power together, so checking a few of them is enough. */
 const DRIVES_MAX = 4;
 
 /** A drive inside this host. */
 export interface OwnDrive {
-  /** Its serial number or world-wide name: the name of its device may change at each boot. */
+  /**
+   * The drive's serial number or world-wide name, because its device name may change at each boot.
+   */
   readonly id: string;
   readonly path: string;
   readonly kind: "nvme" | "sata";

@@ -17,14 +17,16 @@ const BOARD_MS = 2000;
 
 /** The power history of this host, as reported by its drives and its management board. */
 export interface PowerReading {
-  /** The power cycles of each drive, by its id. */
+  /** The power cycle count of each drive, by drive id. */
   readonly cycles: Readonly<Record<string, number>>;
-  /** Null if there is no board, or it does not respond. */
+  /**
+   * New events in the management board's log; null if there is no board, or it does not respond.
+   */
   readonly board: LogNews | null;
 }
 
 /**
- * Queries the drives and the management board. `since` is the newest known record of the board's
+ * Queries the drives and the management board. `since` is the newest known record in the board's
  * log, or null.
  */
 export function readPower(since: number | null): PowerReading {

@@ -1,5 +1,5 @@
 /**
- * Random bytes from the kernel, requested with each call: getrandom(2). The runtime's own generator
+ * Random bytes, requested from the kernel on every call: getrandom(2). The runtime's own generator
  * is seeded once and then runs in the memory of the process. So two copies of a virtual machine
  * that resume from one snapshot would generate the same keys and tickets. The kernel mixes in
  * entropy that differs between the copies.
@@ -10,7 +10,10 @@ import type { RandomPort } from "../../ports.ts";
 import { errno, openLibc } from "../../ffi/libc.ts";
 import { errnoText } from "./errno_text.ts";
 
-/** Number of bytes per call: up to this many, a signal does not interrupt it (getrandom(2)). */
+/**
+ * Maximum number of bytes per getrandom(2) call. Requests up to this size are not interrupted by
+ * signals.
+ */
 const CALL_BYTES_MAX = 256;
 /** errno(3): a signal interrupted the call. */
 const EINTR = 4;

@@ -1,8 +1,8 @@
-/** Flags for the runtime of the single executable. @module */
+/** Runtime flags for the single-file executable. @module */
 
 /**
- * Flags for V8, for the program and its helper processes: the runtime stores compiled code only for
- * the same flags.
+ * V8 flags for the program and its helper processes. They must all use the same flags, because the
+ * runtime's cached compiled code is valid only for the flags that it was compiled with.
  *
  * The young generation's semi-space is 8 MiB. With 2 MiB, a write under load costs a daemon a fifth
  * more CPU time, and an idle daemon needs no less memory. After a burst of work, the daemon keeps
@@ -10,9 +10,9 @@
  *
  * Each thread collects its own garbage. V8's helper threads have no higher priority than any other
  * process, and a thread that collects garbage waits for them. So on a busy host they would delay
- * heartbeats and answers, no matter how high the priority of the sending threads is.
+ * heartbeats and responses, no matter how high the priority of the sending threads is.
  *
- * The stored code has a checksum, which adds about 2 ms to startup. Without it, the runtime
+ * The cached code has a checksum, which adds about 2 ms to startup. Without it, the runtime
  * executes damaged code, and crashes at each start until that code is deleted.
  */
 export const V8_FLAGS = "--max-semi-space-size=8,--single-threaded-gc,--verify-snapshot-checksum";

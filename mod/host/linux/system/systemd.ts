@@ -1,4 +1,4 @@
-/** Controls the units of the host's systemd, and sends it notifications from a service. @module */
+/** Controls systemd units on this host, and sends service notifications to systemd. @module */
 import { encodeText } from "../../../base/codec/bytes.ts";
 import { Datagrams } from "../net/unix_datagram.ts";
 
@@ -44,7 +44,7 @@ export class ServiceNotifier {
   readonly #way: Datagrams;
   #status = "";
 
-  /** `folder`: a private directory for the sending socket. */
+  /** `folder` is a private directory for the sending socket. */
   constructor(folder: string, target: string | undefined) {
     // An abstract address begins with @ in the environment, but with a zero byte in the kernel:
     // unix(7).
@@ -74,7 +74,7 @@ export class ServiceNotifier {
     this.#send(`STOPPING=1\nEXTEND_TIMEOUT_USEC=${limitMs * 1000}`);
   }
 
-  /** Sends the notifications that are still waiting, then closes. */
+  /** Sends the notifications that are still waiting, then closes the socket. */
   async close(): Promise<void> {
     await this.#way.close();
   }

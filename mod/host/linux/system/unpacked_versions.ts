@@ -16,7 +16,7 @@ import { openLibc } from "../../ffi/libc.ts";
  * execve(2).
  */
 const LOCK_FD = 9;
-/** Name of a version's directory: the beginning of a digest. */
+/** Name of the directory for one version: the first 16 hex digits of a digest. */
 const VERSION = /^[0-9a-f]{16}$/;
 /**
  * Name of a file or directory that is being unpacked or removed, or that a killed process has left
@@ -25,13 +25,14 @@ const VERSION = /^[0-9a-f]{16}$/;
 const UNFINISHED = /^unpacking\.(\d+)(\.tar\.gz|\.gone\.[0-9a-f]{16})?$/;
 
 /**
- * Called at the start of a program that was unpacked into `own`: releases the lock and cleans up.
+ * Called at startup when the program was unpacked into the directory `own`. Releases the launcher
+ * script's lock, and removes directories that are no longer needed.
  */
 export function settleUnpacked(own: string): void {
   const base = own.slice(0, own.lastIndexOf("/"));
   try {
-    // Processes that a daemon starts do not run through the launcher script, so this descriptor is
-    // not the lock there.
+    // Processes that a daemon starts do not run through the launcher script, so in them this
+    // descriptor is not the launcher's lock.
     if (Deno.readLinkSync(`/proc/self/fd/${LOCK_FD}`) !== Deno.realPathSync(`${base}/lock`)) return;
   } catch {
     return;
@@ -63,8 +64,8 @@ export function clearUnpacked(base: string, own: string): void {
   for (const { name } of others.slice(1)) {
     const folder = `${base}/${name}`;
     if (running.has(identityOf(`${folder}/deno`) ?? "none")) continue;
-    // Rename first: a start that gets the lock next must find no directory rather than a partial
-    // one.
+    // Rename the directory before deleting it, so that the next process to get the lock never finds
+    // it half deleted.
     const away = `${base}/unpacking.${Deno.pid}.gone.${name}`;
     Deno.renameSync(folder, away);
     gone.push(away);
@@ -74,9 +75,9 @@ export function clearUnpacked(base: string, own: string): void {
 }
 
 /**
- * Removes everything that was unpacked below `base`, even this program's own directory, except what
- * another process is running. Removes nothing while another start is under way. True if nothing is
- * left.
+ * Removes everything that was unpacked below `base`, even this program's own directory, except for
+ * versions that another process is running. Removes nothing while another pentad process is
+ * starting. Returns true if nothing is left.
  */
 export function clearAllUnpacked(base: string): boolean {
   try {
@@ -127,8 +128,8 @@ function usedAt(folder: string): number {
 }
 
 /**
- * Returns the programs that living processes are running, as {@link identityOf} names them.
- * `except`: the pid of a process that does not count.
+ * Returns the executables that are currently running, identified as in {@link identityOf}. The
+ * process with the pid `except` is ignored.
  */
 function runtimesInUse(except = ""): Set<string> {
   const found = new Set<string>();
@@ -153,7 +154,7 @@ function remove(path: string): void {
   try {
     Deno.removeSync(path, { recursive: true });
   } catch (error) {
-    // Another start has already removed this file or directory.
+    // Another pentad process has already removed this file or directory.
     if (!(error instanceof Deno.errors.NotFound)) throw error;
   }
 }

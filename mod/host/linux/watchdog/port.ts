@@ -24,7 +24,7 @@ import type { WatchdogNews, WatchdogStart } from "./watchdog_worker.ts";
 
 type Done = (watchdog: Watchdog | null, why?: string) => void;
 
-const STUCK = "the watchdog of this host is unsuitable, and cannot be stopped";
+const STUCK = "this host's watchdog is unsuitable and cannot be stopped";
 
 /** The state of the host's device, which all ports of this process share. */
 interface Device {
@@ -34,10 +34,13 @@ interface Device {
   opened: Promise<void>;
   /**
    * Resolves once the last disarmed device has been closed, or its thread has decided to keep it
-   * open. Only then can the device be armed again, because it has one user at a time.
+   * open. Only then can the device be armed again, because only one user can have it open at a
+   * time.
    */
   disarmed: Promise<void>;
-  /** Arms a device that was disarmed but cannot be stopped; null if there is none. */
+  /**
+   * Rearms a device that was disarmed but could not be stopped; null if there is no such device.
+   */
   armAgain: ((timeoutMs: Millis, done: Done) => void) | null;
   /**
    * True if an unsuitable device is running and cannot be stopped. Its thread keeps it from
@@ -53,11 +56,14 @@ const device: Device = {
   stuck: false,
 };
 
-/** Arms a watchdog device of this host. */
+/** Arms a watchdog device on this host. */
 export class DeviceWatchdogPort implements WatchdogPort {
   readonly #softdog: boolean;
 
-  /** `softdog`: whether the kernel's software watchdog may be loaded if there is no other. */
+  /**
+   * `softdog` specifies whether the kernel's software watchdog may be loaded if the host has no
+   * other watchdog.
+   */
   constructor({ softdog }: { readonly softdog: boolean }) {
     this.#softdog = softdog;
   }

@@ -1,7 +1,7 @@
 /**
  * `softdog`, the kernel's software watchdog, for a host that has no other: checks whether it may be
- * loaded, and loads it. It is a timer of the same kernel, so it does not fire when that kernel
- * freezes. A hardware watchdog is better.
+ * loaded, and loads it. It is just a kernel timer, so it does not fire if the kernel freezes. A
+ * hardware watchdog is better.
  *
  * @module
  */
@@ -11,13 +11,13 @@ import { readableValue } from "../fs/readable.ts";
 import { runBounded } from "../system/command.ts";
 import { watchdogClaim } from "./watchdog_claims.ts";
 
-/** The initial PID namespace: PROC_PID_INIT_INO of linux/proc_ns.h. */
+/** The initial PID namespace: PROC_PID_INIT_INO in linux/proc_ns.h. */
 const FIRST_NAMESPACE = "pid:[4026531836]";
 
 /** Name of the kernel module. */
 export const SOFTDOG = "softdog";
 
-/** How the driver of `softdog` identifies itself (drivers/watchdog/softdog.c). */
+/** How the `softdog` driver identifies itself (drivers/watchdog/softdog.c). */
 const IDENTITY = /^software watchdog$/i;
 
 /** True if a watchdog's identity is that of the kernel's software watchdog. */
@@ -25,7 +25,10 @@ export function isSoftdog(identity: string | null): boolean {
   return identity !== null && (IDENTITY.test(identity) || identity === SOFTDOG);
 }
 
-/** Time limit of modprobe. Loading a module of a few kilobytes takes less, even on a busy host. */
+/**
+ * Time limit for modprobe. Loading a module of a few kilobytes takes much less time, even on a busy
+ * host.
+ */
 const LOAD_MS: Millis = 10_000;
 /** A modprobe that is stuck in the kernel is abandoned after this time. */
 const LEFT_MS: Millis = 11_000;

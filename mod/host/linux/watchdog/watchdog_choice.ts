@@ -1,6 +1,6 @@
 /**
- * Chooses the watchdog that resets this host. It reads sysfs, which arms no device: an unsuitable
- * device that was opened could not be stopped if its driver is loaded with nowayout.
+ * Chooses the watchdog that resets this host. It only reads sysfs, because opening a device arms
+ * it, and an unsuitable device could not be stopped again if its driver was loaded with nowayout.
  *
  * @module
  */
@@ -35,8 +35,8 @@ const FIRST = "watchdog";
 const ALARM_ONLY = "iamt_wdt";
 
 /**
- * Returns the watchdogs of a host, the one behind `/dev/watchdog` first. `root` is "" except in
- * tests.
+ * Returns the host's watchdogs, starting with the one behind `/dev/watchdog`. `root` is "" except
+ * in tests.
  */
 export function watchdogsBelow(root: string): WatchdogFacts[] {
   const folder = `${root}/sys/class/watchdog`;
@@ -85,8 +85,9 @@ function softwareAt(root: string, path: string): string | null {
 }
 
 /**
- * Returns the device files to try that exist on this host, best first. Anything else with such a
- * name is left out, because arming a watchdog writes to its file.
+ * Returns the watchdog device files that exist on this host, in the order in which to try them. A
+ * file that has such a name but is not a device is left out, because arming a watchdog writes to
+ * its file.
  */
 export function watchdogDevices(timeoutMs: Millis): string[] {
   return watchdogPaths(watchdogsBelow(""), timeoutMs).filter(isCharacterDevice);

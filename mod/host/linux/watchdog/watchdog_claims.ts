@@ -8,7 +8,7 @@
 import { linkAt } from "../fs/files.ts";
 import { readableNames, readableText, readableValue } from "../fs/readable.ts";
 
-/** A program that takes the watchdog: its name in /proc/PID/comm, and the units that start it. */
+/** A program that uses the watchdog: its name in /proc/PID/comm, and the units that start it. */
 interface Claimant {
   readonly program: string;
   readonly units: readonly string[];
@@ -19,14 +19,17 @@ const CLAIMANTS: readonly Claimant[] = [
   { program: "watchdog-mux", units: ["watchdog-mux", "pve-ha-lrm", "pve-ha-crm"] },
   { program: "watchdog", units: ["watchdog"] },
   { program: "wd_keepalive", units: ["wd_keepalive"] },
-  // The watchdog daemon of sanlock.
+  // sanlock's watchdog daemon.
   { program: "wdmd", units: ["wdmd"] },
   { program: "sbd", units: ["sbd"] },
   { program: "corosync", units: ["corosync"] },
   { program: "pacemakerd", units: ["pacemaker"] },
 ];
 
-/** Cluster managers, which either use a watchdog or leave it to one of the other programs. */
+/**
+ * Cluster managers, which either use a watchdog themselves or rely on one of the watchdog programs
+ * listed above.
+ */
 const MANAGERS: readonly string[] = ["corosync", "pacemakerd"];
 
 /** Programs that hold a watchdog for as long as they run. */
@@ -51,7 +54,7 @@ export function watchdogClaim(root: string): string | null {
 }
 
 /**
- * Returns the watchdog timeout of systemd, from `RuntimeWatchdogSec=` or from the kernel command
+ * Returns systemd's watchdog timeout, from `RuntimeWatchdogSec=` or from the kernel command
  * line, which takes precedence; null if it is off.
  */
 export function systemdWatchdog(root: string): string | null {

@@ -1,7 +1,8 @@
 /**
- * A watchdog's countdown as the other nodes rely on it: it ends `timeoutMs` after the decision to
- * restart it, however late the device gets the restart. A board's controller (IPMI) may take
- * seconds to answer. Pure except for the device and the clock, which are passed in.
+ * Controls a watchdog's countdown. The other nodes rely on it expiring `timeoutMs` after the daemon
+ * decided to restart it, no matter how late the keepalive reaches the device: a management board
+ * (IPMI) may take seconds to respond. Pure except for the device and the clock, which are passed
+ * in.
  *
  * @module
  */
@@ -9,15 +10,18 @@ import type { Instant, Millis } from "../../../base/time.ts";
 
 /** The operations of a watchdog device. Every method may block. */
 export interface CountdownDevice {
-  /** Sets the timeout in seconds; returns the timeout that is in force, null if unknown. */
+  /**
+   * Sets the timeout in seconds; returns the timeout that is now in effect, or null if it is
+   * unknown.
+   */
   setTimeout(seconds: number): number | null;
   /** Restarts the countdown; false if the device refused. */
   keepAlive(): boolean;
 }
 
 /**
- * A restart that is late by no more than this counts as on time: the kernel and the other nodes'
- * clocks are no more precise.
+ * A keepalive that is late by no more than this counts as on time, because neither the kernel nor
+ * the other nodes' clocks are more precise than that.
  */
 export const LATE_MS: Millis = 100;
 
@@ -35,8 +39,9 @@ export class Countdown {
   }
 
   /**
-   * Restarts the countdown as decided at `decidedAt`. `newer` reports whether a later restart has
-   * been requested; if so, that restart runs next, and this one need not be completed.
+   * Restarts the countdown so that it runs from `decidedAt`, the time when the daemon decided to
+   * restart it. `newer` reports whether a later restart has been requested; if so, that restart
+   * runs next, and this one need not be completed.
    */
   restart(decidedAt: Instant, newer: () => boolean): void {
     const left = () => Math.floor(this.#seconds - this.#age(decidedAt) / 1000);
@@ -46,13 +51,14 @@ export class Countdown {
       this.#device.keepAlive();
     } else {
       seconds = left();
-      // The current countdown already expires early enough.
+      // Less than a second of the new timeout is left, so let the current countdown run out: it
+      // expires early enough.
       if (seconds < 1) return;
       this.#change(seconds);
     }
     // A call that blocked may have restarted the countdown only just before it returned. In that
-    // case, set the remaining time, counted from the decision. A device's timeout is at least one
-    // second.
+    // case, shorten the timeout so that it is counted from `decidedAt`. A device's timeout is at
+    // least one second.
     const end = this.#seconds * 1000 + LATE_MS;
     while (seconds > 1 && this.#age(decidedAt) + seconds * 1000 > end && !newer()) {
       seconds = Math.max(1, left());

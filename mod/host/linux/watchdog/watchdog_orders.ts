@@ -1,22 +1,22 @@
 /**
- * Passes orders from the event loop to the watchdog's thread through a few numbers in shared
+ * Passes commands from the event loop to the watchdog's thread through a few numbers in shared
  * memory. Writing them never blocks, whatever the thread is doing.
  *
  * @module
  */
 import type { Instant, Millis } from "../../../base/time.ts";
 
-/** Index of the order counter. */
+/** Index of the counter that is incremented for each command. */
 const TURN = 0;
-/** Index of the flag that orders the thread to disarm the device. */
+/** Index of the flag that tells the thread to disarm the device. */
 const ENDED = 1;
 /** Index of the timeout in seconds for rearming a device. */
 const SECONDS = 2;
-/** Byte offset of the time at which the last restart of the countdown was decided. */
+/** Byte offset of the time when the daemon last decided to restart the watchdog's countdown. */
 const DECIDED_AT = 16;
 const BYTES = 24;
 
-/** The orders to one watchdog thread. */
+/** The commands for one watchdog thread. */
 export class WatchdogOrders {
   readonly shared: SharedArrayBuffer;
   readonly #words: Int32Array;
@@ -28,21 +28,21 @@ export class WatchdogOrders {
     this.#time = new Float64Array(shared, DECIDED_AT, 1);
   }
 
-  /** Orders a restart of the countdown, decided at `now`. */
+  /** Tells the thread to restart the watchdog's countdown, counting from `now`. */
   restart(now: Instant): void {
     this.#time[0] = now;
     this.#say();
   }
 
-  /** Orders the thread to disarm the device, because nothing runs any more. */
+  /** Tells the thread to disarm the device, because no resources are running any more. */
   end(): void {
     Atomics.store(this.#words, ENDED, 1);
     this.#say();
   }
 
   /**
-   * Orders the thread to rearm a device that was disarmed but kept open. `now` is the time of the
-   * decision.
+   * Tells the thread to rearm a device that was disarmed but kept open. The timeout is counted from
+   * `now`.
    */
   again(seconds: number, now: Instant): void {
     Atomics.store(this.#words, SECONDS, seconds);
@@ -63,14 +63,14 @@ export class WatchdogOrders {
     return Atomics.load(this.#words, ENDED) !== 0;
   }
 
-  /** When the last restart of the countdown was decided. */
+  /** When the daemon last decided to restart the watchdog's countdown. */
   get decidedAt(): number {
     return this.#time[0] ?? -Infinity;
   }
 
   /**
-   * Blocks until the order counter differs from `turn`, but for at most `ms` milliseconds. Returns
-   * the order counter.
+   * Blocks until the command counter differs from `turn`, but for at most `ms` milliseconds.
+   * Returns the command counter.
    */
   await(turn: number, ms: Millis): number {
     Atomics.wait(this.#words, TURN, turn, ms);

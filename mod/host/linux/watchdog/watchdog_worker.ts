@@ -1,6 +1,6 @@
 /**
- * Operates a watchdog device in a dedicated thread, because a board's controller (IPMI) may take
- * seconds to answer. The thread restarts the countdown only when the event loop tells it to, and
+ * Operates a watchdog device in a dedicated thread, because a management board (IPMI) may take
+ * seconds to respond. The thread restarts the countdown only when the event loop tells it to, and
  * decides nothing itself.
  *
  * @module
@@ -23,9 +23,9 @@ export interface WatchdogStart {
 
 /**
  * Messages from the thread to the watchdog port. `armed`: a device is armed. `none`: no device is
- * usable, and why. `stuck`: an unsuitable device runs and cannot be stopped. `kept`: the device was
- * disarmed but cannot be stopped, so the thread keeps it from resetting the host and can arm it
- * again. `closed` is always the last message.
+ * usable, and why. `stuck`: an unsuitable device is running and cannot be stopped. `kept`: the
+ * device was disarmed but cannot be stopped, so the thread keeps it from resetting the host and can
+ * arm it again. `closed` is always the last message.
  */
 export type WatchdogNews =
   | { readonly news: "armed"; readonly identity: string }
@@ -140,8 +140,8 @@ function serve(orders: WatchdogOrders, countdown: Countdown): void {
 }
 
 /**
- * Keeps a device that cannot be stopped from resetting the host. No other node relies on it during
- * this time.
+ * Keeps pinging a device that cannot be stopped, so that it does not reset the host. No other node
+ * relies on it during this time.
  */
 function hold(file: WatchdogFile, orders: WatchdogOrders, lasts: () => boolean): void {
   while (lasts()) {

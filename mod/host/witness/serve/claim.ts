@@ -2,7 +2,10 @@
 import type { Greeting, Welcome } from "../server_wire.ts";
 import type { VolumeFiles } from "./volume_files.ts";
 
-/** The claim, the address it came from, and the time. */
+/**
+ * A cluster's request to claim a volume, with the address that it came from and the time of its
+ * arrival.
+ */
 export type ClaimOptions = Extract<Greeting, { kind: "claim" }> & {
   readonly address: string;
   readonly at: Date;
@@ -10,7 +13,7 @@ export type ClaimOptions = Extract<Greeting, { kind: "claim" }> & {
 
 /**
  * Records the claim durably before it returns. The secret in the claim replaces the ticket's
- * secret. Repeating the same claim succeeds, because the first answer may have been lost.
+ * secret. Repeating the same claim succeeds, because the first reply may have been lost.
  */
 export function claimVolume(files: VolumeFiles, id: string, ask: ClaimOptions): Welcome {
   const { cluster, name, node, address, secret } = ask;

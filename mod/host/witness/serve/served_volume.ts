@@ -1,7 +1,7 @@
 /**
- * A volume while it is served: its connections, and its calls, which are carried out one after the
- * other. Changes that must survive a power loss are saved before the call is answered and before
- * the next call sees them.
+ * A volume that is being served: its connections, and its calls, which are carried out one after
+ * the other. Changes that must survive a power loss are saved before the call is answered and
+ * before the next call sees them.
  *
  * @module
  */
@@ -17,21 +17,22 @@ import type { VolumeFiles } from "./volume_files.ts";
 const SESSIONS_MAX = 128;
 const MODEL = "pentad witness server";
 /**
- * When an older copy is accepted, its revision is set this far above the highest known one, because
- * another node may have seen a slightly higher one.
+ * When a volume that was restored from an older copy is accepted, its revision is set this far
+ * above the highest known revision, because another node may have seen a slightly higher one.
  */
 const ACCEPTED_REVISIONS = 1000;
 
 /**
  * The longest time for which pulse slots are kept only in memory. Each save raises the revision on
- * disk, and the nodes remember it. So every node recognises a copy that is older than this, even a
- * node that does not know that another one has won a tie-break since.
+ * disk, and the nodes remember it. So every node can detect that the witness was restored from a
+ * backup that is older than this, even if it does not know that another node has won a tie-break
+ * since.
  */
 const SLOTS_MS = 5 * 60_000;
 
 type Open = Extract<Greeting, { kind: "open" }>;
 
-/** One connection of a nexus, which is one run of a daemon or of a command. */
+/** One connection from a client (nexus), which is one run of a daemon or a command. */
 export interface Session {
   readonly nexus: string;
   readonly number: number;
@@ -101,7 +102,7 @@ export class ServedVolume {
       if (this.#sessions.get(nexus) !== session) return null;
       const { volume, result, durable } = perform(this.#volume, call, { nexus, model: MODEL });
       // Save the first change of each session immediately. Otherwise a crash could bring back a
-      // slot from an earlier incarnation of that node, which would look like a new pulse.
+      // pulse slot from an earlier incarnation of that node, which would look like a new pulse.
       const first = volume !== this.#volume && !session.wrote;
       if (durable || first) {
         const failure = await this.#save(volume);
@@ -173,7 +174,7 @@ export class ServedVolume {
   }
 
   async #save(volume: Volume): Promise<string | null> {
-    // Count failed attempts too, so that they are not retried immediately.
+    // Record the time even if the save fails, so that it is not retried immediately.
     this.#savedAt = performance.now();
     try {
       await this.#files.save(this.id, volume);

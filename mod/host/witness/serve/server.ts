@@ -25,9 +25,12 @@ import { ServedVolume, type Session } from "./served_volume.ts";
 import type { VolumeFiles, VolumeRecord } from "./volume_files.ts";
 import { WaitingRoom } from "./waiting_room.ts";
 
-/** Maximum number of connections from which no greeting has arrived yet. */
+/**
+ * Maximum number of connections whose client has not yet sent its greeting (the first message after
+ * the handshake).
+ */
 const WAITING_MAX = 128;
-/** Time limit for the greeting. */
+/** How long a client may take to send its greeting after it connects. */
 const GREETING_MS = 5000;
 const GREETING_BYTES_MAX = 4096;
 /**
@@ -39,7 +42,7 @@ const LOOK_MS = 1000;
 /** Pause after a failed accept (for example because no file descriptor is free). */
 const FAULT_PAUSE_MS = 20;
 
-/** The options of a {@link WitnessServer}. */
+/** Options for a {@link WitnessServer}. */
 export interface WitnessServerOptions {
   readonly files: VolumeFiles;
   /** The address to listen on, as `HOST:PORT`; port 0 selects a free one. */
@@ -127,7 +130,7 @@ export class WitnessServer {
         ...{ self: this.#self, random: randomBytes, keysOf: (id) => keysOf(this.#record(id)) },
       });
       const first = await met?.stream.receive(GREETING_BYTES_MAX);
-      // A client that can seal a message knows the secret and is not replaying old data.
+      // A client that can encrypt a valid message knows the secret and is not replaying old data.
       const greeting = first ? decode(GREETING, first) : null;
       if (met && greeting !== null) {
         this.#waiting.leave(guest.address, guest);
@@ -176,7 +179,8 @@ export class WitnessServer {
   }
 
   /**
-   * Serves one call after the other, so that a client cannot make the server hold more than one.
+   * Serves a client's calls one at a time, so that the client cannot make the server buffer more
+   * than one.
    */
   async #serve(
     guest: Guest,
@@ -211,7 +215,7 @@ export class WitnessServer {
     }
   }
 
-  /** Closes connections that have timed out, and those of volumes that were removed. */
+  /** Closes connections that have timed out, and connections to volumes that have been removed. */
   #look(): void {
     const now = performance.now();
     for (const guest of [...this.#guests]) if (guest.until < now) this.#end(guest);
@@ -238,7 +242,7 @@ export class WitnessServer {
     try {
       guest.socket.close();
     } catch {
-      // The socket was closed already.
+      // The socket is already closed.
     }
   }
 }

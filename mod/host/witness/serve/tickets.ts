@@ -9,13 +9,13 @@ const EXPIRED_MS = 24 * 3600 * 1000;
 
 /** What is needed to create a ticket. */
 export interface TicketRequest {
-  /** The addresses of the server, `HOST:PORT` each. */
+  /** The server's addresses, each in the form `HOST:PORT`. */
   readonly addresses: readonly string[];
   readonly minutes: number;
   readonly at: Date;
 }
 
-/** Creates a volume that waits to be claimed, and stores it durably before this returns. */
+/** Creates an unclaimed volume, and stores it durably before returning. */
 export function makeTicket(
   files: VolumeFiles,
   { addresses, minutes, at }: TicketRequest,

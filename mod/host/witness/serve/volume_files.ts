@@ -27,7 +27,7 @@ export interface Claim {
   readonly at: string;
 }
 
-/** The content of `ID.json`. */
+/** The contents of `ID.json`. */
 export interface VolumeRecord {
   /** Id of the volume: 32 hex digits. */
   readonly id: string;
@@ -41,7 +41,8 @@ export interface VolumeRecord {
   readonly until: string;
   readonly claim: Claim | null;
   /**
-   * The highest revision that a node saw before the volume was restored from an older copy; else 0.
+   * The highest revision that a node saw before the volume was restored from an older copy; 0 if it
+   * was never restored.
    */
   readonly lost: number;
 }
@@ -133,7 +134,10 @@ export class VolumeFiles {
     syncDirectory(this.folder);
   }
 
-  /** Returns the content of a volume; null if it was never written. Throws if it is damaged. */
+  /**
+   * Returns the contents of a volume; null if it has never been written to. Throws if it is
+   * damaged.
+   */
   volume(id: string): Volume | null {
     const path = this.#volume(id);
     const info = infoAt(path);
@@ -144,8 +148,8 @@ export class VolumeFiles {
   }
 
   /**
-   * Replaces the content of a volume; it is durable when this resolves. Only one call per volume
-   * may run at a time.
+   * Replaces the contents of a volume; they are durable once the promise resolves. Only one call
+   * per volume may run at a time.
    */
   async save(id: string, volume: Volume): Promise<void> {
     const path = this.#volume(id);
@@ -163,7 +167,8 @@ export class VolumeFiles {
   }
 
   /**
-   * Deletes files without a record, left by an interrupted removal or a save that came after it.
+   * Deletes volume files that have no `ID.json`. They are left behind if a removal is interrupted,
+   * or if a volume is saved after it was removed.
    */
   clear(): void {
     for (const { name } of [...Deno.readDirSync(this.folder)]) {
@@ -186,7 +191,10 @@ export class VolumeFiles {
     lock.writeSync(new TextEncoder().encode(address));
   }
 
-  /** Returns the address of the running server: "" until it listens, null if none is running. */
+  /**
+   * Returns the address of the running server: "" until it is listening, or null if no server is
+   * running.
+   */
   serverAddress(): string | null {
     const lock = this.lockServer();
     lock?.close();
@@ -220,8 +228,8 @@ export class VolumeFiles {
 
   /**
    * Transfers ownership of a file that root has just created here to the owner of the directory,
-   * which is the server's user. If that user has put a link in its place, only the link changes its
-   * owner.
+   * which is the server's user. If that user has put a link in its place, only the link's owner is
+   * changed.
    */
   #own(path: string): void {
     if (Deno.uid() !== 0) return;
