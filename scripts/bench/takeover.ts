@@ -98,9 +98,9 @@ async function death(
     readonly file: string;
   },
 ): Promise<Death> {
-  // Read the time before the power cut too, because the file is empty if its writer is killed while
-  // it writes.
-  const before = writtenAt(file);
+  // The file is empty for a moment during each write, and stays so if its writer is killed then.
+  let before = 0;
+  while (before === 0) before = writtenAt(file);
   await victim.powerCut();
   const last = Math.max(before, writtenAt(file));
   while (writtenAt(file) <= last) await pause(LOOK_MS);
