@@ -108,7 +108,7 @@ export const PROBLEMS = {
   },
   "cli.no-counterpart": {
     title: "Cannot run this Proxmox VE command",
-    remedy: "use the suggested pentad command; docs/coming-from.md lists all equivalents",
+    remedy: "use the suggested command instead; docs/coming-from.md lists all equivalents",
     status: 400,
     exit: EXIT.usage,
   },

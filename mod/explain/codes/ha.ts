@@ -226,8 +226,8 @@ export const HA: Explanations = {
     RETURN,
   ],
   "ha.fence-on": [
-    "the node is being powered on again",
-    "the node had been powered off by fencing",
+    "the fence device restores power, so that the node can boot and rejoin the cluster",
+    "a takeover that fenced the node by cutting its power",
     NORMAL,
   ],
   "ha.fence-found-off": [

@@ -110,7 +110,8 @@ const SAMPLES: readonly Sample[] = [
     nodes: ["big", "small"],
     survives: false,
     says: {
-      "name big": "by hand: the node big with links 192.0.2.1: pentad init prod; it has one",
+      "name big":
+        "by hand: the node big with links 192.0.2.1: pentad init prod; in pentad it has one",
     },
   },
   {
