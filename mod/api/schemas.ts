@@ -210,6 +210,7 @@ export const STATUS = z.strictObject({
     current: z.array(z.string()),
     since: z.string(),
     size_bytes: z.int().nullable(),
+    writer: z.string().nullable(),
     waits: z.boolean(),
     work: z.strictObject({
       doing: z.enum(["copying", "comparing"]),

@@ -120,6 +120,8 @@ export interface DiskStatus {
   readonly since: string;
   /** Size of the device; null on a node without a copy. */
   readonly size_bytes: number | null;
+  /** The node that may write; null if there is none, or if this node cannot tell. */
+  readonly writer: string | null;
   /**
    * True while writes on this node are blocked, waiting until a majority has recorded that the
    * other copy is old.

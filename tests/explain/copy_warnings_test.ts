@@ -37,6 +37,7 @@ Deno.test("the table of disks shows how far the other nodes are behind", () => {
 
 Deno.test("status says whether writes go on by themselves, or a person must end them", () => {
   const disk: DiskStatus = {
+    writer: null,
     ...{ name: "data", device: "/dev/drbd200", nodes: ["a", "b"], since: NOW, size_bytes: 1 },
     ...{ current: ["a", "b"], waits: true, work: null, faults: [] },
   };

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
-import type { LabNode } from "./lab_node.ts";
+import { LabNode } from "./lab_node.ts";
 import { type Entry, Ledger } from "./ledger.ts";
-import { LATE_SECONDS, ROUNDS, TIMING, type Trio, trioTests } from "./trio.ts";
+import { BEGIN_SECONDS, LATE_SECONDS, ROUNDS, TIMING, type Trio, trioTests } from "./trio.ts";
 
 const hasDrbd = await Deno.stat("/sbin/drbdadm").then(() => true, () => false);
 const missing = labMissing() ?? (hasDrbd ? null : "there is no drbdadm (drbd-utils)");
@@ -244,6 +244,61 @@ lab("a disk that DRBD has already is taken over while it is mounted", async (tri
   assert.doesNotMatch(await definitions.text(), /adopt/);
   await removeDisk(command, "old");
 });
+
+// This test comes last, because it leaves a cluster of three.
+lab("a copy moves to a third node, for which its former node cannot pass", async (trio) => {
+  await Deno.copyFile(WRITER, `${trio.lab.share}/blocks.sh`);
+  const device = await (await commandOn(trio.nodes[0], trio))("disk add roam --size 4M");
+  await current(trio, "both", "roam");
+  const owner = await writer(trio, trio.nodes, "roam");
+  const [former, third] = [trio.other(owner), await joinThird(trio)];
+  const command = await commandOn(owner, trio);
+  const file = "/var/lib/pentad-disks/roam.img";
+  await owner.host.run(`blkdiscard ${device}`);
+  for (const { host } of trio.nodes) {
+    assert.ok(parseInt(await host.must(`du -m ${file}`)) >= 4, "its blocks stay reserved");
+  }
+  await owner.host.must(`/lab/blocks.sh ${device} 1 5`);
+  await former.host.must("cp /etc/drbd.d/roam.res /lab/former.res");
+  const move = (from: LabNode, place = "") =>
+    command(`disk move roam --from ${from.name} --to ${third.name}${place}`);
+  await assert.rejects(move(owner), /storage.disk-used/);
+  await assert.rejects(move(former, "=/dev/sdz"), /there is no device/);
+  await until("the former node lets go", LATE_SECONDS, async () => {
+    return (await former.host.run("ls /etc/drbd.d/roam.res")).code !== 0;
+  });
+
+  // It returns with the configuration that it had, as after a reboot during the move.
+  const loop = `$(sed -n 's/^# The copy of this host: //p' /lab/former.res)`;
+  await until("the file is detached", LATE_SECONDS, async () => {
+    return await former.host.must(`losetup --associated ${file}`) === "";
+  });
+  await former.host.must(
+    `losetup ${loop} ${file} && cp /lab/former.res /etc/drbd.d/roam.res && drbdadm up roam`,
+  );
+  await until("it is turned away", LATE_SECONDS, async () => {
+    return (await owner.host.run("dmesg | grep 'roam: Authentication of peer failed'")).code === 0;
+  });
+  await current(trio, `only ${owner.name}`, "roam");
+  await former.host.must("drbdadm down roam && rm /etc/drbd.d/roam.res");
+
+  await command(`disk replace roam --on ${third.name}=/disk/copies`);
+  assert.match(await command("disk show roam"), /h3:\/disk\/copies\/roam\.img/);
+  await command(`ha migrate disk:roam ${third.name}`);
+  await third.host.must(`/lab/blocks.sh ${device} check 5`);
+  third.hangUp();
+});
+
+/** Makes the witness's host a member. */
+async function joinThird({ lab, nodes: [member] }: Trio): Promise<LabNode> {
+  const third = new LabNode(lab, 3);
+  await third.install({ local: true });
+  await third.start();
+  await third.until("the daemon answers", () => true, BEGIN_SECONDS);
+  const { ticket } = await member.ask("POST", "/v1/join/tickets", {});
+  await third.ask("POST", "/v1/join", { ticket }, BEGIN_SECONDS);
+  return third;
+}
 
 /** Runs pentad's command on a host. */
 type Command = (words: string) => Promise<string>;

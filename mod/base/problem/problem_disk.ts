@@ -15,8 +15,8 @@ export const DISK_PROBLEMS = {
     exit: EXIT.failed,
   },
   "storage.disk-used": {
-    title: "Cannot remove the disk: a resource uses it",
-    remedy: "remove the resource first, as described above",
+    title: "Cannot change the disk while it is in use",
+    remedy: "move or remove what uses it, as described above",
     status: 409,
     exit: EXIT.unsafe,
   },

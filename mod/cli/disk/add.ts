@@ -25,6 +25,7 @@ import { addResource, removeRecord } from "./resource.ts";
 import { isScheduled } from "./scheduled.ts";
 
 const LOOK_MS = 500;
+const SIZE_MIN = 1024 ** 2;
 
 /** The options given by the user. */
 export interface DiskRequest {
@@ -67,6 +68,7 @@ export async function addDisk(
   await untilCopied(cli, name);
   if (resource) await addResource(cli, name, disk.nodes);
   cli.print.note(`${first} is copying the disk to ${second}; you can use the disk in the meantime`);
+  if (resource) cli.print.note(`only one node can write to it; see pentad ha show disk:${name}`);
   cli.print.line(`/dev/drbd${disk.minor}`);
 }
 
@@ -126,6 +128,9 @@ export function newDisk(
   if (request.size !== undefined && size === null) {
     throw usage(`"${request.size}" is not a size such as 100G`);
   }
+  if (size !== null && size < SIZE_MIN) {
+    throw usage(`${formatBytes(size)} is too small for a disk; add a unit, as in 100G`);
+  }
   const devices = placesOf(nodes, request, size !== null);
   const others = [...disks.values()].flatMap((disk) => disk ?? []);
   const offsets = Array.from({ length: MINORS.count }, (_, at) => at);
@@ -153,7 +158,9 @@ function placesOf(
   const [only] = named;
   const isSame = named.length === 1 && only?.[0] === "";
   if (isSame && chosen.length !== 2) {
-    throw usage(`specify the two nodes: --on NODE,NODE (${nodes.join(", ")})`);
+    throw usage(
+      `specify exactly two nodes with --on NODE,NODE; the members are ${nodes.join(", ")}`,
+    );
   }
   const places = Object.fromEntries(
     isSame ? chosen.map((node) => [node, only[1] ?? ""]) : named,

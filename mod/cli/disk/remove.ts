@@ -1,4 +1,5 @@
 /** `pentad disk remove`. @module */
+import { isToBeMade } from "../../base/cluster/disk_place.ts";
 import { diskPath, parseDisk } from "../../base/cluster/replicated_disk.ts";
 import { encodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -13,7 +14,8 @@ export async function removeDisk(cli: Cli, name: string): Promise<void> {
   await removeRecord(cli, name, { path: diskPath(name), version });
   await removeRule(cli, name);
   const disk = parseDisk(encodeText(text));
-  for (const node of disk?.nodes ?? []) {
-    cli.print.note(`the data remains in ${disk?.devices[node]} on ${node} until you delete it`);
+  for (const [node, place] of Object.entries(disk?.devices ?? {})) {
+    if (isToBeMade(place)) continue;
+    cli.print.note(`the data remains in ${place} on ${node} until you delete it`);
   }
 }

@@ -2,7 +2,7 @@
 import { ANYWHERE, isFilePath, isToBeMade } from "../../base/cluster/disk_place.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
-import type { StatusDocument } from "../../node/view.ts";
+import type { DiskStatus, StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 import { isProblem } from "../client/config_change.ts";
 import { placeOf } from "./add.ts";
@@ -22,12 +22,9 @@ export async function moveCopy(cli: Cli, name: string, { from, to }: CopyMove): 
   if (!status.nodes.some((each) => each.name === node)) {
     throw new ProblemError("cli.usage", `there is no node "${node}"`);
   }
-  const user = status.resources.find((each) => each.id === `disk:${name}`)?.node ?? null;
-  if (user === from && node !== from) {
-    const why = `${from} is using the disk; first run pentad ha migrate disk:${name}`;
-    throw new ProblemError("storage.disk-used", why);
-  }
-  const size = status.disks?.find((each) => each.name === name)?.size_bytes ?? null;
+  const shown = status.disks?.find((each) => each.name === name);
+  const size = shown?.size_bytes ?? null;
+  if (shown !== undefined && node !== from) refuseWriter(shown, from);
   const next = await changeDisk(
     cli,
     name,
@@ -43,6 +40,20 @@ export async function moveCopy(cli: Cli, name: string, { from, to }: CopyMove): 
     if (cli.waits || !isProblem(error, "node.timeout")) throw error;
     cli.print.note(`copying continues in the background; see pentad disk show ${name}`);
   });
+}
+
+/** Throws unless it is known that `from` is not the writer, whose later writes would be lost. */
+function refuseWriter({ name, nodes, writer, size_bytes: size }: DiskStatus, from: string): void {
+  if (size === null) {
+    const why = `run this on ${nodes.join(" or ")}: only they know which node writes to the disk`;
+    throw new ProblemError("cli.usage", why);
+  }
+  if (writer !== from) return;
+  const other = nodes.find((each) => each !== from);
+  const why =
+    `${from} is the writer; move what uses the disk to ${other} first, for example with ` +
+    `pentad ha migrate disk:${name} ${other}`;
+  throw new ProblemError("storage.disk-used", why);
 }
 
 /**

@@ -63,13 +63,18 @@ async function addStopped(cli: Cli, name: string, nodes: readonly string[]): Pro
  * without its data.
  */
 export async function refuseResource(cli: Cli, name: string): Promise<void> {
-  const { resources } = await cli.client.get<StatusDocument>("/v1/status");
+  const { resources, disks = [] } = await cli.client.get<StatusDocument>("/v1/status");
   const id = `disk:${name}`;
-  if (!resources.some((each) => each.id === id)) return;
-  throw new ProblemError(
-    "storage.disk-used",
-    `remove its resource first with pentad ha remove ${id}`,
-  );
+  const writer = disks.find((each) => each.name === name)?.writer ?? null;
+  if (resources.some((each) => each.id === id)) {
+    throw new ProblemError(
+      "storage.disk-used",
+      `remove its resource first: run pentad ha remove ${id}`,
+    );
+  }
+  if (writer === null) return;
+  const why = `${writer} is the writer; stop what uses it there, and run drbdadm secondary ${name}`;
+  throw new ProblemError("storage.disk-used", why);
 }
 
 /** Removes a disk's node-affinity rule, unless it has already been removed. */

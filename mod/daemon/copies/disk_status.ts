@@ -2,18 +2,25 @@
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import type { ScheduledCopy } from "../../base/cluster/scheduled_copy.ts";
 import type { DiskStatus, ScheduledStatus } from "../../node/view.ts";
+import type { DrbdState } from "../../storage/mod.ts";
 import type { BlockWork } from "./block_work.ts";
 import { diskBytes } from "./setup.ts";
 
 export function diskStatus(
   name: string,
   { nodes, current, at, minor, faults }: ReplicatedDisk,
-  { work, isWaiting }: { readonly work: BlockWork | null; readonly isWaiting: boolean },
+  { self, state, work }: {
+    readonly self: string;
+    readonly state: DrbdState | null;
+    readonly work: BlockWork | null;
+  },
 ): DiskStatus {
+  const peer = nodes.find((node) => node !== self) ?? null;
   return {
     ...{ name, device: `/dev/drbd${minor}`, nodes, current, since: new Date(at).toISOString() },
     size_bytes: diskBytes(minor) || null,
-    waits: isWaiting,
+    writer: state?.isPrimary ? self : state?.isPeerPrimary ? peer : null,
+    waits: state?.isFrozen === true,
     work: work && { doing: work.doing, percent: work.percent, left_ms: work.leftMs },
     faults: Object.entries(faults).map(([node, why]) => ({ node, why })),
   };

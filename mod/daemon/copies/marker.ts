@@ -21,6 +21,8 @@ export interface CopyMarker {
   readonly goes: string;
   /** The device that was empty before, and must be wiped again if the disk cannot be created. */
   readonly blank: string;
+  /** The volume that this host has chosen for a wish such as `*`, until the disk's record names it. */
+  readonly chosen: { readonly wish: string; readonly place: string } | null;
 }
 
 /** The names of the disks that were set up on this host. */
@@ -32,16 +34,18 @@ export function disksHere({ known }: Known): readonly string[] {
 
 export function readMarker({ known }: Known, name: string): CopyMarker {
   const path = `${known}/${name}`;
-  const [made = "", goes = "", blank = ""] = isThere(path) ? smallText(path).split("\n") : [];
-  return { made, goes, blank };
+  const lines = isThere(path) ? smallText(path).split("\n") : [];
+  const [made = "", goes = "", blank = "", wish = "", place = ""] = lines;
+  return { made, goes, blank, chosen: place === "" ? null : { wish, place } };
 }
 
 export function writeMarker(
   { known }: Known,
   name: string,
-  { made, goes, blank }: CopyMarker,
+  { made, goes, blank, chosen }: CopyMarker,
 ): void {
-  const [path, text] = [`${known}/${name}`, `${made}\n${goes}\n${blank}\n`];
+  const lines = [made, goes, blank, ...chosen === null ? [] : [chosen.wish, chosen.place]];
+  const [path, text] = [`${known}/${name}`, `${lines.join("\n")}\n`];
   if (!isThere(path) || smallText(path) !== text) {
     bytesDurable(path, new TextEncoder().encode(text));
   }

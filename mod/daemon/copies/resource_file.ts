@@ -1,6 +1,8 @@
 /** Writes the DRBD configuration for a replicated disk: drbd.conf(5). Pure. @module */
 import { isDevicePath } from "../../base/cluster/disk_place.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
+import { encodeText } from "../../base/codec/bytes.ts";
+import { crc32 } from "../../base/codec/checksum.ts";
 import { HANDLERS } from "./helper.ts";
 
 /**
@@ -17,6 +19,20 @@ const HERE = "# The copy of this host: ";
  */
 export function deviceIn(text: string): string {
   return text.split("\n").find((line) => line.startsWith(HERE))?.slice(HERE.length) ?? "";
+}
+
+/**
+ * Identifies a disk and its two nodes. DRBD accepts a peer from any address, so a node whose copy has
+ * moved elsewhere could otherwise connect again, and pass for its successor. It is used as DRBD's shared
+ * secret, but is not secret.
+ */
+export function pairOf(name: string, { nodes }: Pick<ReplicatedDisk, "nodes">): string {
+  return `pair-${crc32(encodeText([name, ...nodes].join()))}`;
+}
+
+/** Extracts {@link pairOf} from a DRBD resource file; null if pentad did not write the file. */
+export function pairIn(text: string): string | null {
+  return /^ +shared-secret "(pair-\d+)";$/m.exec(text)?.[1] ?? null;
 }
 
 /** What is needed to write a DRBD resource file, besides the disk's description. */
@@ -64,6 +80,8 @@ export function resourceText(
     "    after-sb-0pri disconnect;",
     "    after-sb-1pri disconnect;",
     "    after-sb-2pri disconnect;",
+    "    cram-hmac-alg sha256;",
+    `    shared-secret "${pairOf(name, { nodes })}";`,
     "    ping-int 2;",
     "    verify-alg crc32c;",
     "  }",

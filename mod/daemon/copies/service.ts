@@ -20,7 +20,15 @@ import { AnswerPipes } from "./pipes.ts";
 import { type CopyPlaces, copyPlaces } from "./places.ts";
 import { CopyRecords } from "./records.ts";
 import { disksHere } from "./marker.ts";
-import { EmptyDeviceError, prepareHost, type SetUpCopy, setUpCopy, takeDownCopy } from "./setup.ts";
+import { pairOf } from "./resource_file.ts";
+import {
+  configuredPair,
+  EmptyDeviceError,
+  prepareHost,
+  type SetUpCopy,
+  setUpCopy,
+  takeDownCopy,
+} from "./setup.ts";
 
 /** Retry interval for unanswered queries and failed changes. */
 const AGAIN_MS = 1000;
@@ -50,6 +58,8 @@ export class ReplicatedDisks {
   readonly #own = new Map<string, string>();
   /** The disks whose local copy is not fully set up yet. */
   readonly #unfinished = new Set<string>();
+  /** For each disk, the pair of nodes for which DRBD is configured here: see {@link pairOf}. */
+  readonly #pairs = new Map<string, string>();
   #repairedAt = 0;
   /** Serializes the work on this host's disks. */
   #lane: Promise<void> = Promise.resolve();
@@ -89,8 +99,8 @@ export class ReplicatedDisks {
       const name = diskAt(path);
       const { disk } = name === null ? { disk: null } : this.#records.read(name);
       if (name === null || disk === null) return [];
-      const isWaiting = this.#records.states.of(name)?.isFrozen === true;
-      return [diskStatus(name, disk, { work: this.#work.of(name), isWaiting })];
+      const { self, states } = this.#records;
+      return [diskStatus(name, disk, { self, state: states.of(name), work: this.#work.of(name) })];
     });
   }
 
@@ -118,13 +128,16 @@ export class ReplicatedDisks {
     const { disk, version } = this.#records.read(name);
     if (disk?.nodes.includes(self) !== true) {
       // Leave the copy running if the disk's record exists but cannot be parsed.
-      if (version > 0) return;
+      if (disk === null && version > 0) return;
+      this.#pairs.delete(name);
       this.#own.delete(name);
       this.#unfinished.delete(name);
       return await takeDownCopy(name, this.#places);
     }
+    if (!this.#pairs.has(name)) this.#pairs.set(name, configuredPair(name) ?? pairOf(name, disk));
     this.#report(name, disk);
     const copy = await this.#setUp(name, disk).catch((error: Error) => error);
+    if (!(copy instanceof Error)) this.#pairs.set(name, pairOf(name, disk));
     const fault = copy instanceof Error ? copy.message : "";
     if (copy instanceof Error || !copy.isComplete) this.#unfinished.add(name);
     else this.#unfinished.delete(name);
@@ -227,7 +240,13 @@ export class ReplicatedDisks {
     }
     if (this.#events === null) return;
     await this.#records.answerAll();
-    for (const name of this.#own.keys()) await this.#records.record(name);
+    for (const name of this.#own.keys()) {
+      // After a move, DRBD may still be connected to the former peer, whose state says nothing about
+      // the new one.
+      const { disk } = this.#records.read(name);
+      if (disk !== null && this.#pairs.get(name) !== pairOf(name, disk)) continue;
+      await this.#records.record(name);
+    }
     // Runs in the background, so that it never delays the reply to a query.
     this.#work.lookAt([...this.#own.keys()]).catch((error) => this.#fail(error));
   }

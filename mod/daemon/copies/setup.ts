@@ -9,9 +9,10 @@ import { answersPath } from "./helper.ts";
 import { type CopyPlaces, installHelper, link } from "./places.ts";
 import { must, run } from "./programs.ts";
 import { readMarker, removeMarker, writeMarker } from "./marker.ts";
-import { deviceIn, resourceText } from "./resource_file.ts";
+import { deviceIn, pairIn, resourceText } from "./resource_file.ts";
 import {
   bytesOf,
+  closeVolume,
   deleteVolume,
   growVolume,
   makeVolume,
@@ -35,6 +36,12 @@ export class EmptyDeviceError extends Error {}
 /** The path of the DRBD resource file of a disk. */
 export function resourceFile(name: string): string {
   return `${FILES}/${name}.res`;
+}
+
+/** The pair of nodes that this host's resource file for a disk identifies; null if there is none. */
+export function configuredPair(name: string): string | null {
+  const path = resourceFile(name);
+  return isThere(path) ? pairIn(smallText(path)) : null;
 }
 
 /**
@@ -119,13 +126,15 @@ async function volumeOf(
   const { size, isNew } = disk;
   const wish = disk.devices[self] ?? "";
   const isMade = !isToBeMade(wish);
-  const { made, goes, blank } = readMarker(places, name);
-  const place = isMade ? wish : await planVolume(name, wish, { size: size ?? 0, begun: goes });
+  const { made, goes, blank, chosen } = readMarker(places, name);
+  const begun = chosen?.wish === wish ? chosen.place : "";
+  const place = isMade ? wish : await planVolume(name, wish, { size: size ?? 0, begun });
   // The volume of a new disk has never been used, so it can be deleted if creating the disk fails.
   writeMarker(places, name, {
     made,
     goes: isNew && (!isMade || goes === place) ? place : "",
     blank: isNew ? blank : "",
+    chosen: isMade ? null : { wish, place },
   });
   if (!isMade) await makeVolume(place, size ?? 0);
   const device = await openVolume(place);
@@ -151,7 +160,8 @@ async function provideMetadata(
     readonly parts: CopyParts;
   },
 ): Promise<void> {
-  const { made, goes } = readMarker(places, name);
+  const marker = readMarker(places, name);
+  const { made } = marker;
   if (!disk.overwritten.includes(self)) {
     // Metadata that this host did not create is accepted only if it could belong to this disk, so
     // that a reinstalled host finds its copy again. DRBD itself rejects a copy of another disk.
@@ -169,7 +179,7 @@ async function provideMetadata(
     }
   }
   await must("drbdadm", "create-md", "--force", name);
-  writeMarker(places, name, { made: place, goes, blank: disk.isNew ? place : "" });
+  writeMarker(places, name, { ...marker, made: place, blank: disk.isNew ? place : "" });
 }
 
 /**
@@ -222,7 +232,8 @@ export async function takeDownCopy(name: string, places: CopyPlaces): Promise<vo
       if (isThere(left)) Deno.removeSync(left);
     }
   }
-  const { goes, blank } = readMarker(places, name);
+  const { made, goes, blank } = readMarker(places, name);
+  await closeVolume(made);
   if (goes !== "") await deleteVolume(goes);
   // Wipe DRBD's signature, or the next attempt to create the disk would reject the device as not
   // empty.

@@ -125,8 +125,7 @@ async function isOwnVolume(path: string): Promise<boolean> {
 }
 
 /**
- * Returns the block device of a copy. A file is attached to a loop device, which it keeps until the
- * host restarts.
+ * Returns the block device of a copy. A file is attached to a loop device.
  */
 export async function openVolume(place: string): Promise<string> {
   if (isDevicePath(place)) {
@@ -145,10 +144,33 @@ export async function openVolume(place: string): Promise<string> {
     if (!isThere("/sys/module/loop")) await must("modprobe", "loop");
     // Direct I/O avoids caching all data twice in the host's memory.
     const attach = ["--find", "--show", "--direct-io=on", place];
-    return (await must("losetup", ...attach)).trim();
+    const device = (await must("losetup", ...attach)).trim();
+    // A discard, which mkfs sends for the whole disk, would free the blocks that were reserved.
+    allowDiscard(device, false);
+    return device;
   }
   await must("losetup", "--set-capacity", open);
   return open;
+}
+
+/** Detaches a file from its loop devices, so that deleting it frees its space. */
+export async function closeVolume(place: string): Promise<void> {
+  if (!isFilePath(place) || !isThere(place)) return;
+  for (const device of await loopsOf(place)) {
+    allowDiscard(device, true);
+    await must("losetup", "--detach", device);
+  }
+}
+
+/** The setting outlives the file's attachment, so it must be restored for the loop device's next user. */
+function allowDiscard(loop: string, isAllowed: boolean): void {
+  const queue = `/sys/block/${loop.slice("/dev/".length)}/queue`;
+  try {
+    const bytes = isAllowed ? Deno.readTextFileSync(`${queue}/discard_max_hw_bytes`) : "0";
+    Deno.writeTextFileSync(`${queue}/discard_max_bytes`, bytes);
+  } catch {
+    // The kernel refuses this if the file system cannot discard anything.
+  }
 }
 
 async function loopsOf(file: string): Promise<readonly string[]> {
@@ -165,7 +187,7 @@ export async function bytesOf(device: string): Promise<number> {
 export async function deleteVolume(place: string): Promise<void> {
   if (isFilePath(place)) {
     if (!isThere(place)) return;
-    for (const device of await loopsOf(place)) await must("losetup", "--detach", device);
+    await closeVolume(place);
     Deno.removeSync(place);
   } else if (await isOwnVolume(place)) await must("lvremove", ...WITHOUT_DRBD, "--yes", place);
 }

@@ -52,7 +52,7 @@ export const STORAGE: Explanations = {
   "storage.no-disk": ["nothing was changed", "a typo, or the disk has been removed"],
   "storage.disk-used": [
     "nothing was changed: the resource would lose its data",
-    "the disk is still configured as a cluster resource",
+    "the disk is still a cluster resource, or a virtual machine or a program is using it",
   ],
   "storage.no-copy": [
     "one of the two nodes could not prepare its device, so the disk was not created",

@@ -11,6 +11,8 @@ import type { CopyView } from "./judge.ts";
 export interface DrbdState extends CopyView {
   /** True if this node may write to the disk. */
   readonly isPrimary: boolean;
+  /** True if the peer is connected, and may write to the disk. */
+  readonly isPeerPrimary: boolean;
   /** The minor number of the resource's device; null while it has no device. */
   readonly minor: number | null;
   /** True if the two nodes are connected, whatever the state of the copies. */
@@ -83,6 +85,7 @@ export class DrbdStates {
     return {
       minor: minor === "" ? null : Number(minor),
       isPrimary,
+      isPeerPrimary: field("connection", "role") === "Primary",
       isFrozen: isPrimary && !["", "no"].includes(field("resource", "suspended")),
       isReached: field("connection", "connection") === "Connected",
       isStandAlone: ["", "StandAlone"].includes(field("connection", "connection")),

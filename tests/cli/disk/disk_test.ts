@@ -67,7 +67,13 @@ Deno.test("pentad disk remove refuses a disk that is in use, or that is not ther
     assert.ok(any !== undefined);
     node.document = { ...node.document, resources: [{ ...any, id: "disk:data" as typeof any.id }] };
     assert.ok((await cli(["disk", "remove", "data"])).err.includes(CODES.used));
-    node.document = { ...node.document, resources: [] };
+    const inUse = {
+      ...{ name: "data", device: "/dev/drbd200", nodes: [], current: [], since: "", faults: [] },
+      ...{ size_bytes: 1, writer: "nodeB", waits: false, work: null },
+    };
+    node.document = { ...node.document, resources: [], disks: [inUse] };
+    assert.match((await cli(["disk", "remove", "data"])).err, /nodeB is the writer/);
+    node.document = { ...node.document, disks: [] };
     done(await cli(["disk", "remove", "data"]));
     assert.equal(node.read(diskPath("data")), null);
   });

@@ -13,12 +13,18 @@ Deno.test("a host knows its replicated disks, and takes no other entry for one",
     assert.deepEqual(disksHere({ known: `${known}/none` }), []);
     await Deno.writeTextFile(`${known}/minor-200`, "");
     await Deno.writeTextFile(`${known}/scheduled`, "");
-    writeMarker({ known }, "data", { made: "", goes: "", blank: "" });
-    writeMarker({ known }, "shop", { made: "/dev/vg0/shop", goes: "/dev/vg0/shop", blank: "" });
+    const none = { made: "", goes: "", blank: "", chosen: null };
+    const shop = {
+      ...none,
+      made: "/dev/vg0/shop",
+      chosen: { wish: "vg0", place: "/dev/vg0/shop" },
+    };
+    writeMarker({ known }, "data", none);
+    writeMarker({ known }, "shop", shop);
     assert.deepEqual(disksHere({ known }).toSorted(), ["data", "shop"]);
-    assert.equal(readMarker({ known }, "shop").made, "/dev/vg0/shop");
+    assert.deepEqual(readMarker({ known }, "shop"), shop);
     removeMarker({ known }, "shop");
-    assert.deepEqual(readMarker({ known }, "shop"), { made: "", goes: "", blank: "" });
+    assert.deepEqual(readMarker({ known }, "shop"), none);
     assert.deepEqual(disksHere({ known }), ["data"]);
   } finally {
     await Deno.remove(known, { recursive: true });

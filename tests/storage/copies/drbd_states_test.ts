@@ -55,7 +55,7 @@ Deno.test("DrbdStates follows a peer that leaves and comes back", () => {
   take(states, LEFT);
   const alone = {
     ...{ minor: 200, isPrimary: true, isFrozen: false, own: "UpToDate" },
-    ...{ isStandAlone: false, isSplit: false },
+    ...{ isStandAlone: false, isSplit: false, isPeerPrimary: false },
   };
   assert.deepEqual(
     states.of("data"),
