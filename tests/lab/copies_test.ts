@@ -248,7 +248,9 @@ lab("a disk that DRBD has already is taken over while it is mounted", async (tri
 // This test comes last, because it leaves a cluster of three.
 lab("a copy moves to a third node, for which its former node cannot pass", async (trio) => {
   await Deno.copyFile(WRITER, `${trio.lab.share}/blocks.sh`);
-  const device = await (await commandOn(trio.nodes[0], trio))("disk add roam --size 4M");
+  // An earlier test leaves a volume group, which would be preferred to a file.
+  const add = "disk add roam --size 4M --from /var/lib/pentad-disks";
+  const device = await (await commandOn(trio.nodes[0], trio))(add);
   await current(trio, "both", "roam");
   const owner = await writer(trio, trio.nodes, "roam");
   const [former, third] = [trio.other(owner), await joinThird(trio)];
