@@ -7,7 +7,7 @@
  */
 import { DatabaseSync } from "node:sqlite";
 import { DATABASE_NAME } from "../../mod/host/linux/database/port.ts";
-import { withCluster } from "./commits.ts";
+import { residentMiB, withCluster } from "./commits.ts";
 import { row } from "./machine_limits.ts";
 import { type LocalNode, pause } from "../../tests/support/local_cluster.ts";
 
@@ -55,10 +55,13 @@ export async function benchGrowth(): Promise<void> {
       const ratio = (cost / (few[what] ?? NaN)).toFixed(2);
       row(`${MANY} files: ${what}`, `${ratio} × the daemon's time per file of ${FEW}`);
     }
-    const full = residentMib(node);
+    const full = residentMiB(node.pid).toFixed(0);
     await run("rm", "-r", `${node.mount}/many`);
     await pause(REST_MS);
-    row(`memory a minute after ${MANY} files are gone`, `${residentMib(node)} MiB (of ${full})`);
+    row(
+      `memory a minute after ${MANY} files are gone`,
+      `${residentMiB(node.pid).toFixed(0)} MiB (of ${full})`,
+    );
     row("the database then", databaseSize(`${node.folder}/state/${DATABASE_NAME}`));
   });
 }
@@ -119,11 +122,6 @@ function processorTime(pid: number): number {
     }
   }
   return sum;
-}
-
-function residentMib({ pid }: LocalNode): number {
-  const text = Deno.readTextFileSync(`/proc/${pid}/status`);
-  return Math.round(Number(/^VmRSS:\s+(\d+)/m.exec(text)?.[1]) / 1024);
 }
 
 function databaseSize(path: string): string {

@@ -1,5 +1,6 @@
 /** Joining and leaving a cluster, and stopping the node: init, join, leave, shutdown. @module */
 import * as z from "zod";
+import { INITIAL_PROFILES } from "../../base/timing.ts";
 import { isNodeName } from "../../base/id.ts";
 import { DONE, done, json, NOTHING, type Route, route } from "../route.ts";
 import { DISK_PATH, DISK_PATHS } from "./storage.ts";
@@ -13,7 +14,7 @@ export const joinRoutes: readonly Route[] = [
     summary: "Creates a cluster with this node as its first member",
     body: z.strictObject({
       name: z.string().refine(isNodeName, "must be a DNS label"),
-      profile: z.enum(["standard", "fast"]).default("standard"),
+      profile: z.enum(INITIAL_PROFILES).default("standard"),
       disk: DISK_PATH.nullable().default(null),
       with: DISK_PATHS,
     }),

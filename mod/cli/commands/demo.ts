@@ -39,7 +39,7 @@ export function demoCommand(cli: Cli): CommandUnknownOpts {
       try {
         demo = new Demo({
           command: file === null ? [program, ...words] : [file],
-          profile: INITIAL_PROFILES.find((each) => each === profile) ?? "fast",
+          profile,
           say: (line) => silent || cli.print.line(line),
         });
       } catch (error) {
