@@ -46,7 +46,7 @@ export interface AppOptions {
    * decide who may send requests.
    */
   readonly token?: string;
-  /** A second token, which allows read requests only. */
+  /** An optional token for TCP clients that may send read requests only. */
   readonly readToken?: string | undefined;
   /** True if no client may change anything. */
   readonly readOnly?: boolean;
@@ -239,8 +239,8 @@ function mark(answer: Response, stamp: () => Stamp): Response {
     headers.set("Pentad-Quorate", String(quorate));
     headers.set("Pentad-Config-Version", String(version));
   } catch {
-    // Ignore the failure: these headers are merely informational, and the response itself reports
-    // the problem.
+    // The node's status is unavailable. That must not fail the request, because the status headers
+    // are only informational.
     headers.set("Pentad-Node", "-");
   }
   return answer;

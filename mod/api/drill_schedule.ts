@@ -28,7 +28,7 @@ export interface Rehearsed {
   readonly at: number;
   readonly node: string;
   readonly result: typeof REHEARSAL_RESULTS[number];
-  /** The result as a sentence. */
+  /** A sentence that describes the result of the rehearsal. */
   readonly said: string;
 }
 
@@ -123,7 +123,10 @@ function lastIn(text: string): Rehearsed | null {
     : { at, node, result: known, said: said.slice(0, SAID_MAX) };
 }
 
-/** The node whose turn it is: the node that follows `last` in name order. */
+/**
+ * Returns the node whose failure is rehearsed next: the one that follows `last`, the subject of the
+ * previous rehearsal, in name order.
+ */
 export function nextInTurn(nodes: readonly string[], last: string | null): string {
   const sorted = nodes.toSorted();
   return sorted.find((name) => last !== null && name > last) ?? sorted[0] ?? "";

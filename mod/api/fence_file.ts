@@ -93,8 +93,8 @@ function changed(old: Section, change: DeviceChange): { section: Section; device
     ...Object.fromEntries(said.map(([key, value]) => [key, String(value)])),
     ...(Object.keys(parameters).length > 0 && { params: changedParameters(old, parameters) }),
   });
-  // Parse the section again, to detect a value that contains a line break and so adds a line to the
-  // file.
+  // Print the changed section and parse it again, to detect a value with a line break, which would
+  // add a line to the file.
   const [read = section] = parseSections(printSections({ head: [], sections: [section] })).sections;
   const device = deviceOf(read);
   if (typeof device !== "string") return { section, device };

@@ -103,8 +103,8 @@ export async function haFilesOf(
   const found = await node.contents(asks);
   const versions = found.map(({ entry }) => entry?.version ?? 0);
   if (before !== undefined && isSame(versions)) return before.files;
-  // The request above returned only the files that have changed. Mixing them with cached files
-  // could give an inconsistent state, so read all files again in one request.
+  // If files were cached, the node has sent only those that have changed since. Mixing new and
+  // cached files could give an inconsistent state, so read all files again in one request.
   const contents = before === undefined
     ? found
     : await node.contents(SECTION_PATHS.map((path) => ({ path })));
@@ -153,7 +153,7 @@ function* writtenInSlices(files: SectionFiles): Sliced<ReadonlyMap<string, Writt
     const properties = propertiesOf(section);
     resources.set(id, { id, properties, wanted, remarks: remarks.join("; ") });
   };
-  // The text of an error starts with the name of the section that contains the error.
+  // Index the errors by section name, which is the first word of each error message.
   const faults = new Map(definitions.faults.map(({ file, line, why }) => {
     return [why.split(" ", 1)[0]?.replace(/:$/, ""), `${file} line ${line}: ${why}`];
   }));
@@ -214,8 +214,8 @@ export function changeResource(
 }
 
 /**
- * The agent parameters after `changes`. If `params` replaces the whole set, `changes` applies to
- * the new set.
+ * Returns a resource's agent parameters after applying `changes`, a list of NAME=VALUE words. If
+ * the same request also replaces all parameters (`params`), `changes` applies to the new ones.
  */
 function changedParams(old: Section, { params }: PropertyChange, changes: string): string {
   const words = splitWords(changes);
@@ -227,8 +227,8 @@ function changedParams(old: Section, { params }: PropertyChange, changes: string
 }
 
 /**
- * Throws if any resource other than `removed` would disappear from the configuration as a result of
- * the change.
+ * Throws if an edit of the resources file would make a resource disappear from the configuration,
+ * other than `removed`, the one that the user is removing.
  */
 function mustKeep(
   { text, next, record }: {
@@ -252,10 +252,10 @@ export function justWritten(text: string, id: string): WrittenResource {
 }
 
 /**
- * Returns the files to write in order to remove a resource; `record` contains the last valid
- * definitions. Throws if the resources file has an unreadable line that may have defined a
- * resource: as long as such a line exists, the manager keeps every resource that is missing from
- * the file.
+ * Returns the files to write in order to remove a resource; `record` is the manager's saved copy of
+ * the last valid resource definitions. Throws if the resources file has an unreadable line that may
+ * have defined a resource: as long as such a line exists, the manager keeps every resource that is
+ * missing from the file.
  */
 export function removeResource(
   text: string,
@@ -338,10 +338,10 @@ export function addResource(
 const SAYS_HOW: readonly string[] = ["command", "cleanup", "agent", "params"];
 
 /**
- * Throws if the manager would ignore the section, or if processes of its command would outlive the
- * resource or start again without pentad. An existing command with that problem does not prevent
- * changes to other properties. `faulty` is the line of the section if it was already invalid before
- * the change, otherwise null.
+ * Validates a resource's section after a change. Throws if the manager would ignore the section. If
+ * the change affects which programs run, also throws if their processes would outlive the resource
+ * or restart without pentad. `faulty` is the section's line number if the section was already
+ * invalid before the change, otherwise null.
  */
 function mustHold(section: Section, change: PropertyChange, faulty: number | null): void {
   const changesHow = Object.keys(change).some((key) => SAYS_HOW.includes(key));

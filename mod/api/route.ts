@@ -53,8 +53,8 @@ export interface Call<Query, Body> extends Shared {
 }
 
 /**
- * Maximum age, in milliseconds, of the state that the node last reported to the API thread; this
- * age is exceeded only if the node hangs.
+ * The node's thread regularly sends its status to the API thread. Unless the node's thread hangs,
+ * the latest status is never older than this many milliseconds.
  */
 export const REPORTED_MS = 3000;
 
@@ -66,8 +66,8 @@ export interface RouteSpec<Query extends z.ZodType, Body extends z.ZodType> {
   readonly summary: string;
   readonly query?: Query;
   /**
-   * The schema of the request body. With `bytes`, the handler reads the body itself. If this field
-   * is absent, the request has no body.
+   * The schema of the request body. The value `"bytes"` means that the handler reads the body
+   * itself. If this field is absent, the request has no body.
    */
   readonly body?: Body | "bytes";
   readonly headers?: Readonly<Record<string, string>>;
@@ -82,8 +82,8 @@ export interface RouteSpec<Query extends z.ZodType, Body extends z.ZodType> {
   };
   /**
    * Maximum age, in milliseconds, of the node status in the response headers; by default, the
-   * status is no older than the request. With {@link REPORTED_MS}, the response need not wait for
-   * the node.
+   * status is no older than the request. Set it to {@link REPORTED_MS} to use the cached status, so
+   * that the response need not wait for the node's thread.
    */
   readonly stampAgeMs?: number;
   /** Problems that this route may report, in addition to those common to all routes. */

@@ -22,7 +22,7 @@ const LOOK_MS = 2000;
 export interface ApiPlace {
   readonly listen: string;
   readonly token: string;
-  /** A second token, which allows read requests only. */
+  /** An optional token for clients that may send read requests only. */
   readonly readToken?: string | undefined;
   /** The TLS certificate and key; without them, connections are not encrypted. */
   readonly tls?: CertificatePaths | undefined;
@@ -227,10 +227,10 @@ class Doors {
     for (const attempt of attempts) {
       if (this.#stopping.signal.aborted) return;
       try {
-        // deno-lint-ignore no-await-in-loop -- the later sockets are in the first one's directory
+        // deno-lint-ignore no-await-in-loop -- the first attempt recreates the socket directory
         await attempt();
       } catch {
-        // The next check tries again.
+        // The socket could not be recreated; the next periodic check tries again.
       }
     }
   }
@@ -249,8 +249,8 @@ class Doors {
     const timer = setTimeout(late.resolve, limitMs);
     await Promise.race([Promise.all(this.#underWay), late.promise]);
     clearTimeout(timer);
-    // A request is counted as completed when its response has been handed over to the server, but
-    // the response is sent only in the next turn of the event loop.
+    // Wait one more turn of the event loop before closing the connections: a request counts as
+    // completed as soon as its handler returns, but the response is only sent in the next turn.
     await new Promise((resolve) => setTimeout(resolve, 0));
     await this.end();
   }

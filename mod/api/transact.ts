@@ -71,8 +71,8 @@ export async function updateFile(
   await mustHaveQuorum(call);
   let isNewest = false;
   for (let tries = 0; tries < UPDATE_TRIES_MAX; tries++) {
-    // Read the versions before the text: if another client writes in between, the versions no
-    // longer match and the change is refused.
+    // Read the files' versions before their text. If another client writes in between, the versions
+    // are then out of date, so the write is refused instead of overwriting that change.
     const before = new Map([path, ...others].map((each) => [each, node.entry(each)]));
     const updated = update(readText(call, path));
     if (updated === null) {
@@ -142,8 +142,8 @@ export function removeOnce<T>(
  */
 async function mustHaveQuorum({ node }: AnyCall): Promise<void> {
   const end = performance.now() + QUORUM_MS;
-  // Accept a recently cached status: under load there always is one, which saves a call to the
-  // node's thread for each change.
+  // Use the node's cached status if it is recent. Under load it always is, which saves one call to
+  // the node's thread per change.
   while (!node.stamp(LOOK_MS).quorate) {
     // If the node has failed or the host is not a member, let the node refuse the change: its error
     // message is more specific than one about a missing majority.

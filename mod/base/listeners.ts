@@ -32,7 +32,10 @@ export class Openings<T extends { close(): void }> {
   readonly #timer: { set(at: Instant): void };
   readonly #open: (T | null)[];
 
-  /** Throws the first error if no address can be opened. */
+  /**
+   * Opens the addresses `places`. If none of them can be opened, throws the error for the first
+   * one.
+   */
   constructor(places: readonly string[], options: OpeningOptions<T>) {
     this.#places = places;
     this.#options = options;

@@ -15,7 +15,10 @@ export const SLICE_ITEMS = 256;
 /** The callback that runs whenever long-running work calls `pause()`; set by `withPauses`. */
 let meanwhile: () => void = nothing;
 
-/** Runs `turn`, and calls `then` whenever `turn` calls {@link pause}. */
+/**
+ * Runs the long computation `turn`. Whenever it calls {@link pause}, the callback `then` runs, so
+ * that urgent tasks are not delayed.
+ */
 export function withPauses<Result>(then: () => void, turn: () => Result): Result {
   const before = meanwhile;
   meanwhile = then;

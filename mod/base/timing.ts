@@ -36,9 +36,10 @@ export function profileNamed(name: string | undefined): ProfileName {
 export const BEAT_LOSS_MAX = 5;
 /**
  * Number of heartbeat intervals from the moment a node is declared DOWN until the survivor's lease
- * ends. The tie-break must be decided in this time. It starts up to two intervals late: silence is
- * checked once per interval, and the silent node's last pulse on the disk may be read one interval
- * after the last of our heartbeats that it confirmed.
+ * ends. The tie-break must be decided in this time. Up to two of these intervals are lost before it
+ * starts. One is lost because silence is checked only once per interval. The other is lost because
+ * the lease counts from the last heartbeat that the silent node confirmed, whereas silence counts
+ * from that node's last pulse on the disk, which may be read one interval later.
  */
 export const TIE_BREAK_BEATS = 4;
 const LATE_BEATS = 2;
@@ -47,8 +48,8 @@ export const CLOCK_DRIFT_RATIO = 0.001;
 /** Allowance for a timer that fires late and for the time that a kill takes. */
 export const LATENESS_MS = 150;
 /**
- * Client timeouts are multiples of the heartbeat interval. This is the smallest interval that they
- * are based on, because they must outlast a leader election.
+ * Client timeouts are multiples of the heartbeat interval, or of this value if the interval is
+ * shorter, because they must outlast a leader election.
  */
 const CLIENT_BEAT_MIN_MS = 200;
 
@@ -56,7 +57,8 @@ interface Inputs {
   readonly beatMs: Millis;
   readonly watchdogMs: Millis;
   /**
-   * Time from the last heartbeat to recovery; `fenceWaitMs` is what remains of it after `deadMs`.
+   * Time from a node's last heartbeat until other nodes may take over its resources: the sum of
+   * `deadMs` and `fenceWaitMs`.
    */
   readonly recoveryMs: Millis;
   readonly raftBeatMs: Millis;

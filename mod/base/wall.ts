@@ -2,14 +2,15 @@
 import { type Instant, instant } from "./time.ts";
 
 /**
- * The smallest difference, in seconds, that counts as a jump of the clock. A smaller difference
- * results from reading two clocks one after the other, and must not make dates go backwards.
+ * The smallest change, in seconds, in the offset between the wall clock and the monotonic clock
+ * that counts as a jump. Smaller changes come from reading the two clocks one after the other; they
+ * are ignored, so that timestamps do not go backwards.
  */
 const JUMP_SECONDS = 0.5;
 
 /**
- * Converts instants of the monotonic clock to seconds since 1970. The owner keeps it up to date by
- * calling `follow`.
+ * Converts instants of the monotonic clock to seconds since 1970. Call `follow` regularly to pick
+ * up changes to the system's time of day.
  */
 export class Wall {
   #ahead: number;
@@ -28,7 +29,7 @@ export class Wall {
     if (Math.abs(ahead - this.#ahead) >= JUMP_SECONDS) this.#ahead = ahead;
   }
 
-  /** How far this clock is ahead of the monotonic one, in seconds. */
+  /** How far the wall clock is ahead of the monotonic clock, in seconds. */
   get ahead(): number {
     return this.#ahead;
   }

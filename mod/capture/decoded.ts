@@ -38,7 +38,7 @@ type Value = Readonly<Record<string, unknown>>;
 export interface Decoded {
   readonly layout: Layout;
   readonly value: Value;
-  /** The value as it was sent, except that file contents and keys are zeros. */
+  /** The encoded message as it was sent, except that file contents and keys are zeroed. */
   readonly bytes: Uint8Array;
 }
 

@@ -41,14 +41,17 @@ export const DISK_MESSAGE = struct({
   call: choice(CALLS),
   /** Identifies the disk operation; its result has the same tag. */
   tag: u64,
-  /** Human-readable name of the disk area at this offset. */
+  /** Human-readable name of the disk area that the operation accesses. */
   area: text(63),
   offset: f64,
   length: u32,
-  /** Reservation keys, in hex. */
+  /**
+   * SCSI reservation keys in hex: `key` is the one that the operation uses (in a result, the
+   * reservation holder's), and `victim` is the one that it removes or replaces.
+   */
   key: text(16),
   victim: text(16),
-  /** Number of registered keys. */
+  /** Number of reservation keys that are registered on the disk. */
   keys: u32,
   /** In a result, `done` or the reason why the operation failed; empty in a request. */
   result: text(RESULT_BYTES_MAX),
@@ -110,7 +113,10 @@ function areaAt(offset: number): string {
   return block <= SLOT_BLOCK + DISK_NODE_MAX ? "pulses" : "data";
 }
 
-/** The pulses in these blocks; nodes that never wrote a pulse are omitted. */
+/**
+ * Returns the pulses in `blocks`, the disk data at `offset`; nodes that never wrote a pulse are
+ * omitted.
+ */
 function pulsesIn(offset: number, blocks: Uint8Array): DiskMessage["pulses"] {
   const pulses: DiskMessage["pulses"][number][] = [];
   for (let at = 0; at + BLOCK_BYTES <= blocks.length; at += BLOCK_BYTES) {

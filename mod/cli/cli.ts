@@ -140,8 +140,8 @@ export class Cli {
   }
 
   /**
-   * Opens a stopped node's files. Missing data is reported on standard error, whatever the output
-   * format, because nothing else would reveal it.
+   * Opens a stopped node's files. If they may lack the latest changes, prints a warning on standard
+   * error in every output format, because the output itself would not show that.
    */
   async #openFiles(path: string): ReturnType<OpenFiles> {
     const { isPacked, openBundle } = await import("./bundle/opened_bundle.ts");

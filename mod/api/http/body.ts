@@ -27,7 +27,7 @@ export async function readBody(request: Request, limitMs = BODY_LIMIT_MS): Promi
   if (Number(stated ?? 0) > BODY_BYTES_MAX) throw tooLarge();
   const late = () =>
     new ProblemError("api.slow-request", `the body did not arrive within ${limitMs / 1000} s`);
-  // The server accepts no more bytes than the Content-Length header states, so read the body in one
+  // A body with a Content-Length header cannot exceed that length, so it is safe to read it in one
   // call. Reading `request.body` instead would create a stream, which costs as much as everything
   // else the server does for a short request.
   if (stated !== null) return bounded(await PATIENCE.wait(whole(request), limitMs, late));

@@ -63,8 +63,8 @@ export class EventPieces {
       isFull = piece.more;
       return piece;
     } finally {
-      // Keep a full chunk for other readers: it never changes, because new events go into later
-      // chunks.
+      // Cache a chunk for other readers only if it is full: new events then go into later chunks,
+      // so it never changes.
       if (!isFull) this.#pieces.delete(key);
       const [oldest] = this.#pieces.keys();
       if (oldest !== undefined && this.#pieces.size > PIECES_MAX) this.#pieces.delete(oldest);

@@ -47,8 +47,8 @@ export async function readEntries(stream: ReadableStream<Uint8Array>): Promise<T
 }
 
 /**
- * Returns the content of several paths. `entry` and `read` are synchronous, so the results form a
- * consistent snapshot.
+ * Returns the content of several paths. All of them are read synchronously, so the tree cannot
+ * change in between and the results form a consistent snapshot.
  */
 export function contentsIn(
   node: Pick<RunningNode, "entry" | "read">,

@@ -130,8 +130,8 @@ export class TcpFront {
   async #greet(connection: TcpConn): Promise<void> {
     if (this.#isFull) {
       const [oldest = connection] = this.#strangers;
-      // Remove the oldest connection from the set immediately, so that each of many simultaneous
-      // connections replaces a different one.
+      // Stop tracking the oldest unauthenticated connection before it has finished closing, so that
+      // each connection in a burst evicts a different one.
       this.#strangers.delete(oldest);
       close(oldest);
       if (oldest === connection) return;
@@ -234,8 +234,8 @@ async function readHead(
     // deno-lint-ignore no-await-in-loop -- each read returns the next part of the headers
     const got = await connection.read(chunk);
     if (got === null) return null;
-    // The end of the headers is a blank line, which can start at most three bytes before the new
-    // data.
+    // The headers end with CR LF CR LF, which may be split across two reads, so start searching
+    // three bytes before the new data.
     const from = Math.max(0, bytes.length - 3);
     bytes = concat(bytes, chunk.subarray(0, got));
     const end = endOfHead(bytes, from);

@@ -9,7 +9,10 @@ import { warningsOf } from "../../explain/mod.ts";
 import type { NodeStatus, Overview, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { gauge, type Labels, type Metric, type Sample } from "./exposition.ts";
 
-/** All states of a node, so that each has a series from the start (`MemberState`). */
+/**
+ * All possible states of a node (`MemberState`). Each state is always exported as a time series,
+ * even if no node has been in it yet.
+ */
 const NODE_STATES = ["online", "isolated", "unheard", "down", "unknown"] as const;
 const STREAM_STATES = ["ok", "degraded", "failed", "idle"] as const;
 const MODES = ["armed", "disarmed", "arming"] as const;
@@ -177,7 +180,7 @@ function seconds(ms: number | null): number | null {
   return ms === null ? null : ms / 1000;
 }
 
-/** One sample for each node. */
+/** Returns the samples of a metric that has one value per node. */
 function of(
   nodes: readonly NodeStatus[],
   value: (node: NodeStatus) => number | null,

@@ -14,6 +14,6 @@ export interface RenewKeyAnswer {
   readonly stage: "offer" | "use" | "done";
   /** Identifies the key that is offered or in use, without revealing the key. */
   readonly id: string;
-  /** Names of the members that have not confirmed this stage yet. */
+  /** Names of the members that have not yet confirmed the current stage of the key renewal. */
   readonly waiting: readonly string[];
 }

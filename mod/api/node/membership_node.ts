@@ -45,7 +45,7 @@ export interface ReaddressRequest extends Addresses {
   readonly name: string;
   /**
    * True if an administrator accepts that the member is cut off from the cluster until it restarts
-   * with these addresses.
+   * with its new addresses.
    */
   readonly acceptCutOff: boolean;
 }

@@ -73,11 +73,14 @@ export interface HistoryPageRequest {
 /** One page of the transaction history, and how far back the history goes. */
 export interface HistoryList {
   readonly entries: readonly HistoryEntry[];
-  /** The value of `after` in the request for the next page; null if this is the last page. */
+  /**
+   * The log index to pass as `after` when requesting the next page of the history; null if this is
+   * the last page.
+   */
   readonly next: number | null;
   /** Log index of the oldest transaction that is still stored; null if there is none. */
   readonly oldest: number | null;
-  /** The state of the tree can be reconstructed as of this log index and every later one. */
+  /** The oldest log index at which the state of the tree can still be reconstructed. */
   readonly since: number;
   readonly limits: HistoryBounds;
 }
@@ -146,7 +149,7 @@ export interface ResourceLog {
   /** True if there are older lines, which were not returned. */
   readonly more: boolean;
   /**
-   * Lines from before this log index are missing, because the node no longer stores the
+   * The log index at which the resource's history begins; the node no longer stores older
    * transactions.
    */
   readonly since: number;
@@ -202,7 +205,10 @@ export interface ChangePage {
   readonly upTo: number;
   /** True if there are more transactions, which another call returns. */
   readonly more: boolean;
-  /** Transactions between the requested log index and this one may be missing; null if none are. */
+  /**
+   * The end of a gap in the history, as a log index: transactions between the position that the
+   * caller asked for and this index may be missing. Null if there is no gap.
+   */
   readonly lostBefore: number | null;
 }
 
@@ -416,7 +422,7 @@ export interface RunningNode {
   confirmDead(node: string, author: string): Promise<void>;
   /**
    * Labels a disk as a shared disk of this cluster; if `commit` is false, only checks the disk.
-   * `with` lists additional disks that form a single witness together with this one.
+   * `with` lists additional disks that form a single witness together with the labelled disk.
    */
   formatDisk(
     path: string,

@@ -33,7 +33,7 @@ export interface WitnessState {
   readonly place: string | null;
 }
 
-/** A request to make these disks the witness. */
+/** A request to use a set of shared disks as the witness. */
 export interface WitnessRequest {
   /** Paths or UUIDs of the disks; an empty list removes the witness. */
   readonly disks: readonly string[];
@@ -87,7 +87,9 @@ export interface StorageNode {
   /** The state of the storage core as plain JSON, with the newest self-tests of each disk. */
   show(): Promise<unknown>;
   witness(): WitnessState;
-  /** Makes these disks the witness of the cluster; with no disks, removes the witness. */
+  /**
+   * Makes the disks listed in the request the cluster's witness; an empty list removes the witness.
+   */
   setWitness(ask: WitnessRequest): Promise<WitnessChange>;
   /**
    * Moves the witness to a location that is not a shared disk. The witness gets its vote there as

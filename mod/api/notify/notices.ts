@@ -62,8 +62,9 @@ const DISARMED_MS = 3_600_000;
  */
 const REST_MS = 120_000;
 /**
- * Placeholder for reported conditions that have cleared while unreported ones persist. It ensures
- * that the target is still notified when all is well again.
+ * A placeholder in the list of conditions reported to a target. It is stored when all of those have
+ * cleared but unreported conditions persist. The all-clear message is sent only if the list is not
+ * empty, so without the placeholder the target would never get that message.
  */
 const OWED = "over";
 
@@ -114,9 +115,10 @@ function keyOf({ code, what }: Warning): string {
  * Returns the message that is now due for a target; null if there is none. `daily` is the time of
  * its daily message, if it wants one, and `local` is the local time as `2026-11-22 08:00`.
  *
- * A node that has just become the manager, or has just lost contact with the others, has not
- * observed any condition for long. So conditions already reported to the target count immediately,
- * and all is well only if there is no condition at all.
+ * A condition normally counts only after this node has observed it for a while. A node that has
+ * just taken over the notifications has observed nothing yet, and must not mistake that for a
+ * recovery. So conditions already reported to the target count immediately, and the all-clear is
+ * sent only if there is no condition at all, however recent.
  */
 export function dueFor(
   present: readonly Condition[],
@@ -159,7 +161,10 @@ export function dueFor(
  */
 const RELATED_MS = 600_000;
 
-/** Returns the incident that explains these conditions; null if all incidents are older. */
+/**
+ * Returns the latest incident as the likely cause of `conditions`; null if there is none, or if it
+ * ended more than {@link RELATED_MS} before the first condition began.
+ */
 export function incidentBehind(
   conditions: readonly Condition[],
   incidents: readonly Incident[],

@@ -88,7 +88,7 @@ export class Notifier {
   }
 
   async #tell(): Promise<void> {
-    // Most clusters have no targets; in that case the periodic poll reads nothing else.
+    // Read the targets first: most clusters have none, and then the periodic poll stops here.
     const [file, told, drilled] = await this.#node.contents([
       { path: NOTIFICATIONS_FILE },
       { path: TOLD_FILE },
@@ -158,7 +158,8 @@ export class Notifier {
     const ask = { from: 0, to: Date.now(), below: Number.MAX_SAFE_INTEGER, limit: INCIDENT_EVENTS };
     const { events } = await this.#node.pastEvents(ask);
     const incident = incidentBehind(fresh, incidentsIn(events));
-    // The text about a resource begins with its name, such as `exec:web`.
+    // Find the affected resource: a warning about a resource begins with its ID, such as
+    // `exec:web`.
     const [resource] = /^\w+:[\w.-]+/.exec(fresh[0]?.what ?? "") ?? [];
     return incident === null || resource === undefined ? incident : focusedOn(incident, resource);
   }

@@ -95,7 +95,7 @@ export function targetOf(section: Section): Target | string {
   if (fault !== undefined) return `"${name}": ${fault.why}`;
   const all = propertiesOf(section);
   const get = (key: string) => all.get(key) ?? "";
-  // A missing required key is often just misspelled.
+  // Report unknown keys before missing ones, because a missing key is often just misspelled.
   const strange = [...all.keys()].find((key) => !(key in keys) && !COMMON_KEYS.includes(key));
   if (strange !== undefined) return `"${name}": "${strange}" is not a valid key for ${type}`;
   const missing = Object.keys(keys).find((key) => keys[key] === true && get(key) === "");

@@ -129,8 +129,8 @@ async function contentOf(call: Call<unknown, unknown>, path: string): Promise<Co
     // deno-lint-ignore no-await-in-loop
     const entries = await readEntries(listing);
     const after = path === "" ? null : node.entry(path);
-    // Answer only if the version still belongs to this listing. Otherwise the client could use the
-    // version to overwrite a change that it never saw.
+    // Respond only if the directory's version did not change while it was being listed. Otherwise
+    // the client could use the returned version to overwrite a change that it never saw.
     if (after?.version === entry?.version) return { entry, entries };
   }
 }
@@ -168,8 +168,8 @@ async function writePath(call: Call<z.infer<typeof PUT_QUERY>, unknown>): Promis
   try {
     return await change(call, { path, condition, operations, status: create ? 201 : 200 });
   } catch (error) {
-    // Check whether the path is a directory only after a failure: creating a file usually succeeds,
-    // and then needs no further call to the node.
+    // Check whether the path is a directory only after the write has failed. Creating a file
+    // usually succeeds, so this saves a call to the node.
     throw create && isDirectory() ? taken() : error;
   }
 }
@@ -217,8 +217,9 @@ interface PathChange {
 }
 
 /**
- * Proposes a change to a path. The condition is checked when the transaction is applied, so a retry
- * gets the outcome of the first attempt.
+ * Proposes a change to a path. The client's precondition (If-Match or If-None-Match) is checked not
+ * here but when the transaction is applied. A retry therefore gets the outcome of the first
+ * attempt, even though that attempt has changed the path.
  */
 async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<Response> {
   const { path, condition, operations, status } = asked;

@@ -258,7 +258,7 @@ async function mustAnswer(call: AnyCall, device: FenceDevice): Promise<void> {
 
 function shown({ node }: Pick<AnyCall, "node">, device: FenceDevice): z.infer<typeof DEVICE> {
   const { name, agent, level, timeoutMs } = device;
-  // If the device has just been added or changed, this node does not know its state yet.
+  // Look up the device's state, which is still unknown if the device was just added or changed.
   const { fenceDevices = [] } = node.streamView("ha") as Partial<HaView>;
   const known = fenceDevices.find((each) => each.name === name && each.agent === agent);
   const parameters = Object.entries(device.parameters)

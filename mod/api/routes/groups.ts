@@ -151,8 +151,8 @@ export const groupRoutes: readonly Route[] = [
     problems: [...MOVE_PROBLEMS, ...RESOURCE_PROBLEMS],
     async handle(call) {
       const { members } = await show(call);
-      // It is enough to name one member: the manager also moves all resources that must run on the
-      // same node.
+      // Moving one member moves the whole group, because the manager also moves all resources that
+      // must run on the same node.
       const moved = members.find(({ wanted }) => wanted === "started") ??
         members.find(({ id }) => id.startsWith("vm:")) ?? members[0];
       if (moved !== undefined) await moveResource(call, moved.id);
@@ -244,8 +244,9 @@ async function update(call: Call<unknown, z.infer<typeof CHANGE>>): Promise<void
 }
 
 /**
- * Returns the files to write so that all members have this wanted state, except those that pentad
- * does not manage (`ignored`). Members that have failed on every node are retried.
+ * Returns the files to write in order to set the wanted state of a group's members, except those
+ * that pentad does not manage (`ignored`). When the group is started, members that have failed on
+ * every node are retried.
  */
 function wantedState(
   call: AnyCall,

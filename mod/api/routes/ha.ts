@@ -282,8 +282,8 @@ export const haRoutes: readonly Route[] = [
         // This node may be lagging behind, so wait until it has the latest state of the resource.
         await call.node.barrier();
         const now = await show(call, id);
-        // The file already says `started`, so writing it again would have no effect. Ask the
-        // manager to retry a resource that has failed on every node.
+        // To start a resource that has failed on every node, ask the manager to retry it: its
+        // wanted state is already `started`, so setting that again would have no effect.
         if (now.state === "error" && now.wanted === "started") {
           mustBeArmed(call);
           await order(call, `retry ${id}`);
@@ -350,8 +350,8 @@ export async function moveResource(
   mustBeArmed(call);
   const now = await show(call, id);
   const target = memberNamed(call, call.body.node);
-  // This node cannot reach a node in the state `isolated`, but the manager may still be in contact
-  // with it.
+  // Accept an `isolated` target as well: this node cannot reach it, but the manager may still be in
+  // contact with it.
   if (target.state !== "online" && target.state !== "isolated") {
     throw new ProblemError("ha.node-unfit", `"${target.name}" is ${target.state}`);
   }

@@ -29,8 +29,8 @@ export const haModeRoutes: readonly Route[] = [
     problems: ["ha.not-settled", "config.no-quorum", "join.not-a-member"],
     async handle(call) {
       const status = call.node.overview();
-      // Require nodes and resources to be in a stable state, except where they never will be:
-      // without a quorum (the command below then reports that error), or if HA is already disarmed.
+      // Disarming requires all nodes and resources to be in a stable state. Skip that check if HA
+      // is already disarmed, or if there is no quorum, in which case disarming fails anyway.
       if (status.config.writable && status.ha.mode !== "disarmed") await mustRest(call);
       await order(call, "disarm");
       return done(202);

@@ -204,8 +204,8 @@ function isDone(text: string, edit: RuleEdit): boolean {
 }
 
 /**
- * The text in a section's error message when an earlier definition stays in force: see
- * `last_good.ts`.
+ * The phrase that `last_good.ts` adds to the error message for an invalid rule if the rule's last
+ * valid definition stays in force.
  */
 const KEPT = "keeps its last good definition";
 

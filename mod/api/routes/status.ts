@@ -102,7 +102,10 @@ async function resourcesById(node: RunningNode): Promise<ResourceStatus[]> {
   return resources.sort((a, b) => a.id < b.id ? -1 : 1);
 }
 
-/** Adds an empty list of resources to the status document, at the usual position of that key. */
+/**
+ * Adds an empty `resources` list to the status document. It reserves the key's position in the JSON
+ * output; the resources are filled in later.
+ */
 function withPlaceFor(overview: Overview): Readonly<Record<string, unknown>> {
   const members = Object.entries(overview).flatMap(([key, value]): [string, unknown][] =>
     key === "streams" ? [[key, value], ["resources", []]] : [[key, value]]

@@ -73,8 +73,8 @@ function openWatch(call: Call<Query, unknown>): Response {
     next: (quiet) => watch.next(quiet),
     done: () => shared.watchers--,
   });
-  // Increment the count last: the code above throws if this host is not a member, and the count
-  // would then never be decremented.
+  // Count the new reader only now: setting up its stream throws if this host is not a member, and
+  // the count would then never be decremented.
   shared.watchers++;
   return new Response(stream, { headers: SSE_HEADERS });
 }
@@ -97,8 +97,8 @@ class Watch {
   #lost: number | null = null;
   #begun = false;
   /**
-   * Makes the server request the next page immediately: if a page contains nothing for this reader,
-   * the next one still may.
+   * Makes the event stream fetch the next page of changes without waiting for a new transaction. It
+   * is needed when a page contains nothing for this reader, but more pages follow.
    */
   wake: () => void = () => {};
 

@@ -203,7 +203,7 @@ class ApiThread {
         const value = this.#call(call);
         const { stamp } = this;
         if (value === undefined) return { ok: true, value, stamp };
-        // Copy the bytes, because `value` may be a view of a larger buffer.
+        // Send a copy: a byte array may be a view of a larger buffer, which would be sent in full.
         if (value instanceof Uint8Array) return { ok: true, bytes: value.slice().buffer, stamp };
         return { ok: true, json: JSON.stringify(value), stamp };
       }
@@ -219,7 +219,10 @@ class ApiThread {
     this.#post({ kind: "answer", id, answer: await this.#answerOf(work) });
   }
 
-  /** Makes a change. All changes completed by the same commit are answered in one message. */
+  /**
+   * Proposes a change to the tree for the API thread. The outcomes of all changes that complete in
+   * the same commit are sent back in one message.
+   */
   async #change(id: number, ask: ChangeRequest): Promise<void> {
     const call = { part: "node", name: "change", args: [ask] } as const;
     const answer = await this.#answerOf(() => this.#call(call));

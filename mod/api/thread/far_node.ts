@@ -242,8 +242,8 @@ export class FarNode implements RunningNode {
   }
 
   /**
-   * Starts watching events. The node's thread never refuses this and handles the message before the
-   * next call, so there is no need to wait for an answer.
+   * Subscribes to the node's events without waiting for a reply. That is safe because the node's
+   * thread never refuses a subscription, and registers it before it handles the next call.
    */
   #watchEvents(listener: () => void): () => void {
     const id = this.#next++;

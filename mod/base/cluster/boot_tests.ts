@@ -28,7 +28,7 @@ export interface BootTestPlan {
    * tests are scheduled.
    */
   readonly minute: number | null;
-  /** When `minute` was set: milliseconds since 1970. */
+  /** When the daily test was scheduled, in milliseconds since 1970. */
   readonly since: number;
   /** When a test was requested for each machine, in milliseconds since 1970. */
   readonly asked: Readonly<Record<string, number>>;

@@ -40,7 +40,7 @@ export function isPlace(place: string): boolean {
 }
 
 function isPath(text: string): boolean {
-  // deno-lint-ignore no-control-regex -- a line break would end the line in an event.
+  // deno-lint-ignore no-control-regex -- paths appear in events, which must stay on one line
   return text.length <= PATH_MAX && /^\/[^\x00-\x1f\x7f]+$/.test(text) && !hasDots(text);
 }
 

@@ -10,7 +10,7 @@ import type { Instant } from "../time.ts";
 
 /** One capability that a disk needs, and whether the test observed it. */
 export interface TestStep {
-  /** A sentence that is true if `seen` is "yes". */
+  /** The capability, phrased as a statement about the disk that the test tries to confirm. */
   readonly what: string;
   readonly seen: "yes" | "no" | "unseen";
   readonly detail: string;
@@ -27,7 +27,10 @@ export interface DiskTest {
 
 /** A test result as it is saved. */
 export interface KeptTest extends DiskTest {
-  /** `daily`: the node's own test of a disk in use; `check`: `pentad storage check`. */
+  /**
+   * What ran the test: `daily` is the node's automatic test of a disk in use, and `check` is the
+   * command `pentad storage check`.
+   */
   readonly by: "daily" | "check";
   /** When the test ended: milliseconds since 1970, by this host's clock. */
   readonly at: number;

@@ -37,13 +37,16 @@ const STATES: readonly DrillState[] = ["ordered", "refused", "begun", "over"];
 /** One drill. */
 export interface Drill {
   readonly kind: DrillKind;
-  /** Name of the node, and its incarnation. The request is valid only for that incarnation. */
+  /**
+   * The name of the node that is to fail. The drill applies only to the incarnation of that node
+   * given in `boot`.
+   */
   readonly node: string;
   readonly boot: string;
   readonly seconds: number;
   /**
-   * With `kill`: true if the whole host may be reset. A node without a watchdog device only kills
-   * its services and exits.
+   * True if a `kill` drill may reset the whole host. Even then, a node without a watchdog device
+   * only kills its services and exits.
    */
   readonly host: boolean;
   /** When the drill was requested, in milliseconds since 1970. */

@@ -70,7 +70,10 @@ export function databaseAt(path: string): string | null {
   return isResourceId(databaseResource(name)) ? name : null;
 }
 
-/** Describes a database whose data is on the first of these nodes. */
+/**
+ * Returns the record for a new database with an instance on each of `nodes`; only the first node
+ * has the data.
+ */
 export function newDatabase(nodes: readonly string[], now: number): ReplicatedDatabase {
   const [first = ""] = nodes;
   return {

@@ -22,14 +22,18 @@ export const ASK_COMMAND = "pentad-copy";
  * The argument of {@link ASK_COMMAND} that asks whether this node's copy of the disk may be used.
  */
 export const PROMOTION = "before-promotion";
-/** The exit status that answers {@link PROMOTION} with yes if this node is already the writer. */
+/**
+ * The exit status of `pentad-copy before-promotion` that means: this node's copy may be used, and
+ * this node is already the writer.
+ */
 export const ALREADY_WRITER = 8;
 
 /** A disk's name is also the name of its DRBD resource, so it appears in paths and commands. */
 const NAME = /^[A-Za-z][A-Za-z0-9_-]{0,31}$/;
 /**
- * DRBD minor numbers for the disks that pentad creates; administrators and other tools start at 0
- * or 1000. An existing DRBD disk keeps its number.
+ * The range of DRBD minor numbers for the disks that pentad creates. It avoids the numbers that
+ * administrators and other tools use, which start at 0 or 1000. An existing DRBD disk keeps its
+ * number.
  */
 export const MINORS = { first: 200, count: 64 } as const;
 /**
@@ -62,7 +66,7 @@ export interface DiskCopies {
 export interface DiskComparison {
   /** When the comparison was requested, in milliseconds since 1970. */
   readonly asked: number;
-  /** When it ended; null if it is still running or has not started. */
+  /** When the comparison ended; null if it is still running or has not started. */
   readonly ended: number | null;
   /** How many bytes differed, and were copied again from the copy in use. */
   readonly differed: number;
@@ -82,7 +86,10 @@ export interface ReplicatedDisk extends DiskCopies {
   readonly size: number | null;
   /** Size in bytes of the devices that the user specified for a new disk, by node. */
   readonly offered: Readonly<Record<string, number>>;
-  /** Where each node stores its copy, or should create it: see `disk_place.ts`. */
+  /**
+   * For each node, the block device or file that holds its copy, or the volume group or directory
+   * in which to create the copy (see `disk_place.ts`).
+   */
   readonly devices: Readonly<Record<string, string>>;
   /** True until both nodes have a copy. */
   readonly isNew: boolean;

@@ -50,7 +50,8 @@ export interface HeldSnapshot {
 }
 
 /**
- * Data loss that an administrator has accepted: the given node may take over with this snapshot.
+ * Data loss that an administrator has accepted: `node` may take over with the snapshot `id`,
+ * although newer writes are lost.
  */
 export interface AcceptedLoss {
   readonly node: string;
@@ -62,7 +63,7 @@ export interface ScheduledCopy {
   /** Path of the btrfs subvolume or thin logical volume, the same on all nodes. */
   readonly path: string;
   readonly everyMs: Millis;
-  /** A node takes over automatically only if its snapshot is no older than this. */
+  /** The maximum age of a snapshot with which a node may take over automatically. */
   readonly maxLossMs: Millis;
   /** When the copy was created, in milliseconds since 1970. Used to name its snapshot directory. */
   readonly since: number;

@@ -14,7 +14,10 @@ export interface ServerHome {
   readonly kind: "server";
   /** The server's address, as `HOST:PORT`. */
   readonly address: string;
-  /** The id of the cluster's volume on the server: 32 hex digits. */
+  /**
+   * Identifies the storage area (volume) that the witness server keeps for this cluster: 32 hex
+   * digits.
+   */
   readonly id: string;
   /** The shared key that encrypts the connection: 64 hex digits. */
   readonly secret: string;

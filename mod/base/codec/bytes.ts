@@ -216,7 +216,10 @@ export class Writer {
   #bytes: Uint8Array;
   #at = 0;
 
-  /** If `capacity` is the exact length of the result, {@link finish} need not copy it. */
+  /**
+   * `capacity` is the initial size of the buffer. If exactly that many bytes are written,
+   * {@link finish} returns the buffer without copying it.
+   */
   constructor(capacity = 256) {
     this.#bytes = new Uint8Array(capacity);
   }
@@ -301,7 +304,7 @@ export class Writer {
 
   /** Returns what was written, in an array that later writes do not change. */
   finish(): Uint8Array {
-    // The buffer is full, so the next write allocates a new one.
+    // A full buffer can be returned without copying, because the next write allocates a new one.
     if (this.#at === this.#bytes.length) return this.#bytes;
     return this.#bytes.slice(0, this.#at);
   }
@@ -346,5 +349,5 @@ export class Writer {
  * only on failure.
  */
 function unfit(value: number, kind: string): never {
-  assert(false, `${value} fits in ${kind}`);
+  assert(false, `The value ${value} fits in ${kind}`);
 }

@@ -123,7 +123,8 @@ export class Handshake {
   /** Decrypts the payload of the other end's message; null if it is not authentic. */
   read(message: Uint8Array): Uint8Array | null {
     if (message.length < MESSAGE_OVERHEAD_BYTES) return null;
-    // Copy the key: the reply is computed later, when the input may have been overwritten.
+    // Copy the other end's public key: it is needed for the reply, and the caller may reuse the
+    // message buffer before then.
     this.#theirs = message.slice(0, KEY_BYTES);
     this.#mixPublicKey(this.#theirs);
     if (this.#messages > 0 && !this.#mixAgreement(this.#theirs)) return null;

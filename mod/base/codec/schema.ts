@@ -23,7 +23,8 @@ export type Shape =
   | { readonly is: "u8" | "u16" | "u32" | "u64" | "f64" | "bool" | "text" }
   | { readonly is: "hex"; readonly length: number }
   /**
-   * `content` describes the structure of these bytes, if they are themselves encoded with a schema.
+   * A byte string. If it holds a value that is encoded with a schema, `content` describes that
+   * value.
    */
   | { readonly is: "bytes"; readonly content?: Shape }
   | { readonly is: "choice"; readonly names: readonly string[] }
@@ -71,7 +72,7 @@ export const u64: Schema<number> = {
 export const f64: Schema<number> = {
   shape: { is: "f64" },
   write(writer, value) {
-    if (!Number.isFinite(value)) assert(false, `${value} is finite`);
+    if (!Number.isFinite(value)) assert(false, `An f64 value is finite (got ${value})`);
     writer.f64(value);
   },
   read(reader) {
@@ -283,7 +284,8 @@ let spare: Writer | null = null;
 /** Encodes `value`. */
 export function encode<T>(schema: Schema<T>, value: T): Uint8Array {
   const writer = spare ?? new Writer();
-  // Clear `spare` first: the schema may throw, or may itself call `encode`.
+  // Mark the reusable buffer as taken, so that a nested call to `encode` uses a buffer of its own,
+  // and a half-written buffer is not reused if the schema throws.
   spare = null;
   schema.write(writer, value);
   const bytes = writer.take();

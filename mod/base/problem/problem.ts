@@ -23,7 +23,9 @@ import { WITNESS_PROBLEMS } from "./problem_witness.ts";
 
 export { EXIT };
 
-/** All errors, keyed by code. Each remedy applies whatever caused the error. */
+/**
+ * All errors, keyed by code. Each remedy is general enough to apply to every cause of its error.
+ */
 export const PROBLEMS = {
   "api.bad-request": {
     title: "Cannot read the request",

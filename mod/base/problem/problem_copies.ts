@@ -9,7 +9,7 @@ export const COPIES_PROBLEMS = {
     exit: EXIT.unsafe,
   },
   "storage.no-snapshot": {
-    title: "Cannot use that copy: the node has no complete copy",
+    title: "Cannot use that node: it has no complete copy of the data",
     remedy: "choose a node that has one; pentad disk list shows them",
     status: 409,
     exit: EXIT.failed,

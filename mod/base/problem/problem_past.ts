@@ -36,7 +36,7 @@ export const PAST_PROBLEMS = {
   "config.bad-backup": {
     title: "Cannot use that backup",
     remedy:
-      "use another one: each member keeps its newest backups in backup/ below its state directory",
+      "use another one: each member keeps its newest backups in backup/ under its state directory",
     status: 409,
     exit: EXIT.failed,
   },

@@ -13,5 +13,8 @@ export const UNSTARTABLE = "it runs, but would not start again";
  * a restart.
  */
 export const OUTDATED = "it still runs with its old definition";
-/** Prefix of a report that the health of a resource is unknown; the reason follows. */
+/**
+ * The start of a message that a resource's health is unknown; the rest of the sentence says what is
+ * wrong with its health check.
+ */
 export const UNCHECKED = "it runs, but its check";

@@ -84,7 +84,8 @@ class Scanner {
   #value(): unknown {
     this.#space();
     const key = JSON.stringify(this.#path);
-    // The line of an object member is that of its key.
+    // Record the value's line, unless it is an object member: then its key's line is already
+    // recorded.
     if (!this.lines.has(key)) this.lines.set(key, this.#line);
     if (this.#path.length > DEPTH_MAX) {
       throw this.#fault(`values are nested more than ${DEPTH_MAX} levels deep`);

@@ -21,7 +21,7 @@ export type Ending = "stops" | "moves" | "is removed";
 /** A resource that is affected when another one stops. */
 interface Dependent {
   readonly id: string;
-  /** The resource that `id` depends on: it comes right before `id` in the rule. */
+  /** The resource that this one depends on: its immediate predecessor in the ordering rule. */
   readonly on: string;
   readonly rule: string;
   readonly strict: boolean;

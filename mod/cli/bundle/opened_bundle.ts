@@ -54,7 +54,8 @@ export function openBundle(path: string) {
 function partsIn(path: string): ReadonlyMap<string, Uint8Array> {
   try {
     const archive = gunzipSync(Deno.readFileSync(path), { maxOutputLength: BYTES_MAX });
-    // All files are in one directory, whose name contains the host name.
+    // Strip the archive's top-level directory from each path, because its name varies with the
+    // host.
     return new Map(untar(archive).map(({ path, data }) => [path.replace(/^[^/]*\//, ""), data]));
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);

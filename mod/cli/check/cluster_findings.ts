@@ -59,8 +59,8 @@ export function clusterFindings(facts: ClusterFacts, own: string): Finding[] {
       "join again";
     found.push(ill("warn", "key", what, fix));
   }
-  // A removed node may not know that it was removed, because members tell it only if they know its
-  // cluster key. Such a node hears no heartbeats, although the members accept its connections.
+  // If members accept this node's connections but send it no heartbeats, it may have been removed
+  // without knowing it: members can only notify a removed node if they know its cluster key.
   if (aloof.length > 0) {
     const what = `${
       aloof.join(", ")

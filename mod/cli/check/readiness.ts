@@ -58,7 +58,7 @@ export function votesWithout(
   const witness = witnessVotes(status);
   const votesOf = ({ touches }: NodeStatus, all: readonly NodeStatus[]) =>
     all.filter((each) => touches.includes(each.name)).reduce((sum, { vote }) => sum + vote, 0);
-  // Ignore nodes that have no vote, or no majority even now: they cannot lose their majority.
+  // Consider only voters that currently reach a majority: the others have no majority to lose.
   const left = there.filter((node) =>
     node.vote > 0 && votesOf(node, nodes) + witness >= votes.needed
   )
@@ -183,7 +183,7 @@ function ofResources(
   }
   return running.flatMap(({ id, node }) => {
     const after = outlook.resources.find((each) => each.id === id);
-    // Mention resources on other nodes only if they would also be lost.
+    // Mention a resource on another node only if it could not keep running without this node.
     if (after?.runs === true && node !== name) return [];
     if (after?.runs === true) return [well("resources", `${id} would move to ${after.node}`)];
     const why = after === undefined || after.why === "" ? "" : `: ${after.why}`;
@@ -214,7 +214,8 @@ function ofRestart(status: StatusDocument, name: string): Finding {
     `while the daemon restarts, the number of votes drops to ${left}, and ${needed} are needed`;
   const { leaseMs, watchdogMs } = timingOf(profileOf(status));
   const isBusy = status.resources.some(({ node, state }) => node === name && state === "started");
-  // The new daemon takes over the running resources; until then, the watchdog keeps counting down.
+  // The restart has a time limit, because the watchdog keeps counting down until the new daemon has
+  // taken over the running resources.
   const limit = isBusy && status.armed
     ? ` if the new daemon is ready within ${formatMillis(Math.min(leaseMs, watchdogMs))}; ` +
       `otherwise the watchdog resets this host (after pentad ha disarm, there is no limit)`

@@ -56,7 +56,7 @@ export type Target =
 
 /** Opens the files of a stopped node. The result answers requests as the API would. */
 export type OpenFiles = (path: string) => Promise<{
-  /** Reasons why the data may be older than what was last written. */
+  /** Reasons why the files may lack the node's latest changes. */
   readonly faults: readonly string[];
   fetch(request: Request): Promise<Response>;
   close(): void;
@@ -93,7 +93,7 @@ export class Client {
 
   async close(): Promise<void> {
     this.#http?.close();
-    // Ignore errors: if the files cannot be opened, the request has already reported that.
+    // Close the stopped node's files. If opening them failed, a request has already reported that.
     (await this.#files?.catch(() => null))?.close();
   }
 
