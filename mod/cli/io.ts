@@ -6,7 +6,7 @@
 import { concat } from "../base/codec/bytes.ts";
 import { ProblemError } from "../base/problem/problem.ts";
 
-/** The streams and the environment of one run. */
+/** The standard streams, files and environment that a command uses. */
 export interface Io {
   out(data: string | Uint8Array): void;
   err(text: string): void;
@@ -82,7 +82,7 @@ export async function readAtMost(
   return null;
 }
 
-/** Why a file could not be opened or read, as a clause. */
+/** Why a file could not be read, as a phrase to follow its name, such as "does not exist". */
 export function unreadable(error: unknown): string {
   if (error instanceof Deno.errors.NotFound) return "does not exist";
   if (error instanceof Deno.errors.PermissionDenied) return "cannot be read by this user";

@@ -1,6 +1,6 @@
 /**
- * Changes the tree on behalf of the command line. A change is applied only if the path still has
- * the expected version, and at most once.
+ * Changes the replicated tree on behalf of a command. A change is applied only if the path still
+ * has the expected version, and at most once.
  *
  * @module
  */
@@ -40,8 +40,8 @@ export async function existingVersion(
     const { headers } = await cli.client.send("HEAD", `${configAddress(path)}?read=${read}`);
     return Number(headers.get("ETag")?.replaceAll('"', "") ?? 0);
   } catch (error) {
-    // Treat an invalid path as missing: the response to this HEAD request has no body that explains
-    // the error, so let the write request that follows report it.
+    // Treat an invalid path as missing. The response to a HEAD request has no body to explain what
+    // is wrong with the path, so leave the error to the caller's subsequent write request.
     if (isProblem(error, "config.not-found") || isProblem(error, "config.bad-path")) return 0;
     throw error;
   }
@@ -84,7 +84,7 @@ async function attempt(
     if (cli.print.format === "json") return cli.print.json(answer);
     cli.print.note(`committed txn_id=${answer.txn_id}, version ${answer.version}`);
   } catch (error) {
-    // After one of these errors, it is unknown whether the change has been applied.
+    // The error codes that leave it unknown whether the change has been applied.
     const open = ["config.unknown-outcome", "node.timeout", "node.unreachable"] as const;
     if (open.some((code) => isProblem(error, code))) {
       cli.io.err(`to retry this request without applying it twice, add --request ${request}\n`);

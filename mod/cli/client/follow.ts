@@ -20,8 +20,8 @@ export interface FollowOptions {
 }
 
 /**
- * Reports a gap: some entries are no longer stored. With `--json`, the gap is reported on standard
- * output, where a program reads the other entries.
+ * Reports a gap in an event stream: the daemon no longer stores some of the requested entries. With
+ * `--json`, the gap is reported on standard output, where a program reads the other entries.
  */
 export function tellGap(cli: Cli, what: string, data: string): void {
   if (cli.print.format === "json") cli.print.jsonText(`{"gap":${data}}`);
@@ -29,7 +29,8 @@ export function tellGap(cli: Cli, what: string, data: string): void {
 }
 
 /**
- * Prints the events. Throws `node.unreachable` if the daemon stops, or if this reader was too slow.
+ * Prints the events that the daemon streams. Throws `node.unreachable` if the daemon stops, or if
+ * this command reads the stream too slowly.
  */
 export async function followEvents(cli: Cli, options: FollowOptions): Promise<void> {
   const { address, follow, print, why } = options;

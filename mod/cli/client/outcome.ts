@@ -21,8 +21,9 @@ export type Look =
   | { readonly now: string };
 
 /**
- * Calls `look` until the goal has been reached. Throws `ha.not-reached` if that will not happen,
- * and `node.timeout` after the time given by `--wait` (`limitMs` without that option).
+ * Polls the function `look` until it reports that the goal has been reached. Throws
+ * `ha.not-reached` if that will not happen, and `node.timeout` after the time given by `--wait`
+ * (`limitMs` without that option).
  */
 export async function untilDone(
   cli: Cli,
@@ -46,8 +47,8 @@ export async function untilDone(
 }
 
 /**
- * Returns the state description `now`. If it mentions a silent node, appends when that node's
- * resources can be taken over.
+ * Returns `now`, a sentence about the current state. If the sentence mentions a silent node,
+ * appends when that node's resources can be taken over.
  */
 async function withOutlook(cli: Cli, now: string): Promise<string> {
   const words = now.split(/[^A-Za-z0-9-]+/);
@@ -79,7 +80,7 @@ export async function untilSettled(
   }, limitMs);
 }
 
-/** Waits until HA is in this mode on all nodes that are online. */
+/** Waits until HA is in the `wanted` mode on all nodes that are online. */
 export async function untilMode(cli: Cli, wanted: "armed" | "disarmed"): Promise<void> {
   await untilDone(cli, async () => {
     const { ha, nodes } = await cli.client.get<StatusDocument>("/v1/status");

@@ -4,8 +4,8 @@ import type { Cli } from "../cli.ts";
 
 /**
  * Immediately retries all resources that have failed on every node, as the manager does every few
- * minutes. The caller has just made a copy of some data usable; this command cannot tell which
- * resources failed for lack of that data, so it retries them all.
+ * minutes. Called after `pentad disk use` or `pentad database use` has made an old copy usable.
+ * There is no way to tell which resources failed for lack of that copy, so all are retried.
  */
 export async function retryFailed(cli: Cli): Promise<void> {
   const { resources } = await cli.client.get<StatusDocument>("/v1/status");

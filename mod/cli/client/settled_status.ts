@@ -5,8 +5,8 @@ import { profileOf } from "../../explain/mod.ts";
 import type { Cli } from "../cli.ts";
 
 /**
- * A heartbeat is lost occasionally, but if more than this number of them are missing, the node is
- * probably down.
+ * How many missing heartbeats can be put down to occasional packet loss. A node that has missed
+ * more is probably down.
  */
 const LOST_BEATS = 3;
 const LOOK_MS = 100;

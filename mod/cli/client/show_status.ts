@@ -3,7 +3,10 @@ import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 import { exitOf, printStatus } from "../output/status.ts";
 
-/** Prints the status once, after `clear`; the exit code reflects the cluster's health. */
+/**
+ * Prints the status once, and sets the exit code to reflect the cluster's health. `clear` is an
+ * optional escape sequence that clears the screen first.
+ */
 export async function showStatus(cli: Cli, clear = ""): Promise<void> {
   const status = await cli.client.get<StatusDocument>("/v1/status");
   cli.exit = exitOf(status);

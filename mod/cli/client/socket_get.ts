@@ -17,14 +17,14 @@ export interface Head {
   readonly headers: Pick<Headers, "get">;
 }
 
-/** A whole answer, with any status code. */
+/** A complete HTTP response, whether it reports success or an error. */
 export interface SocketAnswer extends Head {
   readonly bytes: Uint8Array;
 }
 
 /**
- * Sends the request over a new connection, and reads the answer until the daemon closes the
- * connection. Throws an Error if the answer is not complete.
+ * Sends a GET request over a new connection, and reads the response until the daemon closes the
+ * connection. Throws an Error if the response is incomplete.
  */
 export async function getOver(
   connection: Pick<Deno.Conn, "read" | "write">,
@@ -44,7 +44,10 @@ export async function getOver(
   }
 }
 
-/** Parses all bytes received on a connection. Throws an Error if some are missing. */
+/**
+ * Parses the bytes received on a connection as an HTTP response. Throws an Error if the response is
+ * incomplete.
+ */
 export function answerOf(all: Uint8Array): SocketAnswer {
   const [head, start] = textBefore(all, 0, LINE_END + LINE_END);
   const [first = "", ...fields] = head.split(LINE_END);
@@ -62,7 +65,7 @@ export function answerOf(all: Uint8Array): SocketAnswer {
   return { status, headers, bytes: part(all, start, length) };
 }
 
-/** Joins the chunks that begin at `start` (RFC 9112 section 7.1). */
+/** Decodes a chunked HTTP body that begins at offset `start` (RFC 9112 section 7.1). */
 function withoutChunks(all: Uint8Array, start: number): Uint8Array {
   const chunks: Uint8Array[] = [];
   for (let at = start;;) {
@@ -75,7 +78,10 @@ function withoutChunks(all: Uint8Array, start: number): Uint8Array {
   }
 }
 
-/** Returns the text from `start` to the next `end`, and the position after it. */
+/**
+ * Returns the text from offset `start` to the next delimiter `end`, and the offset after that
+ * delimiter.
+ */
 function textBefore(all: Uint8Array, start: number, end: string): [text: string, next: number] {
   const last = end.charCodeAt(end.length - 1);
   for (let at = all.indexOf(last, start); at >= 0; at = all.indexOf(last, at + 1)) {

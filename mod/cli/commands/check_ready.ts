@@ -55,7 +55,10 @@ export function upgradeCommand(cli: Cli): CommandUnknownOpts {
     });
 }
 
-/** Prints the findings. A failed check means "not now", so it has an exit code of its own. */
+/**
+ * Prints the findings. A failed check means that it is not safe to reboot or upgrade now, which is
+ * reported with a dedicated exit code.
+ */
 function tell(cli: Cli, what: string, findings: readonly Finding[]): void {
   const has = (level: Finding["level"]) => findings.some((each) => each.level === level);
   cli.exit = has("fail") ? EXIT.unsafe : has("warn") ? EXIT.degraded : EXIT.ok;

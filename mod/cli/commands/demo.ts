@@ -43,7 +43,7 @@ export function demoCommand(cli: Cli): CommandUnknownOpts {
           say: (line) => silent || cli.print.line(line),
         });
       } catch (error) {
-        // For example, there is no directory for temporary files.
+        // Setting up the demo fails if, for example, there is no directory for temporary files.
         throw new ProblemError("demo.failed", messageOf(error));
       }
       await run(cli, demo, keep);
@@ -52,7 +52,7 @@ export function demoCommand(cli: Cli): CommandUnknownOpts {
 
 /** Runs the demo, and cleans up no matter how this process exits. */
 async function run(cli: Cli, demo: Demo, keep: boolean): Promise<void> {
-  // This also happens if standard output is closed, as in `pentad demo | head`.
+  // `unload` also fires on an exit caused by a closed pipe, as in `pentad demo | head`.
   globalThis.addEventListener("unload", () => demo.remove());
   let isKept = false;
   const released = new Promise<void>((resolve) => {

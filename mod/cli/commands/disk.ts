@@ -15,7 +15,7 @@ export function diskCommand(cli: Cli): CommandUnknownOpts {
     .description("create a disk that is replicated synchronously between two nodes")
     .argument("<name>", "letters, digits, hyphens; the resource is disk:NAME")
     .option("--size <size>", "create a volume of this size on each node, such as 100G")
-    .option("--on <nodes>", "the two nodes: NODE,NODE (needed if there are more than two)")
+    .option("--on <nodes>", "the two nodes: NODE,NODE (optional in a two-node cluster)")
     .option(
       "--from <place...>",
       "where to store the copy: an empty block device (/dev/…) or, with --size, a volume " +

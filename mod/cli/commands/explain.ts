@@ -30,8 +30,8 @@ const EVENTS_MAX = 5000;
 /** How many recent events are printed when a code is explained. */
 const CODE_EVENTS_MAX = 3;
 /**
- * The subject in `pentad explain reboot`, which examines the events before this node's last start
- * to explain why it went down.
+ * The keyword in `pentad explain reboot`. That command examines the events before this node's last
+ * start to explain why the node went down.
  */
 const REBOOT = "reboot";
 
@@ -123,7 +123,10 @@ function concerns(incident: Incident, subject: string | undefined): boolean {
   return isAbout(incident, subject);
 }
 
-/** Throws if nothing is named `subject`, so that a mistyped name is not mistaken for good news. */
+/**
+ * Throws if nothing is named `subject`, because a mistyped name would otherwise produce a
+ * reassuring report of no incidents.
+ */
 function mustBeKnown(subject: string | undefined, status: StatusDocument | null): void {
   if (subject === undefined || subject === REBOOT || status === null) return;
   const names = [...status.nodes.map(({ name }) => name), ...status.resources.map(({ id }) => id)];

@@ -68,7 +68,7 @@ export function fenceTestCommand(cli: Cli): CommandUnknownOpts {
       }
       const { nodes } = await statusOf(cli);
       const isKept = nodes.find(({ name }) => name === node)?.state === "maintenance";
-      // The manager does not fence a node in maintenance, so it will not interfere.
+      // Put the node into maintenance, so that the manager does not fence it during the test.
       if (!isKept) await maintain(cli, node, true);
       try {
         if (acceptRisk === undefined) await untilEmpty(cli, node);

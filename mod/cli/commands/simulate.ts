@@ -65,8 +65,8 @@ export async function foresee(cli: Cli, events: SimulationFile["events"]): Promi
 
 /**
  * Runs the simulation that a file describes, and prints the result. The exit code is 3 if there is
- * no quorum at the end, or if a resource that should run is not running; resources in `known` do
- * not count.
+ * no quorum at the end, or if a resource that should run is not running; resources listed in
+ * `known` are exempt from that check.
  */
 export async function rehearse(
   cli: Cli,
@@ -140,7 +140,8 @@ async function withEvents(
 }
 
 /**
- * Throws if an event names an unknown node or resource, with the same error as the change itself.
+ * Throws if an event names an unknown node or resource, with the same error that the real command
+ * would report without `--dry-run`.
  */
 function mustBeThere(
   { nodes, resources }: SimulationFile,

@@ -29,7 +29,7 @@ const LOOK_MS = 500;
 export interface DatabaseRequest {
   readonly agent: string;
   readonly param?: readonly string[] | undefined;
-  /** The nodes, separated by commas; the first one has the data. */
+  /** The nodes that run the database, separated by commas; the first has the initial data. */
   readonly on: string;
   readonly address?: string | undefined;
   readonly interface?: string | undefined;

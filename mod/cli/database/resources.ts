@@ -12,17 +12,19 @@ import { readTreeFile, removeTreeFile } from "../client/tree_file.ts";
 const RESOURCES = "/v1/ha/resources";
 const RULES = "/v1/ha/rules";
 
-/** How the instances are run, and the address of the writer. */
+/**
+ * The settings for a database's HA resources: its OCF agent, its nodes and the writer's address.
+ */
 export interface DatabaseResources {
   readonly agent: string;
-  /** NAME=VALUE words, quoted as in a shell. */
+  /** The OCF agent's parameters as NAME=VALUE words, quoted as in a shell. */
   readonly params: string;
   readonly nodes: readonly string[];
-  /** Null if clients find the writer in another way. */
+  /** The IP address that follows the writer; null if clients find the writer in another way. */
   readonly address: { readonly ip: string; readonly interface: string | undefined } | null;
 }
 
-/** Creates the resources without starting them. */
+/** Creates a database's HA resources and their rules, without starting the resources. */
 export async function addResources(
   cli: Cli,
   name: string,
@@ -53,7 +55,7 @@ export async function startResources(cli: Cli, name: string, hasAddress: boolean
   }
 }
 
-/** Removes the resources, the rules and the record of a database, if they exist. */
+/** Removes the resources, the rules and the description file of a database, if they exist. */
 export async function removeAll(cli: Cli, name: string): Promise<void> {
   const paths = [
     ...rulesOf(name).map((rule) => `${RULES}/${rule}`),

@@ -39,7 +39,10 @@ export async function storedDatabase(cli: Cli, name: string): Promise<StoredData
   throw new ProblemError("ha.no-database", why);
 }
 
-/** Changes a database; `change` throws if that is impossible. */
+/**
+ * Updates the file that describes a database. The callback `change` returns the new description, or
+ * throws to refuse the update.
+ */
 export async function changeDatabase(
   cli: Cli,
   name: string,

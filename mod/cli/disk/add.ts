@@ -29,11 +29,14 @@ const SIZE_MIN = 1024 ** 2;
 
 /** The options given by the user. */
 export interface DiskRequest {
-  /** `100G`: create a volume of this size on each node. */
+  /** The size of the volume to create on each node, such as `100G`. */
   readonly size?: string | undefined;
-  /** The two nodes, separated by a comma. */
+  /** The two nodes that store the copies, separated by a comma. */
   readonly on?: string | undefined;
-  /** A device, volume group or directory for both nodes, or NODE=PLACE for each. */
+  /**
+   * Where to store the copies: a device, volume group or directory for both nodes, or NODE=PLACE
+   * for each.
+   */
   readonly from?: readonly string[] | undefined;
   /** The network used for replication, such as `10.1.0.0/24`. */
   readonly network?: string | undefined;
@@ -174,7 +177,10 @@ function placesOf(
   return Object.fromEntries(found.map((node) => [node, placeOf(places[node] ?? "", hasSize)]));
 }
 
-/** Checks a location that the user specified. With a size, a path outside /dev is a directory. */
+/**
+ * Validates the storage location that the user specified for a copy. If the user also gave `--size`
+ * (`hasSize`), a path outside /dev is taken to be a directory.
+ */
 export function placeOf(text: string, hasSize: boolean): string {
   const isFolder = hasSize && text.startsWith("/") && !text.startsWith("/dev/");
   const place = isFolder ? `${text.replace(/\/+$/, "")}/` : text;

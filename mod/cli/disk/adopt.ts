@@ -63,7 +63,7 @@ export async function adoptDisk(
   if (!resource) return;
   await adoptResource(cli, name, disk.nodes);
   cli.print.note(
-    "next, create a group with the disk first, followed by the resources that use it, such " +
+    "next, create a group that starts with the disk, followed by the resources that use it, such " +
       "as its file system",
   );
 }

@@ -36,7 +36,10 @@ export async function storedDisk(cli: Cli, name: string): Promise<StoredDisk> {
   throw new ProblemError("storage.no-disk", `the file ${diskPath(name)} cannot be read`);
 }
 
-/** Changes a disk; `change` throws if that is impossible, and returns the new description otherwise. */
+/**
+ * Updates the file that describes a disk. The callback `change` returns the new description, or
+ * throws to refuse the update.
+ */
 export async function changeDisk(
   cli: Cli,
   name: string,

@@ -12,7 +12,7 @@ import { changeRule } from "./resource.ts";
 /** Where a copy goes: from one node to another, or to another device on the same node. */
 export interface CopyMove {
   readonly from: string;
-  /** NODE, or NODE=PLACE. */
+  /** The destination: NODE, or NODE=PLACE to also choose its device, volume group or directory. */
   readonly to: string;
 }
 
@@ -42,7 +42,10 @@ export async function moveCopy(cli: Cli, name: string, { from, to }: CopyMove): 
   });
 }
 
-/** Throws unless it is known that `from` is not the writer, whose later writes would be lost. */
+/**
+ * Throws if the node `from`, whose copy is to be replaced, is or may be the disk's writer. Anything
+ * that it wrote afterwards would be lost with its copy.
+ */
 function refuseWriter({ name, nodes, writer, size_bytes: size }: DiskStatus, from: string): void {
   if (size === null) {
     const why = `run this on ${nodes.join(" or ")}: only they know which node writes to the disk`;

@@ -14,20 +14,20 @@ import { untilSettled } from "../client/outcome.ts";
 import { editTreeFile, removeTreeFile } from "../client/tree_file.ts";
 
 /**
- * Time limit for adoption: both nodes check whether they are writing to the disk, and a failed
- * check is retried after a minute.
+ * Time limit for taking over a DRBD disk that is in use. Each node checks whether it is writing to
+ * the disk, and the limit allows for failed checks, which are retried after a minute.
  */
 const ADOPT_MS = 300_000;
 
-/** Creates a resource that runs only on these nodes, because no other node has a copy. */
+/** Creates and starts a disk's HA resource, restricted to `nodes`, which have the disk's copies. */
 export async function addResource(cli: Cli, name: string, nodes: readonly string[]): Promise<void> {
   const path = await addStopped(cli, name, nodes);
   await cli.client.change("PATCH", path, { json: { state: "started" }, limitMs: cli.waitMs });
 }
 
 /**
- * Like {@link addResource}; if one of the nodes is already writing to the disk, it continues to do
- * so.
+ * Creates the HA resource for an existing DRBD disk, restricted to `nodes`. If one of them is
+ * already writing to the disk, that node remains the writer.
  */
 export async function adoptResource(
   cli: Cli,
@@ -45,8 +45,8 @@ export async function adoptResource(
 }
 
 /**
- * Adds the resource in the stopped state, so that its rule exists before it starts. Returns the
- * resource's URL.
+ * Adds a disk's HA resource and the rule that restricts it to `nodes`. The resource is added in the
+ * stopped state, so that it cannot start before the rule exists. Returns the resource's URL.
  */
 async function addStopped(cli: Cli, name: string, nodes: readonly string[]): Promise<string> {
   const id = `disk:${name}`;

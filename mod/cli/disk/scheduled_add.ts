@@ -21,12 +21,12 @@ const LOOK_MS = 500;
 
 /** The options given by the user. */
 export interface ScheduledRequest {
-  /** Path of the subvolume or volume. */
+  /** Path of the btrfs subvolume or thin logical volume to replicate. */
   readonly from: string;
   readonly everyMs: Millis;
-  /** Maximum acceptable data loss; null for twice the interval. */
+  /** Maximum age of a snapshot that a takeover may use; null means twice the snapshot interval. */
   readonly maxLossMs: Millis | null;
-  /** The node that has the data; null for the responding node. */
+  /** The node that has the data; null means the node whose daemon this command talks to. */
   readonly on: string | null;
   /** The nodes that receive the snapshots; null means all other nodes. */
   readonly to: readonly string[] | null;
@@ -92,7 +92,10 @@ export function newCopy(
   };
 }
 
-/** Waits for the first transfers. Removes the copy again if a node cannot take part. */
+/**
+ * Waits until the first snapshot has been sent to the other nodes. Removes the scheduled copy again
+ * if a node cannot take part.
+ */
 async function untilSent(cli: Cli, name: string): Promise<void> {
   const end = performance.now() + cli.waitMs;
   for (;;) {

@@ -28,7 +28,7 @@ const LIMIT_MS = 30 * 60_000;
 /** The options given by the user; with none, the latest results are shown. */
 export interface BootTestRequest {
   readonly machine: string | undefined;
-  /** A time of day, or `off`. */
+  /** The time of day for the nightly boot tests, or `off` to disable them. */
   readonly nightly: string | undefined;
 }
 

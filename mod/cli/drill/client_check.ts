@@ -70,7 +70,7 @@ export async function succeeds(command: string): Promise<boolean> {
     }).output();
     return success;
   } catch {
-    // The shell could not be started.
+    // Count the check as failed if the shell could not be started.
     return false;
   }
 }

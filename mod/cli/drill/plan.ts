@@ -22,7 +22,7 @@ export interface Move {
 export interface DrillPlan {
   readonly kind: DrillKind;
   readonly node: string;
-  /** The resources that run on the node. */
+  /** The resources that are running on the drill's target node. */
   readonly resources: readonly string[];
   readonly moves: readonly Move[];
   /** Why the node's resources will not move during the drill; null if they will. */
@@ -90,8 +90,8 @@ export function obstacleIn(
 }
 
 /**
- * Returns what the cluster would lose without the node; null if it would lose nothing. Resources in
- * `lost` are already down.
+ * Describes what the cluster lost in a simulated node failure: its quorum, or some resources.
+ * Returns null if it lost nothing. Resources listed in `lost` were down already and do not count.
  */
 export function lossIn(
   { quorate, resources }: Pick<Simulation, "quorate" | "resources">,
@@ -106,7 +106,10 @@ export function lossIn(
   return `no other node would run ${all}`;
 }
 
-/** The same plan for a node that returns after `ms`: moves that would happen later are dropped. */
+/**
+ * Adjusts a drill plan for a node that is down for only `ms` milliseconds: drops the takeovers that
+ * would not have begun by the time the node returns.
+ */
 export function within(plan: DrillPlan, ms: Millis): DrillPlan {
   const moves = plan.moves.filter(({ deadMs }) => deadMs <= ms);
   if (moves.length === plan.moves.length) return plan;

@@ -29,8 +29,8 @@ export async function missingHere(id: string, properties: Properties): Promise<s
 }
 
 /**
- * Returns alternative commands, at least one of which must exist; empty if nothing has to be
- * installed.
+ * Returns the commands that can run a resource of the given kind. At least one of them must be
+ * installed; an empty list means that no program is needed.
  */
 function commandsOf(kind: string, properties: Properties): readonly (readonly string[])[] {
   switch (kind) {

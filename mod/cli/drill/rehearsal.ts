@@ -30,7 +30,7 @@ export interface Scene {
     readonly test: { readonly verdict: string } | null;
   }[];
   /**
-   * For each resource that would move to the responding host, what that host is missing in order to
+   * For each resource that would move to this host, what the host is missing in order to
    * start it; null if nothing is missing. Other hosts cannot be checked from here.
    */
   readonly missing: ReadonlyMap<string, string | null>;
@@ -124,7 +124,7 @@ export function verdictOf(
     return { result: "failed", said: `would not have worked: ${failure.what}` };
   }
   const times = moves.map(({ id, startedMs }) => startedMs + (starts.get(id) ?? 0));
-  // If the node runs no resources, only proving its death takes time.
+  // If the failed node has no resources to move, report the time needed to prove its death.
   const proof = Math.min(
     ...(node.proofs ?? []).filter((each) => each.proof !== "storage").map(({ in_ms }) => in_ms),
   );

@@ -116,8 +116,8 @@ async function meansOf(
 }
 
 /**
- * Stores the result, unless the schedule has been changed or another node has already stored its
- * result.
+ * Stores a rehearsal's result in the schedule file, unless the schedule has been changed or another
+ * node has already stored its result.
  */
 async function record(cli: Cli, schedule: DrillSchedule, version: number): Promise<void> {
   const what = { bytes: printSchedule(schedule), version, reason: "the scheduled rehearsal" };

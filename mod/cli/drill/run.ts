@@ -230,7 +230,8 @@ function awayIn(
 }
 
 /**
- * Follows the drill to its end; returns the longest period during which the command `check` failed.
+ * Monitors the drill until it is over. Returns the longest period during which `check`, the user's
+ * command for probing the service, kept failing.
  */
 async function follow(
   cli: Cli,

@@ -13,12 +13,15 @@ export interface Lesson {
 /** A resource that was running on the drill's target node. */
 export interface Service {
   readonly id: string;
-  /** The node that took over, and when; null if none has. */
+  /** The node that took over the resource; null if none has. */
   readonly to: string | null;
   readonly startedMs: Millis | null;
 }
 
-/** When each phase ended, counted from the beginning of the drill; null if it has not. */
+/**
+ * When the target node was found to be silent, was proven dead, and was back, each counted from the
+ * beginning of the drill; null if that has not happened yet.
+ */
 export interface Phases {
   readonly detectedMs: Millis | null;
   readonly deadMs: Millis | null;
@@ -69,7 +72,7 @@ export class Timeline {
     });
   }
 
-  /** Records the status at `ms`. */
+  /** Records the cluster's status as observed `ms` milliseconds into the drill. */
   look(status: StatusDocument, ms: Millis): void {
     const { node: name, resources } = this.#plan;
     this.#last = status;
@@ -87,7 +90,8 @@ export class Timeline {
         this.#services.set(id, { to, startedMs: ms });
       }
     }
-    // The target node's incarnation is unknown while no node hears from it.
+    // A new incarnation means that the target node has restarted. An unknown incarnation does not:
+    // it only means that no node is hearing from the target node.
     if ((node?.boot ?? this.#away.boot) !== this.#away.boot) this.#hasRestarted = true;
     const isReturned = this.#hasRestarted || (!this.#away.restarts && ms >= this.#away.ms);
     if (isHere && isReturned) this.#backMs ??= ms;
@@ -118,7 +122,7 @@ export class Timeline {
     }
     for (const { id, to, startedMs, deadMs } of moves) {
       const real = this.#services.get(id);
-      // A node that returns before its death is proven restarts its own resources.
+      // Expect no takeover if the node was back before its death could be proven.
       if (real === undefined && (this.#backMs ?? Infinity) < deadMs) continue;
       if (real === undefined) {
         add(`${id} did not start on another node`, `pentad explain ${id}`);

@@ -25,7 +25,7 @@ const PROGRAMS = { keepalived: "keepalived", Pacemaker: "pacemakerd" } as const;
 const GUEST = /^(vm|ct):/;
 /** Kinds of resources that can be taken over while they run. */
 const KINDS: readonly string[] = ["ip", "systemd", "ocf"];
-/** Long enough for an administrator to stop the old cluster manager on all nodes. */
+/** How long to wait for an administrator to stop the old cluster manager on all nodes. */
 const LIMIT_MS: Millis = 15 * 60_000;
 
 const MAINTENANCE = "crm_attribute --name maintenance-mode --update true";
@@ -90,7 +90,7 @@ export async function previewAdoption(
   };
 }
 
-/** A resource, and what it would do during the takeover. */
+/** A resource, and what would happen to it during `pentad adopt`, such as "keep running". */
 export interface Previewed {
   readonly id: string;
   readonly would: string;
@@ -103,7 +103,7 @@ function formerOf({ origin, resources }: Plan): keyof typeof PROGRAMS {
   throw new ProblemError("import.no-adoption", why);
 }
 
-/** Returns the IDs of all resources in the plan. */
+/** Takes over the services of Pacemaker or keepalived; returns the IDs of their resources. */
 async function adoptServices(cli: Cli, plan: Plan): Promise<readonly string[]> {
   const origin = formerOf(plan);
   const ids = plan.resources.map(({ id }) => id);
@@ -214,8 +214,8 @@ async function lookAt(cli: Cli, ids: readonly string[]): Promise<Look> {
 }
 
 /**
- * Checks that Pacemaker will leave its resources running when it exits, which it does only in
- * maintenance mode. It may already have exited on this host.
+ * True if Pacemaker is in maintenance mode, in which it leaves its resources running when it exits.
+ * Also true if Pacemaker has already exited on this host.
  */
 async function endsInPeace(): Promise<boolean> {
   const { code, text } = await askPacemaker("maintenance");

@@ -91,7 +91,7 @@ export function ruleName(id: string): string {
 
 /** A part of a configuration that becomes a rule, alone or together with others. */
 export interface Found {
-  /** Its name in the configuration. */
+  /** The name of the constraint or section in the imported configuration. */
   readonly id: string;
   readonly place: Place;
   readonly text: string;
@@ -264,7 +264,7 @@ export class PlanWriter {
     this.#note({ file });
     const part = { file, line, found: oneLine(found, FOUND_MAX), outcome, here };
     const key = JSON.stringify(part);
-    // A constraint on many resources would otherwise produce the same report line for each of them.
+    // Skip duplicate report lines: a constraint on many resources produces the same line for each.
     if (!this.#told.has(key)) this.#parts.push(part);
     this.#told.add(key);
   }
@@ -288,7 +288,7 @@ function hiddenParams(text: string): string {
   return `params ${words.join(" ")}`;
 }
 
-/** Splits a list into the words that are known and those that are not. */
+/** Splits a list of names into those that `isKnown` accepts (`known`) and all others (`lost`). */
 function split(
   list: string | undefined,
   isKnown: (word: string) => boolean,

@@ -18,8 +18,8 @@ export function unreadableAt({ file, line }: Place, why: string): ProblemError {
 }
 
 /**
- * Returns the text of a file without a byte order mark. Comments in old files may be Latin-1. Throws
- * if the file contains no text.
+ * Returns the text of a file without a byte order mark. Falls back to Latin-1, which old files may
+ * use in their comments. Throws if the file contains no text.
  */
 export function textOf(file: string, bytes: Uint8Array): string {
   const wide = ENCODINGS.find(({ mark }) => mark.every((byte, at) => bytes[at] === byte));
@@ -29,7 +29,7 @@ export function textOf(file: string, bytes: Uint8Array): string {
   const at = text.search(ODD);
   if (at >= 0) {
     const line = text.slice(0, at).split("\n").length;
-    // A copy that was interrupted by a power cut often ends with zeros.
+    // Report NUL characters separately: a file copy interrupted by a power cut often ends in them.
     const what = text[at] === "\0" ? "NUL characters" : "control characters, such as colour codes";
     throw unreadableAt({ file, line }, `the file contains ${what}, so it is not an exact copy`);
   }

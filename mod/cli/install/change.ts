@@ -31,7 +31,7 @@ export interface CutOff {
   readonly verb: Verb;
   /** The version that was in use before the change. */
   readonly from: string;
-  /** True if the program's link already points to another version. */
+  /** True if the `pentad` link had already been switched to another version. */
   readonly done: boolean;
 }
 
@@ -44,8 +44,8 @@ export function settle(places: Places): CutOff | null {
     const from = isOwnPlace(places, announced[verb]) ? linkAt(announced[verb]) : null;
     return from === null ? [] : [{ verb, from, done: linkAt(places.program) !== from }];
   });
-  // If an upgrade was being rolled back, both markers exist. The rollback takes precedence as soon
-  // as it has changed anything.
+  // If an upgrade was being rolled back, both are marked as in progress. Report the rollback if it
+  // has already switched the `pentad` link, otherwise the upgrade.
   const cut = found.find(({ done }) => done) ?? found.at(-1) ?? null;
   if (cut?.done && linkAt(places.previous) !== cut.from) {
     asRoot(() => linkItem(places, places.previous, cut.from).make());
@@ -64,8 +64,8 @@ export function clear(places: Places): void {
 }
 
 /**
- * Points the links to `target` and restarts the daemon; reverts both if the node is not healthy
- * afterwards. If `cut` is given, continues that interrupted change.
+ * Switches to the installed version `target` and restarts the daemon; switches back if the node is
+ * not healthy afterwards. If `cut` is given, continues that interrupted change.
  */
 export async function change(
   cli: Cli,
@@ -112,7 +112,10 @@ export async function change(
   throw new ProblemError("install.unhealthy", why);
 }
 
-/** Changes the links. `from` is the version that a later rollback returns to. */
+/**
+ * Points the `pentad` link to the version `target`, and the link to the previous version to `from`,
+ * which a later rollback returns to.
+ */
 function move(
   places: Places,
   { verb, target, from }: { verb: Verb; target: string; from: string | null },
@@ -123,8 +126,9 @@ function move(
 }
 
 /**
- * Changes the links back to `target`. `previous` is the rollback target from before the failed
- * change. It is restored so that a rollback never returns to the version that has just failed.
+ * Points the `pentad` link back to the version `target` after a failed change. Also restores the
+ * link to the previous version to its earlier value, `previous`, so that a rollback never returns
+ * to the version that has just failed.
  */
 function moveBack(
   places: Places,
@@ -177,8 +181,8 @@ export async function statusOf(cli: Cli): Promise<StatusDocument | null> {
 }
 
 /**
- * The result of {@link serve}. `none`: nothing was done, because systemd is not running, or because
- * `places` is not below the root directory of this host.
+ * The result of running `systemctl` on the pentad service. `none` means that nothing was done,
+ * because systemd is not running, or because the installation is in another directory (`--root`).
  */
 export type Served = "done" | "none" | { readonly failure: string };
 

@@ -83,8 +83,8 @@ export async function installPackaged(
 
 /**
  * Files left by an earlier `pentad install` of the standalone executable, which would take
- * precedence over the package's files. The completions are at the same path, and now belong to the
- * package.
+ * precedence over the package's files. The shell completions are not listed: the package has
+ * installed its own at the same path.
  */
 function formerFiles(): readonly string[] {
   const places = placesBelow("");

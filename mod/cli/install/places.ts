@@ -84,7 +84,7 @@ export function packagedPlaces(root: string): Places {
  */
 export const PACKAGE_MARK = "/usr/share/pentad/package";
 
-/** The text of a unit for the program at this path. */
+/** Returns the text of the systemd unit `unit`, changed to run the executable at `program`. */
 export function unitFor(unit: string, program: string): string {
   return unit.replace("/usr/local/bin/pentad", program);
 }

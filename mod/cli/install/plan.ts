@@ -88,8 +88,9 @@ export function programItem(path: string, source: string): Item {
 }
 
 /**
- * Describes a link to an installed version. Its target is changed by a single rename, so the link
- * always exists. It may replace the program in `source`, or a link to it such as npm creates.
+ * Describes a link to an installed version. The link is replaced by a single rename, so it is never
+ * missing. `source` is the executable being installed: if `path` is that file, or a link to it such
+ * as npm creates, it may be overwritten.
  */
 export function linkItem(places: Places, path: string, target: string, source?: string): Item {
   const isDone = () => linkAt(path) === target;
@@ -169,7 +170,7 @@ export function removeEmpty({ root, versions, man }: Places): void {
     try {
       Deno.removeSync(folder);
     } catch {
-      // The directory does not exist, or it contains other files.
+      // Ignore a directory that does not exist or is not empty.
     }
   }
 }
@@ -181,16 +182,16 @@ export function removeEmpty({ root, versions, man }: Places): void {
 export function removeRuntime({ root, run, mount }: Places): void {
   if (isKept(run)) return;
   for (const folder of [run, folderOf(readersSocket(run))]) remove(folder);
-  // Do not remove the empty mount point of Proxmox VE's own file system.
+  // If Proxmox VE is installed, keep the mount point: its own file system, pmxcfs, needs it.
   if (PMXCFS.some((path) => infoAt(`${root}${path}`) !== null)) return;
   try {
     Deno.removeSync(mount);
   } catch {
-    // The directory was never created, or it contains other files.
+    // Ignore a mount point that does not exist or is not empty.
   }
 }
 
-/** True if a keeper is running: it holds this lock until it exits. */
+/** True if a keeper is running: a keeper holds its lock file until it exits. */
 function isKept(run: string): boolean {
   const { keeperLock } = runPaths(run);
   if (infoAt(keeperLock) === null) return false;

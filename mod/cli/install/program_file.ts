@@ -46,7 +46,7 @@ export async function versionOf(file: string): Promise<ProgramVersion> {
   } catch (error) {
     throw fail(`cannot be run: ${error instanceof Error ? error.message : String(error)}`);
   }
-  // The program unpacks itself before it can answer, which may fill the disk.
+  // Check for a full disk: the executable has to unpack itself before it can print its version.
   const said = new TextDecoder().decode(answer.stderr).trim();
   if (!answer.success && saysFull(said)) throw new ProblemError("install.disk-full", said);
   if (!answer.success) throw fail(`exited with code ${answer.code} when asked for its version`);
@@ -63,7 +63,7 @@ export async function versionOf(file: string): Promise<ProgramVersion> {
     }
   } catch (error) {
     if (error instanceof ProblemError) throw error;
-    // The output is not JSON, so the file is not pentad, which the error below reports.
+    // Output that is not JSON means that the file is not pentad, which is reported below.
   }
   throw fail("is not a pentad executable");
 }
@@ -100,8 +100,8 @@ export async function placeOf(
   // Versioning calls it.
   const build = toHex(sha256(Deno.readFileSync(file))).slice(0, 8);
   const own = versionFile(places, `${version}${version.includes("+") ? "." : "+"}${build}`);
-  // Include the markers of an interrupted upgrade or rollback, which point to the version that was
-  // in use before.
+  // The links whose targets must not be overwritten: the current version, the previous version, and
+  // the version that was in use before an interrupted upgrade or rollback.
   const links = [places.program, places.previous, ...Object.values(announcements(places))];
   const isKept = links.some((path) => linkAt(path) === inside(plain)) &&
     await versionOf(plain).then(() => true, () => false);

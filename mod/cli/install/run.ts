@@ -100,7 +100,7 @@ export async function install(cli: Cli, ask: InstallOptions): Promise<void> {
     );
   }
   const begun = await serve(places, "enable", "--now");
-  // A running daemon reads its settings only when it starts.
+  // Restart the daemon if its settings were rewritten, because it reads them only at startup.
   const served = begun === "done" && isRenamed ? await serve(places, "restart") : begun;
   if (typeof served === "object") {
     throw new ProblemError("install.not-started", `systemctl enable --now: ${served.failure}`);
@@ -171,7 +171,8 @@ export async function rollback(cli: Cli, places: Places): Promise<void> {
       "the last upgrade was interrupted before it changed anything: there is nothing to roll back",
     );
   }
-  // Continue an interrupted rollback, because a new one would switch back again.
+  // If an interrupted rollback has already switched versions, complete it: starting a new rollback
+  // would undo it.
   const goesOn = cut?.verb === "rollback" && cut.done;
   const path = goesOn ? places.program : places.previous;
   const previous = linkAt(path);
@@ -206,11 +207,11 @@ export async function uninstall(
     if (linkAt(places.witnessUnit) !== null && isOwnFile(places.witnessUnit)) {
       await stopWitness(places.root);
     }
-    // Do this only on the host itself: when uninstalling from a disk image, the mount point
-    // recorded in the image would wrongly be looked up on this host.
+    // Release the mount point, except when uninstalling from a disk image: the path recorded in the
+    // image would wrongly be looked up on this host.
     if (places.root === "") {
       await freeMountPoint(places.state);
-      // The state directory may have been removed, and with it the record of the mount point.
+      // Also release the default mount point, in case the state directory that records it is gone.
       await freeFolder(places.mount);
     }
     for (const path of there) asRoot(() => remove(path));
@@ -249,8 +250,8 @@ async function clearCache({ cache }: Places): Promise<void> {
 
 /**
  * The files of an installation, including the partial ones of an interrupted installation (`.new`),
- * in the order of removal. The program comes last, and its link just before, so that an interrupted
- * removal can be run again.
+ * in the order of removal. The executable and the link to it come last, so that `pentad uninstall`
+ * can still be run again after an interruption.
  */
 function brought(places: Places, purge: boolean): readonly string[] {
   const { unit, witnessUnit, completion, program, settings, state } = places;

@@ -61,7 +61,7 @@ export function planSettings(places: Places, { name, address }: Named): Settings
   return isInitial ? write(wanted) : kept(path, EDITED);
 }
 
-/** True if the usual port is taken on this host, and not by a pentad node. */
+/** True if a program other than pentad, such as corosync, is using the default heartbeat port. */
 function isBesideCorosync({ root, state }: Places, address: string | null): boolean {
   // When installing into a disk image, the ports in use here are irrelevant: the image will run on
   // another host.

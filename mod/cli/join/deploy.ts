@@ -256,8 +256,8 @@ class FarHost {
   async #voter(): Promise<string> {
     const { client, waitMs } = this.#cli;
     for (const end = performance.now() + waitMs;; await pause()) {
-      // Ask for the name each time: until the host has received the configuration, it reports its
-      // node ID instead.
+      // Query the new host's name on every iteration: until the host has received the
+      // configuration, it reports its node ID as its name.
       const { node } = await this.#describe();
       const { members } = await client.get<{ members: MemberRow[] }>("/v1/config-members");
       const row = members.find(({ name }) => name === node);

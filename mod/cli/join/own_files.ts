@@ -65,8 +65,8 @@ export function ownFiles(root: string, node: string): readonly OwnFile[] {
 }
 
 /**
- * Throws a ProblemError if the copy of the tree has different content in any of these files; the
- * message names them.
+ * Throws a ProblemError that names the conflicts if any of this host's `files` has different
+ * content in `copy`, a directory with a copy of the cluster's tree.
  */
 export function refuseConflicts(files: readonly OwnFile[], copy: string): void {
   const conflicts = files.filter(({ path, source }) => {
@@ -93,7 +93,8 @@ export function setAside(mount: string): void {
 }
 
 /**
- * Restores the files that {@link setAside} moved aside, unless the mount point is no longer empty.
+ * Restores the files that the mount point contained before the join, unless the mount point is no
+ * longer empty.
  */
 export function putBack(mount: string): void {
   if (!isThere(`${mount}${KEPT}`) || entriesOf(mount).length > 0) return;
@@ -110,8 +111,9 @@ export function keptOf(mount: string | null): string | null {
 }
 
 /**
- * Renames the directory that {@link keptOf} returns, once its files are in the tree. Otherwise
- * rerunning the join would restore files that have since been removed from the tree.
+ * Renames the directory with the former contents of the mount point, once its files are in the
+ * tree. Otherwise rerunning the join would restore files that have since been removed from the
+ * tree.
  */
 export function retireKept(mount: string): string | null {
   if (keptOf(mount) === null) return null;
@@ -120,7 +122,10 @@ export function retireKept(mount: string): string | null {
   return retired;
 }
 
-/** Returns the newest directory that {@link retireKept} has renamed; null if there is none. */
+/**
+ * Returns the directory in which the latest completed join left the former contents of the mount
+ * point; null if there is none.
+ */
 export function retiredOf(mount: string): string | null {
   const above = folderOf(mount);
   const begin = `${mount.slice(mount.lastIndexOf("/") + 1)}${KEPT}.done-`;

@@ -54,7 +54,8 @@ export async function renewOwnKey(
 ): Promise<string> {
   const path = `${home}/.ssh/${OWN_KEYS[0]}`;
   const fresh = `${path}.new`;
-  // The new public key is moved last, so as long as it exists, the renewal is incomplete.
+  // Create a key pair unless an interrupted renewal has left one. The `.new.pub` file shows that,
+  // because a renewal renames that file last.
   if (!isThere(`${fresh}.pub`)) {
     if (isThere(fresh)) Deno.removeSync(fresh);
     await makeKeyPair(fresh, comment);
@@ -104,7 +105,7 @@ export function linkTree(home: string, mount: string): readonly string[] {
   return left;
 }
 
-/** Removes the links that {@link linkTree} has created. */
+/** Removes the links in ~/.ssh through which sshd and ssh read the keys in the replicated tree. */
 export function unlinkTree(home: string, mount: string): void {
   for (const [name, file] of LINKS) {
     const path = `${home}/.ssh/${name}`;

@@ -23,7 +23,8 @@ export async function joinOverSsh(cli: Cli, order: JoinOrder, dryRun: boolean): 
     const done: Done[] = [];
     let changes = false;
     for (const [at, step] of STEPS.entries()) {
-      // The steps that follow the first change depend on it, so a dry run only lists them.
+      // A dry run executes steps only up to the first one that would change something. It merely
+      // lists that step and all later ones, which depend on the change.
       changes ||= step.changes;
       const note = dryRun && changes ? `would ${step.does}` : await step.run(work);
       done.push({ step: step.name, note });
@@ -60,8 +61,8 @@ export async function undoJoin(cli: Cli, order: JoinOrder): Promise<void> {
       putBack(here.mount);
       const retired = retiredOf(here.mount);
       if (retired !== null) {
-        // The guests may be running elsewhere by now, so only an administrator can decide which
-        // still belong to this host.
+        // Do not restore this host's former guest definitions: the guests may be running elsewhere
+        // by now, so only an administrator can decide which still belong to this host.
         cli.print.note(
           `the files that this host had before the join are in the cluster's tree, and in ` +
             `"${retired}"`,

@@ -237,8 +237,8 @@ async function mergeFiles(work: JoinWork): Promise<string> {
   const kept = keptOf(here.mount);
   const files = kept === null ? [] : ownFiles(kept, here.node);
   for (const { path, source } of files) {
-    // Keep a file that already exists in the tree: it was compared before the join, or an earlier
-    // attempt has copied it.
+    // Skip a file that is already in the tree: either the join has checked that its content is the
+    // same, or an earlier attempt has copied it.
     if (await existingVersion(cli, path, "quorum") > 0) continue;
     await makeFoldersAbove(cli, path);
     const reason = `file that ${here.node} had before it joined`;

@@ -52,7 +52,7 @@ export class JoinWork {
     return `${this.folder}/known_hosts`;
   }
 
-  /** The copy of the cluster's tree, which is removed at the end. */
+  /** The directory that holds a temporary copy of the cluster's tree during the join. */
   get copy(): string {
     return `${this.folder}/tree`;
   }
@@ -119,8 +119,8 @@ export class JoinWork {
   }
 
   /**
-   * Cleans up, and then terminates this process with the same signal, so that the parent process
-   * can see which signal stopped it.
+   * Cleans up, and then terminates this process with the `signal` that it has caught, so that the
+   * parent process can see which signal stopped it.
    */
   #endBy(signal: Deno.Signal): void {
     this.close();
@@ -145,8 +145,8 @@ function removeFolder(path: string): void {
   try {
     Deno.removeSync(path, { recursive: true });
   } catch {
-    // Another run is removing this stale directory, or a program is still writing to it. The next
-    // run will remove whatever is left.
+    // Removal can fail if another join is removing the same directory, or if a program is still
+    // writing to it. The next join will remove whatever is left.
   }
 }
 

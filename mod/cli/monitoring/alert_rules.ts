@@ -9,7 +9,7 @@ import { LOW_SPACE_BYTES } from "../../base/cluster/vitals.ts";
 interface Rule {
   readonly name: string;
   readonly expression: string;
-  /** How long the expression must be true, as a Prometheus duration. */
+  /** How long the expression must be true before the alert fires, as a Prometheus duration. */
   readonly lasts: string;
   readonly severity: "critical" | "warning";
   readonly summary: string;

@@ -16,7 +16,7 @@ interface Panel {
   readonly legend: string;
   /** The unit in Grafana's notation. */
   readonly unit?: string;
-  /** Words and colours for the values 0 and 1. */
+  /** The labels that the panel shows for the values 0 (in red) and 1 (in green). */
   readonly words?: readonly [no: string, yes: string];
 }
 

@@ -7,7 +7,7 @@ import { localDate } from "./status.ts";
 /** What is known about a code. */
 interface CodeReport {
   readonly code: string;
-  /** The message that has this code, with placeholders instead of values. */
+  /** The text of the error, warning or event, with placeholders instead of values. */
   readonly meaning: string;
   readonly explanation:
     | { readonly means: string; readonly causes: string; readonly fix: string }

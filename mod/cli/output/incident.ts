@@ -54,7 +54,7 @@ export function printNow(print: Printer, status: StatusDocument | null): void {
   if (more > 0) print.line(`          ${more} more: see pentad status`);
 }
 
-/** The rows of the timeline. */
+/** Formats an incident's events as table rows; a long list is shortened in the middle. */
 function rowsOf(incident: Incident): string[][] {
   const events = timelineOf(incident);
   const half = EVENTS_MAX / 2;

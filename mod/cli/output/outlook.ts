@@ -26,8 +26,8 @@ export function silentLines(
         ? "only once there is a quorum"
         : ha.mode === "disarmed"
         ? "only after pentad ha arm"
-        // Another node still hears from the silent node, so a confirmation of its death would be
-        // refused.
+        // Do not suggest confirming the death of an `unheard` node: another node still hears from
+        // it, so the confirmation would be refused.
         : node.state === "unheard"
         ? whenTaken(node)
         : outlookOf(node);
@@ -45,7 +45,7 @@ export function leaseText(status: StatusDocument, name: string): string {
   return inTime(leaseMs + slackMs - silentMs);
 }
 
-/** Prints a line about each silent node, before or while a command depends on these nodes. */
+/** Prints when the resources of each silent node will be taken over. */
 export async function tellSilent(cli: Cli): Promise<void> {
   for (const line of silentLines(await cli.client.get<StatusDocument>("/v1/status"))) {
     cli.print.note(line);

@@ -19,7 +19,7 @@ const SYMBOLS: Readonly<Record<Grade, string>> = { good: "✓", warn: "!", bad: 
 /** The parameters of the colour escapes (ECMA-48 section 8.3.117, SGR). */
 const COLOURS: Readonly<Record<Grade, string>> = { good: "32", warn: "33", bad: "31", none: "2" };
 
-/** Matches the escapes of {@link Printer.paint}, and harmless white space. */
+/** Matches the colour escapes that {@link Printer.paint} adds, as well as newlines and tabs. */
 // deno-lint-ignore no-control-regex -- the pattern matches escapes
 const OWN_COLOURS = /(\x1b\[(?:3[123]|[02])m|\n|\t)/;
 /**
@@ -190,7 +190,7 @@ export function safeText(text: string): string {
 }
 
 function bare(cell: string): string {
-  // deno-lint-ignore no-control-regex -- the escapes that paint() adds
+  // deno-lint-ignore no-control-regex -- the pattern matches colour escapes
   return cell.replace(/\x1b\[[\d;]*m/g, "").replace(/[\t\n]/g, " ");
 }
 

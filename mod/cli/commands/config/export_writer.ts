@@ -20,7 +20,7 @@ import { readLines } from "../../client/lines.ts";
 /** Default name of the marker file. */
 export const MARKER = ".pentad-export-incomplete";
 /**
- * Mode of all directories while the export is being written: only the user who runs it has access.
+ * Mode of all directories while the export is being written: only their owner has access.
  */
 const PRIVATE_MODE = 0o700;
 /** Final mode of the top directory, the same as that of /etc/pve. */
@@ -36,8 +36,8 @@ export interface Exported {
 /** Who gets access to the export. */
 export interface ExportFor {
   /**
-   * ID of the group that may read the files, as on the mount; null if the user cannot change the
-   * files' group.
+   * ID of the group that may read the exported files, as it may in /etc/pve; null if the user
+   * cannot change the files' group.
    */
   readonly group?: number | null;
   /** The user who runs the command through sudo. */
@@ -182,7 +182,7 @@ function parse(line: string): Readonly<Record<string, unknown>> {
     const value: unknown = JSON.parse(line);
     if (typeof value === "object" && value !== null) return value as Record<string, unknown>;
   } catch {
-    // The line is not JSON, which the error below reports.
+    // Ignore the parser's error: invalid JSON is reported below, like any other non-object.
   }
   throw broken("a line is not a JSON object");
 }

@@ -71,8 +71,8 @@ async function noteOtherNode(cli: Cli, id: string): Promise<void> {
 }
 
 /**
- * Explains the current state of a resource: returns the newest line about the resource itself,
- * followed by the causes of that line, back to the first one.
+ * Explains the current state of a resource: returns the newest log line about the resource itself,
+ * then the line that caused it, and so on back to the root cause.
  */
 export function chainOf(lines: readonly Line[]): Line[] {
   const chain: Line[] = [];
@@ -81,7 +81,7 @@ export function chainOf(lines: readonly Line[]): Line[] {
     const line: Line | undefined = lines[at];
     if (line === undefined) break;
     chain.push(line);
-    // A cause always precedes its effect.
+    // Follow `cause` only to an earlier line: a cause always precedes its effect.
     at = line.cause !== null && line.cause < at ? line.cause : null;
   }
   return chain;

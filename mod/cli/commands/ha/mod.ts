@@ -49,12 +49,12 @@ import { RESOURCE_HEAD, resourceRows } from "../../output/resources.ts";
 /** The status of a resource, with its complete definition from `ha/resources.cfg`. */
 type FullResource = ResourceStatus & {
   readonly properties: Record<string, string>;
-  /** Absent in responses from older daemons. */
+  /** Errors and ineffective properties in the definition; older daemons omit this field. */
   readonly remarks?: string;
 };
 interface ResourcesAnswer {
   readonly resources: readonly ResourceStatus[];
-  /** Absent in responses from older daemons. */
+  /** Errors in the HA configuration files; older daemons omit this field. */
   readonly faults?: readonly FileFault[];
   readonly misnamed?: readonly MisnamedStatus[];
   readonly groups?: readonly GroupMembers[];
@@ -506,7 +506,7 @@ function bodyOf(options: Properties): Record<string, string | number> {
   for (const [name, value] of Object.entries(plain)) {
     // Convert the name of the option, such as maxRestart, to that of the property: max_restart.
     const key = name === "autoRebalance"
-      ? "auto-rebalance" // Proxmox VE's name
+      ? "auto-rebalance" // Proxmox VE spells this property with a hyphen.
       : name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
     if (value !== undefined) body[key] = value;
   }

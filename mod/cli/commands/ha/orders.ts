@@ -61,8 +61,8 @@ export function wantCommand(cli: Cli, state: "started" | "stopped"): CommandUnkn
 }
 
 /**
- * Waits until the manager has read the command to retry a resource; until then the resource stays
- * in the error state.
+ * Waits until the manager has read the command to retry a failed resource. Until then, the resource
+ * still shows the error state from its earlier failure.
  */
 export async function untilTried(
   cli: Cli,
@@ -125,7 +125,7 @@ async function ordersOf(cli: Cli): Promise<readonly string[]> {
     const { bytes } = await cli.client.send("GET", configAddress(COMMANDS_FILE));
     return (decodeText(bytes) ?? "").split("\n");
   } catch (error) {
-    // The file does not exist, because no command has ever been given.
+    // The manager's command file does not exist until the first command is given.
     if (error instanceof ProblemError && error.problem.code === "config.not-found") return [];
     throw error;
   }

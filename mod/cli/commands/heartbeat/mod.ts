@@ -13,7 +13,7 @@ const LAST = duration(60_000, 1000 * 24 * 3_600_000);
 
 interface TimingAnswer {
   readonly rows: readonly TimingRow[];
-  /** Absent in responses from older daemons. */
+  /** How long a takeover takes with each kind of proof of death; older daemons omit this field. */
   readonly takeovers?: readonly TakeoverTime[];
 }
 

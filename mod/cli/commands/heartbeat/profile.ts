@@ -77,7 +77,7 @@ async function mustBeProven(cli: Cli, profile: ProfileName, now: ProfileName): P
 async function change(cli: Cli, profile: ProfileName, { ha }: StatusDocument): Promise<void> {
   const ask = (method: string, path: string, json = {}) =>
     cli.client.change(method, path, { json, limitMs: cli.waitMs });
-  // If an administrator has disarmed HA, it stays disarmed.
+  // HA is disarmed during the change. Re-arm it afterwards only if this command disarmed it.
   const isOurs = ha.mode !== "disarmed";
   if (isOurs) await ask("POST", "/v1/ha/disarm");
   try {

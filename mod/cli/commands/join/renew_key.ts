@@ -14,7 +14,7 @@ const STAGES: Readonly<Record<RenewKeyAnswer["stage"], string>> = {
   done: "no member accepts the old key any longer",
 };
 
-/** Creates the command, which can safely be run again on any member. */
+/** Creates the `renew-key` command, which can safely be run again on any member. */
 export function renewKeyCommand(cli: Cli): CommandUnknownOpts {
   return new Command("renew-key")
     .description("renew the cluster key on all members, while everything keeps running")

@@ -32,7 +32,10 @@ export function sshTarget(text: string): SshTarget {
   return { user: match?.[1] ?? "root", host, port };
 }
 
-/** The commands that a join runs on a member; administrators may also use them. */
+/**
+ * The subcommands that a joining host runs on a member over SSH. Administrators may also run them
+ * directly.
+ */
 export function farCommands(cli: Cli): readonly CommandUnknownOpts[] {
   const describe = new Command("describe")
     .description("print the details that the other host needs for a join over SSH")

@@ -86,7 +86,8 @@ export async function newTicket(cli: Cli, minutes: number): Promise<void> {
   );
   if (cli.print.format === "json") return cli.print.json(answer);
   cli.print.line(answer.ticket);
-  // Recommend standard input: every user can read the arguments of a command with `ps`.
+  // Recommend passing the ticket on standard input: every user can read the arguments of a command
+  // with `ps`.
   cli.print.note(
     "next, run this command on the other node, and pass it the ticket on standard input:",
   );

@@ -2,7 +2,7 @@
 import { Argument, Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { Cli } from "../../cli.ts";
 
-/** The words that may follow a chain of commands. */
+/** The subcommands and options that the shell offers as completions after one command. */
 export interface Words {
   /** The command with its parent commands, such as `config set`; empty for the program itself. */
   readonly chain: string;

@@ -27,7 +27,7 @@ const GONE_SECONDS = 30;
 const REBOOT_MS = 1_800_000;
 const RISK = "not-ok-to-stop";
 
-/** Sends a command that concerns a node to the daemon. */
+/** Asks the daemon to perform the action `verb` on a node; `json` is the request body. */
 export type Order = (node: string, verb: string, json: unknown) => Promise<void>;
 
 export function drainCommand(cli: Cli, order: Order): CommandUnknownOpts {
@@ -78,7 +78,8 @@ export function drainCommand(cli: Cli, order: Order): CommandUnknownOpts {
 export async function untilMaintained(cli: Cli, node: string, on: boolean): Promise<void> {
   await untilDone(cli, async () => {
     const { state } = nodeOf(await statusOf(cli), node);
-    // A silent node accepts no resources either, and enters maintenance when it is back.
+    // Any state but `online` will do: a silent node gets no resources, and enters maintenance when
+    // it is back.
     const reached = on ? state !== "online" : state !== "maintenance";
     if (!reached) return { now: `"${node}" is still ${state}` };
     const how = state === "maintenance" ? "" : `: it is ${state}`;
@@ -101,10 +102,10 @@ export async function untilEmpty(cli: Cli, node: string, then = ""): Promise<voi
 export async function mustBeOkToStop(cli: Cli, node: string): Promise<void> {
   const status = await settledStatus(cli);
   const { ha, nodes } = status;
-  // The node is already down, so stopping it changes nothing.
+  // If the node is already down and the cluster has quorum, stopping the node changes nothing.
   if (status.quorate && nodes.find(({ name }) => name === node)?.state === "down") return;
-  // Ignore resources that already cannot run anywhere: stopping this node makes no difference to
-  // them.
+  // Ignore resources that have already failed on every node: they are down whether or not the node
+  // is stopped.
   const ill = new Set(
     status.resources.filter(({ state }) => state === "error").map(({ id }) => id),
   );
@@ -157,8 +158,8 @@ async function rebootOne(
     readonly name: string;
     readonly risk: boolean;
     /**
-     * True if the node is the host on which this command runs: it reboots last, which ends the
-     * command.
+     * True if this command is running on the node to be rebooted. That node comes last, because its
+     * reboot terminates the command.
      */
     readonly isLast: boolean;
   },
@@ -173,7 +174,10 @@ async function rebootOne(
   await untilDone(cli, look, REBOOT_MS);
 }
 
-/** States of a working node; a restart does not end its maintenance. */
+/**
+ * The states in which a rebooted node counts as back. They include `maintenance`, because a node
+ * stays in maintenance across a reboot.
+ */
 const BACK: readonly string[] = ["online", "maintenance"];
 
 /**
@@ -192,7 +196,8 @@ export function backAgain(
   const node = nodeOf(now, name);
   if (node.boot === boot) return { now: `"${name}" is ${node.state}, and has not restarted yet` };
   if (!BACK.includes(node.state)) return { now: `"${name}" is ${node.state}` };
-  // Until the others hear from the node, they cannot count on its vote while the next one is away.
+  // Wait until the rebooted node is in contact with its peers again: they may need its vote while
+  // the next node reboots.
   const apartBefore = outOfTouch(before, name);
   const apart = outOfTouch(now, name).filter((other) => !apartBefore.includes(other));
   if (apart.length > 0) {

@@ -53,8 +53,8 @@ export function checkCommand(cli: Cli): CommandUnknownOpts {
         const others = second === undefined ? more : [second];
         const about = { name: report.name, model: report.model };
         let seen: Checked | null = null;
-        // A storage array may keep a single registration for two of its ports. Testing the disk
-        // over another path reveals that.
+        // A storage array may treat two paths to a disk as one, with a single SCSI registration for
+        // both. If the test finds that, retry with the next path.
         for (const path of others) {
           const other = await hold(path);
           refuseOther(report, await other.report());
@@ -133,8 +133,8 @@ async function keep(
 }
 
 /**
- * Runs one step of the test. If the disk hangs, that is also a result: the test continues, so that
- * it removes its registrations.
+ * Runs one step of the disk test. A hung disk is returned as a result, not thrown, so that the test
+ * can continue and remove the SCSI registrations that it has created.
  */
 function make(call: CheckCall, hand: DiskHand): Promise<CheckAnswer> {
   if (call.call === "command") return hand.command(call.command);

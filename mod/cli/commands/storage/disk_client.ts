@@ -1,7 +1,7 @@
 /**
  * Gives commands access to a disk on this host. Every call returns within a time limit, even if the
- * disk does not respond. Such a disk is reported as hung; only the kernel can terminate the process
- * that waits for it.
+ * disk does not respond. Such a disk is reported as hung; a process that is blocked on it cannot
+ * exit until the kernel releases it.
  *
  * @module
  */

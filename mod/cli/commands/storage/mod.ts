@@ -29,7 +29,7 @@ export function storageCommand(cli: Cli): CommandUnknownOpts {
         "/v1/storage/format",
         { json: { path, with: more, commit }, limitMs: cli.waitMs },
       );
-      // The disk is still empty, so with `--commit` the command would change it.
+      // Exit with the "changes pending" code if the disk is empty: `--commit` would label it.
       if (!commit && answer.found === "nothing") cli.exit = EXIT.changes;
       if (cli.print.format === "json") return cli.print.json(answer);
       cli.print.line(`${path}\t${commit ? "labelled" : answer.found}\t${answer.uuid}`);

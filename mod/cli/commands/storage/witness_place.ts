@@ -36,11 +36,11 @@ export async function placeOf(
   const [word = "", more] = words;
   if (word === "-" && more === undefined) {
     const text = decodeText(await bucket.stdin(TICKET_BYTES_MAX) ?? new Uint8Array(0)) ?? "";
-    // Remove white space from the ticket, because mail programs break long words.
+    // Remove white space from the ticket, because a mail program may have wrapped it.
     return { kind: "ticket", ticket: text.replace(/\s+/g, "") };
   }
   if (word.startsWith(TICKET)) {
-    // Join the arguments into one ticket, because mail programs and terminals break long words.
+    // Join the arguments into one ticket, because a mail program or terminal may have wrapped it.
     return { kind: "ticket", ticket: words.join("") };
   }
   if (more !== undefined) return null;

@@ -32,7 +32,7 @@ export function parseCorosync(file: string, text: string): Block {
   const open: Draft[] = [root];
   for (const [at, raw] of linesOf(text).entries()) {
     const line = at + 1;
-    // Users sometimes write a whole block on one line, which corosync itself would not read.
+    // Unlike corosync, accept a whole block on one line, because users sometimes write that.
     for (const piece of piecesOf(raw)) {
       const inner = open.at(-1) ?? root;
       if (piece === "}") {

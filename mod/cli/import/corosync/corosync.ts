@@ -106,8 +106,8 @@ interface Found {
 }
 
 /**
- * Returns all settings in a block and its nested blocks, except those that {@link tellNode}
- * reports.
+ * Returns all settings in a block and its nested blocks, except a node's name, ID, votes and
+ * addresses, which {@link tellNode} reports together.
  */
 function entriesIn(block: Block, path: string): Found[] {
   const inner = path === "" ? "" : `${path}.`;

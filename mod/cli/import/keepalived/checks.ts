@@ -1,7 +1,8 @@
 /**
- * Imports the checks of keepalived. The program that they check runs on every host, and only its
- * address moves. So each check becomes a dummy resource that runs on the same node as the address
- * and fails when the check fails.
+ * Imports the checks of keepalived. With keepalived, the checked service runs on every host, and
+ * only the virtual IP address moves, so pentad does not manage the service itself. Instead, each
+ * check becomes a dummy resource that runs on the same node as the address and fails when the check
+ * fails.
  *
  * @module
  */
@@ -12,13 +13,16 @@ import { type PlanWriter, ruleName } from "../plan.ts";
 
 /** The command of a dummy resource: it does nothing but keep running. */
 const WAITS = "sleep infinity";
-/** Maps each tracking keyword to the type of block that defines the checks that it refers to. */
+/**
+ * Maps each keyword that enables checks in a VRRP instance, such as `track_script`, to the type of
+ * block in which those checks are defined.
+ */
 const DEFINITIONS: Readonly<Record<string, string>> = {
   track_script: "vrrp_script",
   track_process: "vrrp_track_process",
 };
 
-/** Adds a resource for each check of an instance; returns the IDs. */
+/** Adds a resource for each check of a VRRP instance; returns the IDs. */
 export function checksOf(
   writer: PlanWriter,
   { statement, statements, name }: {
@@ -80,7 +84,10 @@ function wholeSeconds(text: string): string {
   return String(Math.max(1, Math.ceil(Number(text) || 1)));
 }
 
-/** What becomes of the settings of a check that are not part of the resource. */
+/**
+ * What the import report says about those settings of a check that are not converted to resource
+ * properties.
+ */
 const OTHERS: Readonly<Record<string, readonly ["built in" | "none", string]>> = {
   weight: ["built in", "a failed check always moves the address"],
   rise: ["built in", "one successful check counts as recovery"],

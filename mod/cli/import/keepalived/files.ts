@@ -9,11 +9,14 @@ export interface ConfigLine {
   readonly text: string;
 }
 
-/** Where keepalived expects its configuration; a copy may be anywhere. */
+/**
+ * keepalived's default configuration directory. The imported files may be a copy, so an `include`
+ * below this directory is also looked for in the directory of the imported file.
+ */
 const HOME = "/etc/keepalived/";
 const DEPTH_MAX = 16;
 const FILES_MAX = 1000;
-/** `include`, and its variants, which do stricter checking. */
+/** Matches an `include` line, or a stricter variant such as `includer`, and captures its path. */
 const INCLUDE = /^\s*include[amrwb]?\s+(["']?)([^"'#!]+?)\1\s*([#!].*)?$/;
 
 /**

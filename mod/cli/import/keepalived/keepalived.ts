@@ -37,7 +37,9 @@ interface Instance {
   readonly priority: number;
 }
 
-/** Default priorities for hosts that set none; the higher one applies with `state MASTER`. */
+/**
+ * The VRRP priority of a host that sets none: `OWNER` with `state MASTER`, otherwise `PRIORITY`.
+ */
 const [PRIORITY, OWNER] = [100, 255];
 const ADDRESSES: readonly string[] = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
 /**
@@ -118,7 +120,7 @@ function addressesIn({ children }: Statement): readonly Statement[] {
     .flatMap((block) => block.children);
 }
 
-/** Adds the resources and rules of an instance; returns the IDs of its resources. */
+/** Adds the resources and rules of a VRRP instance; returns the IDs of its resources. */
 function importInstance(
   writer: PlanWriter,
   all: readonly Instance[],
@@ -241,7 +243,9 @@ function tellOthers(writer: PlanWriter, { statements }: Host): void {
   }
 }
 
-/** A sync group moves the addresses of several instances together. */
+/**
+ * Imports keepalived's sync groups, which move the addresses of several VRRP instances together.
+ */
 function importSyncGroups(
   writer: PlanWriter,
   hosts: readonly Host[],

@@ -1,7 +1,9 @@
 /** Maps the keepalived settings that do not depend on other settings. @module */
 import type { Outcome } from "../plan.ts";
 
-/** What becomes of a setting. */
+/**
+ * What the import report says about a setting that is not converted: an outcome and an explanation.
+ */
 export type Fate = readonly [outcome: Exclude<Outcome, "written">, here: string];
 
 type Fates = readonly (readonly [pattern: RegExp, fate: Fate])[];
@@ -23,7 +25,7 @@ const SCRIPTS: Fate = [
 const OWN: Fate = ["none", "it applies only to keepalived's own process"];
 const ENCRYPTED: Fate = ["built in", "pentad always encrypts, with a key that it generates itself"];
 
-/** The settings of `vrrp_instance`; the first match wins. */
+/** What the import report says about each `vrrp_instance` setting; the first match wins. */
 const INSTANCE: Fates = [
   [/^state$/, [
     "built in",
@@ -59,7 +61,7 @@ const INSTANCE: Fates = [
   ]],
 ];
 
-/** The top-level statements, outside the instances. */
+/** What the import report says about top-level statements, outside any `vrrp_instance` block. */
 const TOP: Fates = [
   [/^(static_\w+|interface_up_down_delays|net_namespace\w*|linkbeat_interfaces)$/, [
     "none",
@@ -83,7 +85,7 @@ const GLOBAL: Fates = [
 
 const TABLES = { instance: INSTANCE, top: TOP, global: GLOBAL };
 
-/** Returns what becomes of a setting. */
+/** Returns what the import report says about the keepalived setting `name`. */
 export function fateOf(where: keyof typeof TABLES, name: string): Fate {
   const found = TABLES[where].find(([pattern]) => pattern.test(name));
   if (found !== undefined) return found[1];

@@ -77,7 +77,11 @@ function ofAgent({ provider, type, parameters }: CibAgent): Counterpart {
   };
 }
 
-/** Prefers an `ip` resource, because its address is removed even if the daemon has crashed. */
+/**
+ * Converts an IP address agent to an `ip` resource if its parameters allow it, otherwise to an
+ * `ocf` resource. `ip` is preferred, because pentad removes such an address even if the daemon has
+ * crashed.
+ */
 function addressOf(agent: CibAgent): Counterpart {
   const value = (name: string) => agent.parameters.get(name)?.value;
   const bytes = parseIp(value("ip") ?? "");

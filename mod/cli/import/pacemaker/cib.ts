@@ -22,7 +22,7 @@ const HISTORY: Fate = ["built in", "pentad ha log and pentad config history show
 /** How each cluster option maps to pentad. */
 const OPTIONS: Readonly<Record<string, Fate | ((value: string) => Fate)>> = {
   "cluster-name": (value) => ["by hand", `pentad init ${shellWord(value)}`],
-  // Pacemaker 3 renamed the fencing options.
+  // Pacemaker 3 renamed `stonith-enabled` to `fencing-enabled`, so accept both.
   "stonith-enabled": fencing,
   "fencing-enabled": fencing,
   "startup-fencing": ["built in", "a node that was never heard from must also be proven dead"],
@@ -121,7 +121,10 @@ export function importCib(file: string, text: string): Plan {
   });
 }
 
-/** Adds the tags, which constraints can name in place of resources. */
+/**
+ * Adds the CIB's tags to `targets`, the elements that constraints can refer to. A tag stands for a
+ * set of resources.
+ */
 function withTags(targets: Targets, tags: readonly CibElement[]): Targets {
   const tagged = tags.map(({ attributes, children }): readonly [string, Target] => {
     const found = children.flatMap((each) => targets.get(each.attributes.id ?? "") ?? []);

@@ -54,7 +54,10 @@ interface Side {
   readonly role: string;
 }
 
-/** Returns why the colocation has no counterpart; null if a rule was added. */
+/**
+ * Converts a colocation constraint to resource-affinity rules. Returns null on success, otherwise
+ * the reason why pentad has no equivalent.
+ */
 function importColocation(
   { writer }: CibContext,
   { attributes, children }: CibElement,
@@ -78,7 +81,7 @@ function importColocation(
   const lost = sides.filter((side) => !isImported(side)).map(({ id }) => id);
   if (lost.length > 0) return `it refers to ${lost.join(", ")}, which is not imported`;
   if (sides.some(({ role }) => !WITHOUT_PROMOTION.test(role))) return PROMOTION;
-  // The members of a group are together anyway, so one of them is enough.
+  // The members of a group always share a node, so the rule needs to name only the first member.
   const members = sides.map(({ id }) => {
     const { members = [], isBound = true } = targets.get(id) ?? {};
     const there = members.filter((each) => writer.has(each));
@@ -110,7 +113,10 @@ function pairsOf(lists: readonly (readonly string[])[]): readonly (readonly stri
   );
 }
 
-/** Returns why the ordering constraint has no counterpart; null if rules were added. */
+/**
+ * Converts an ordering constraint to ordering rules. Returns null on success, otherwise the reason
+ * why pentad has no equivalent.
+ */
 function importOrder(
   { writer }: CibContext,
   { attributes, children }: CibElement,
@@ -161,7 +167,10 @@ interface Step {
   readonly ids: readonly string[];
 }
 
-/** Returns the chains of individual resources that together have the same effect as the steps. */
+/**
+ * Converts the steps of an ordering constraint, each a set of resources, to lists of resources that
+ * start strictly one after the other. Together, the lists impose the same order as the steps.
+ */
 export function chainsOf(steps: readonly Step[]): readonly (readonly string[])[] {
   if (steps.every(({ isSequence }) => isSequence)) return [steps.flatMap(({ ids }) => ids)];
   const within = steps.filter(({ isSequence, ids }) => isSequence && ids.length > 1)

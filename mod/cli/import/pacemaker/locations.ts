@@ -168,8 +168,9 @@ function sum(a: number, b: number): number {
 }
 
 /**
- * Returns the rule with the same effect as the scores, and whether a resource stays where it is when
- * a better node returns; null if no rule is needed.
+ * Converts a resource's Pacemaker scores for each node to a node-affinity rule; returns null if no
+ * rule is needed. `stays` in the result is true if the resource should not move back when a node
+ * with a higher score returns.
  */
 export function ruleOf(
   scores: ReadonlyMap<string, number>,

@@ -7,7 +7,7 @@ import { operationsOf } from "./operations.ts";
 import { type CibIndex, type CibValue, isTrue, resolved, scoreOf, valuesIn } from "./values.ts";
 import type { CibElement } from "./xml.ts";
 
-/** Options for which pentad's behaviour is fixed. */
+/** What the import report says about Pacemaker resource options that pentad has no setting for. */
 const OTHER_OPTIONS: Readonly<Record<string, readonly ["built in" | "none", string]>> = {
   "failure-timeout": ["built in", "pentad retries a failed resource after five minutes"],
   "multiple-active": ["built in", "a resource never runs twice"],
@@ -112,7 +112,7 @@ function importGroup(context: CibContext, element: CibElement): Target {
     writer.tell(place, `group ${id}`, "built in", "a single resource needs no group");
     return { members, stickiness, isBound: true };
   }
-  // These are the two rules that `pentad ha add group:NAME` writes.
+  // Express the group as an affinity rule and an ordering rule, like `pentad ha add group:NAME`.
   const resources = members.join();
   const name = `group-${id.replace(/[^A-Za-z0-9_-]/g, "-").slice(0, GROUP_NAME_MAX)}`;
   writer.rule(place, `group ${id}: the same node`, {

@@ -12,7 +12,7 @@ export interface CibValue {
 export interface CibValues {
   /** The values that always apply; if two have the same name, the first takes precedence. */
   readonly values: ReadonlyMap<string, CibValue>;
-  /** The sets that apply only at certain times or on certain nodes. */
+  /** The attribute sets that apply only at certain times or on certain nodes. */
   readonly conditional: readonly CibElement[];
 }
 
@@ -24,7 +24,7 @@ export function indexOf(root: CibElement): CibIndex {
   const index = new Map<string, CibElement>();
   const visit = (element: CibElement): void => {
     const { id } = element.attributes;
-    // The `id` of a reference is that of another element.
+    // Skip `*_ref` elements: their `id` names the element that they refer to, not themselves.
     if (id !== undefined && !element.name.endsWith("_ref")) index.set(id, element);
     element.children.forEach(visit);
   };
@@ -46,7 +46,7 @@ export function valuesIn(element: CibElement, kind: string, index: CibIndex): Ci
   const isConditional = (set: CibElement) => set.children.some(({ name }) => name === "rule");
   const values = new Map<string, CibValue>();
   for (const set of sets.filter((each) => !isConditional(each))) {
-    // Old Pacemaker versions put the values in a nested element.
+    // Old Pacemaker versions wrap the name-value pairs of an attribute set in an extra element.
     const inner = set.children.flatMap((each) =>
       each.name === "attributes" ? each.children : [each]
     );

@@ -44,7 +44,7 @@ function refuse(path: string, why: string): ProblemError {
   return new ProblemError("import.unreadable", `"${path}": ${why}`);
 }
 
-/** Copies the database and its log at a moment when nothing is writing to them. */
+/** Copies the database and its write-ahead log at a moment when nothing is writing to them. */
 async function copied(
   path: string,
   to: string,

@@ -22,14 +22,16 @@ export function nodesOfGuests(files: Folder): ReadonlyMap<string, string> {
   }));
 }
 
-/** How definitions are imported. */
+/** Options for importing guest definitions. */
 export interface GuestOptions {
   readonly storages: readonly Section[];
   /** True if disks are to be named by their paths, for hosts without `qm`. */
   readonly byPath: boolean;
 }
 
-/** Adds a definition, if the path is that of a guest definition; returns false otherwise. */
+/**
+ * Adds a guest's definition file to the import plan; returns false if `path` is not such a file.
+ */
 export function importDefinition(
   writer: PlanWriter,
   { path, bytes }: { readonly path: string; readonly bytes: Uint8Array },

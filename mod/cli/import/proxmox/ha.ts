@@ -73,7 +73,7 @@ export function sectionsOf(file: string, text: string): readonly Section[] {
 
 interface Group {
   readonly section: Section;
-  /** The IDs of its resources. */
+  /** The IDs of the resources in the HA group. */
   readonly members: string[];
   readonly properties: Readonly<Record<string, string>>;
   readonly staysAway: boolean;

@@ -13,11 +13,14 @@ const RULES = "ha/rules.cfg";
 const COROSYNC = "corosync.conf";
 const DATACENTER = "datacenter.cfg";
 const STORAGE = "storage.cfg";
-/** The files that are read line by line. */
+/** The files in `/etc/pve` whose contents the import parses. */
 const READ: readonly string[] = [RESOURCES, GROUPS, RULES, COROSYNC, DATACENTER, STORAGE];
 
 const STATE = "the state of Proxmox VE's own HA manager";
-/** Why other files have no counterpart; the first match wins. */
+/**
+ * For files that are not imported: path patterns, each with its explanation for the import report.
+ * The first match wins.
+ */
 const OTHERS: readonly (readonly [pattern: RegExp, why: string])[] = [
   [/^(ha\/(manager_status|crm_commands)|nodes\/[^/]+\/lrm_status)/, STATE],
   [/^ha\/fence\.cfg$/, "add the fence devices again with pentad node fence-device add"],
