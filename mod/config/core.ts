@@ -349,10 +349,11 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     const raft = this.#raft;
     const progress = raft.progress.get(from);
     if (raft.role === "leader" && message.term === raft.term && progress) {
-      // Check a member for divergence only if its log connects to ours. Otherwise it may hold
-      // committed entries that we lack, and a comparison with the majority would wrongly mark it as
-      // diverged. In a two-node cluster, always check: no majority can tell which replica is right,
-      // so the other replica must be compared before a snapshot overwrites it.
+      // Check a member for divergence only if it accepted the append at an index that our log still
+      // covers. Otherwise it may hold committed entries that we lack, and a comparison with the
+      // majority would wrongly mark it as diverged. In a two-node cluster, always check: no
+      // majority can tell which replica is right, so the other replica must be compared before a
+      // snapshot overwrites it.
       const continues = message.ok && raft.log.chainAt(message.index) !== undefined;
       if (continues || raft.isSettledPair) this.#twins.judge(raft, from, message);
       if (message.ok && message.index > progress.match) {

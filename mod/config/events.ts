@@ -30,7 +30,7 @@ export type ConfigEvent =
    */
   | { readonly kind: "frame"; readonly from: NodeId; readonly bytes: Uint8Array }
   /**
-   * The database write with this number is durable, and so are all earlier writes that are not
+   * The database write numbered `upTo` is durable, and so are all earlier writes that are not
    * `lazy` (see the effect `persist`).
    */
   | { readonly kind: "persisted"; readonly upTo: number }
@@ -40,8 +40,9 @@ export type ConfigEvent =
 export type ConfigEffect =
   | CommonEffect
   /**
-   * Sent immediately, even if earlier database writes are not durable yet: the mount reports a
-   * change as done only once a majority holds it durably.
+   * Output of the FUSE mount for the kernel. It is sent immediately, even if earlier database
+   * writes are not durable yet. That is safe because the mount reports a change as done only once a
+   * majority holds it durably.
    */
   | FuseEffect
   /**

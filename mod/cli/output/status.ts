@@ -178,8 +178,8 @@ export function databaseRow(
 }
 
 /**
- * Local date and time, such as `2026-11-22 12:00:01`. The runtime's own function would load its
- * locale data, which takes half as long as the whole command does.
+ * Local date and time, such as `2026-11-22 12:00:01`. Formatted by hand, because the runtime's date
+ * formatting loads locale data, which takes half as long as a whole `pentad status`.
  */
 export function localDate(ms: number): string {
   const at = new Date(ms);

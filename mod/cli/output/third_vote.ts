@@ -1,6 +1,6 @@
 /**
  * The advice to add a third vote, in the same words for every command. A cluster of two nodes needs
- * it, because a node alone cannot distinguish a dead peer from a broken network.
+ * a third vote, because a node on its own cannot distinguish a dead peer from a broken network.
  *
  * @module
  */
@@ -10,8 +10,8 @@ import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 
 /**
- * After a join, prints the advice if the cluster now has two nodes and no witness; prints nothing
- * if that cannot be determined.
+ * After a join, advises the user to add a third vote if the cluster now has two nodes and no
+ * witness; prints nothing if that cannot be determined.
  */
 export async function tellThirdVote(cli: Cli): Promise<void> {
   try {

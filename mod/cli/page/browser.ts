@@ -1,7 +1,7 @@
 /**
- * The part of the page that runs in the browser. These functions are sent as text: they may use each
- * other and the browser, and nothing else. So there is no second build, and the code is checked like
- * any other.
+ * The part of the page that runs in the browser. The functions in this file are sent to the browser
+ * as source text, so they may use only each other and the browser's APIs. This way the page needs
+ * no separate build step, and its code is type-checked with the rest.
  *
  * User-supplied text reaches the page only through `textContent`, which does not interpret markup.
  *
@@ -259,7 +259,9 @@ async function look(memory: Memory): Promise<void> {
   setTimeout(() => look(memory), 1000);
 }
 
-/** Starts the page: takes the token from the link, and removes it from the address bar. */
+/**
+ * Starts the page: takes the access token from the page's URL, and removes it from the address bar.
+ */
 function begin(browser: Browser): void {
   const given = browser.location.hash.slice(1);
   if (given !== "") browser.sessionStorage.setItem("token", given);

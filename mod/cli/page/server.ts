@@ -38,7 +38,7 @@ interface Order {
   readonly node?: unknown;
 }
 
-/** The API request for an order, and the confirmation that the page then shows. */
+/** The API request for a change made on the page, and the confirmation that the page shows. */
 interface Asked {
   readonly method: string;
   readonly path: string;

@@ -37,7 +37,7 @@ export interface PageView {
   readonly nodes: readonly {
     readonly name: string;
     readonly state: string;
-    /** The row's cells other than the state, starting with the node's name. */
+    /** The cells of the node's table row, starting with its name and excluding its state. */
     readonly cells: readonly string[];
   }[];
   readonly streams: readonly {

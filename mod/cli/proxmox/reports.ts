@@ -63,7 +63,7 @@ export function nodesText({ nodes }: Pick<StatusDocument, "nodes">): string {
   ]);
 }
 
-/** What `pvecm status` prints; `addresses` are those of the nodes, by name. */
+/** What `pvecm status` prints; `addresses` maps each node's name to its address. */
 export function clusterText(
   status: StatusDocument,
   addresses: ReadonlyMap<string, string>,
@@ -111,7 +111,7 @@ function titled(title: string): readonly string[] {
   return [title, "-".repeat(title.length)];
 }
 
-/** Column at which the values of a block begin. */
+/** Column at which the value begins in the `Key: value` lines of `pvecm status`. */
 const VALUE_AT = 18;
 
 function values(entries: Readonly<Record<string, string | number>>): readonly string[] {

@@ -218,7 +218,7 @@ function moved(command: "migrate" | "relocate", words: readonly string[]): reado
   return ["ha", command, id, node ?? usage(`${command} <sid> <node>`)];
 }
 
-/** Proxmox VE accepts a bare number for a virtual machine. */
+/** Returns the resource ID in the first argument. As in Proxmox VE, `100` stands for `vm:100`. */
 function resourceIn([id]: readonly string[], form: string): string {
   if (id === undefined) return usage(form);
   return /^\d+$/.test(id) ? `vm:${id}` : id;

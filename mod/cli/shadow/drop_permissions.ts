@@ -13,7 +13,8 @@
 const POWERS = ["ffi", "net", "write"] as const;
 
 /**
- * Permanently drops these permissions. If `programs` is true, the process may still start programs.
+ * Permanently drops the permissions for native calls, networking and writing files. If `programs`
+ * is true, the process may still start programs.
  */
 export async function giveUpPowers({ programs }: { readonly programs: boolean }): Promise<void> {
   for (const name of [...POWERS, ...(programs ? [] : ["run"] as const)]) {

@@ -12,7 +12,7 @@ import { readSimulation, simulationOf } from "../simulate/file.ts";
 import type { Incident, NodeChange } from "./incidents.ts";
 import type { NodeState } from "./observe/observer.ts";
 
-/** How the cluster would be set up. */
+/** The settings of the simulated pentad cluster. */
 export interface Setup {
   readonly profile: "standard" | "fast";
   /** True if a two-node cluster would have a third vote. */
@@ -48,7 +48,11 @@ const EVENTS: Readonly<Record<NodeState, (node: string, from: NodeState) => Simu
   lost: (node) => ({ event: "power", node, to: "off" }),
 };
 
-/** Replays an incident; `idOf` finds the resource of a service. */
+/**
+ * Replays an incident in the simulator, and returns what pentad would have done with each service.
+ * `idOf` maps a service of the other cluster manager to the ID of the corresponding pentad
+ * resource.
+ */
 export function forecast(
   plan: Omit<Plan, "parts">,
   incident: Incident,

@@ -67,7 +67,7 @@ function filled(timeline: readonly Moment[]): readonly Moment[] {
   });
 }
 
-/** True if a node or service that was known before has changed. */
+/** True if a node's state or a service's location in `before` is no longer the same in `now`. */
 function differs(before: Moment | undefined, now: Moment | undefined): boolean {
   if (before === undefined || now === undefined) return false;
   const nodes = [...before.nodes].some(([node, state]) => now.nodes.get(node) !== state);
@@ -76,8 +76,8 @@ function differs(before: Moment | undefined, now: Moment | undefined): boolean {
 }
 
 /**
- * Summarizes one incident. The first element is the cluster state just before the incident; the
- * others are the states during it.
+ * Summarizes one incident. The argument lists the cluster state just before the incident, followed
+ * by the states during it.
  */
 function incidentOf([before, ...rest]: readonly Moment[]): Incident {
   if (before === undefined) {
@@ -95,7 +95,7 @@ function incidentOf([before, ...rest]: readonly Moment[]): Incident {
   const services = [...before.services].flatMap(([id, from]) => {
     const to = last.services.get(id) ?? [];
     const counts = rest.map(({ services: now }) => now.get(id)?.length ?? 0);
-    // A service that was not running before cannot be interrupted until it has started.
+    // If a service was not running before the incident, count downtime only after its first start.
     const begin = from.length > 0 ? 0 : counts.findIndex((count) => count > 0);
     const lasted = (is: (count: number) => boolean) =>
       rest.reduce((sum, { at }, place) => {

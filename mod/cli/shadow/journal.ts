@@ -17,8 +17,8 @@ import type { Sight } from "./observe/observer.ts";
 const FORM = 1;
 
 /**
- * The configuration of the watched cluster manager. The report imports the configurations from all
- * hosts together.
+ * The configuration of the watched cluster manager. The report combines the configurations from the
+ * journals of all hosts.
  */
 export type ShadowedConfig =
   | { readonly origin: "keepalived"; readonly lines: readonly ConfigLine[] }

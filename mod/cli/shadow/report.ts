@@ -14,7 +14,7 @@ import { MISSED_MS, timelineOf } from "./timeline.ts";
  */
 export type Verdict = "same" | "differs" | "beyond";
 
-/** One service in one incident. */
+/** What happened to one service in one incident, compared with what pentad would have done. */
 export interface Compared extends ServiceChange {
   readonly pentad: Forecast | null;
   readonly verdict: Verdict;
@@ -141,7 +141,7 @@ function compare(change: ServiceChange, ours: Forecast | null, free: boolean): C
   return { ...change, pentad: ours, verdict: "same", remark };
 }
 
-/** Describes what may have happened to a service while no node changed. */
+/** Suggests why a service stopped, started or moved although no node changed its state. */
 function causeOf({ from, to }: ServiceChange): string {
   if (to.length === 0) return "an administrator stopped it, or it fails on every node";
   if (from.length === 0) return "an administrator started it, or its check passes again";

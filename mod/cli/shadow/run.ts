@@ -10,7 +10,7 @@ import { giveUpPowers } from "./drop_permissions.ts";
 const LOOK_MS: Millis = 1000;
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 
-/** What to watch, and where to write it. */
+/** The cluster manager to watch, and the journal in which to record what it does. */
 export interface Shadowing {
   readonly node: string;
   readonly config: ShadowedConfig;

@@ -82,7 +82,10 @@ async function pacemaker(node: string | undefined, given: Plan | null): Promise<
   return { node: name, config: withoutSecrets(plan), observer: pacemakerObserver(name) };
 }
 
-/** Replaces secret values; the line stays, because it may begin or end a block. */
+/**
+ * Masks the secret values in a line of keepalived's configuration. The line itself is kept, because
+ * it may begin or end a block.
+ */
 export function withoutValues({ place, text }: ConfigLine): ConfigLine {
   return { place, text: text.replace(SECRET, '$1$2"hidden"') };
 }
@@ -91,8 +94,8 @@ export function withoutValues({ place, text }: ConfigLine): ConfigLine {
 const PLACEMENT = /^\s*(ha|crs|max_workers)\s*:/i;
 
 /**
- * Leaves out what the simulator does not need: commands, parameters, guest definitions, and
- * most of `datacenter.cfg`. All of them may contain passwords.
+ * Strips an imported configuration of what the simulator does not need: commands, parameters, guest
+ * definitions, and most of `datacenter.cfg`. All of them may contain passwords.
  */
 export function withoutSecrets({ parts: _, ...plan }: Plan): ShadowedConfig {
   const resources = plan.resources.map((each) => {

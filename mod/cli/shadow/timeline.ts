@@ -93,9 +93,10 @@ function momentAt(
 }
 
 /**
- * Chooses which observer to trust for a node. Observers that see the whole cluster notice a change
- * at different times, so a single one is used for all nodes. But a node that is cut off knows best
- * what it runs.
+ * Chooses which host's observation to trust for the state of `node`. Hosts that see the whole
+ * cluster notice a change at different times, so for consistency the same host is used for all
+ * nodes. If `node` is cut off from the others, its own observation is used instead, because only
+ * `node` knows what it is running.
  */
 function sightFor(
   node: string,
@@ -135,9 +136,10 @@ function stepsOf(journal: NodeJournal, all: readonly NodeJournal[]): readonly St
 }
 
 /**
- * Infers from the other journals when a host came back without restarting `pentad shadow`: either
- * the other hosts see it, or a host that had taken over a service loses it and no watched host
- * gains it. From then on, the host's own journal does not show what it runs.
+ * Returns when `node` came back up without restarting `pentad shadow`, as inferred from the other
+ * hosts' journals; null if they show no sign of that. The node counts as back when another host
+ * sees it again, or when a service leaves another host and appears on no watched host, and so has
+ * presumably returned to `node`.
  */
 function returnOf(
   node: string,
@@ -166,7 +168,7 @@ function returnOf(
   return times.length === 0 ? null : Math.min(...times);
 }
 
-/** True if a host runs this service at `at`, or shortly afterwards. */
+/** True if a journal shows its host running the service `id` at the time `at`, or soon after. */
 function runsSoon({ node, entries }: NodeJournal, id: string, at: Millis): boolean {
   const sights = entries.filter((each) => "sight" in each);
   const now = sights.findLast((each) => each.at <= at);
@@ -175,8 +177,9 @@ function runsSoon({ node, entries }: NodeJournal, id: string, at: Millis): boole
 }
 
 /**
- * True if the other hosts noticed soon after the end of this journal that its host was gone.
- * Otherwise the journal may just have been copied before theirs.
+ * True if, soon after a host's journal ends, another host saw that host go down or saw its services
+ * run elsewhere. Without such evidence, the journal may end early only because it was collected
+ * before the other journals.
  */
 function isMissed({ node, entries }: NodeJournal, all: readonly NodeJournal[]): boolean {
   const end = entries.at(-1)?.at ?? 0;

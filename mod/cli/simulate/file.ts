@@ -196,8 +196,8 @@ export function simulationOf(file: SimulationFile): SimulationOptions {
       file.resources.flatMap(({ id, failed }) => failed === undefined ? [] : [[id, failed]]),
     ),
     ...{ rules: file.rules, datacenter: file.datacenter, events },
-    // The last event in the file need not be the one that happens last, so count the remaining time
-    // from the event that does.
+    // Events need not be listed in chronological order, so measure the time that the simulation
+    // keeps running from the latest event, not from the last one listed.
     restMs: 1000 * Math.max(file.seconds ?? REST_SECONDS[file.profile], 1) +
       Math.max(0, ...events.map(({ at }) => at - last)),
   };

@@ -75,8 +75,8 @@ export async function liveCluster(
 }
 
 /**
- * True if a node has a watchdog. For a silent node, this follows from whether waiting proves its
- * death.
+ * True if a node has a watchdog. A silent node does not report this, so it is assumed to have one
+ * if the cluster has declared it dead, or will do so after a timeout.
  */
 function hasWatchdog(
   { name, armed, dead_in_ms }: NodeStatus,
@@ -105,7 +105,8 @@ async function witnessOf(
 /**
  * Returns events that bring the simulated cluster into the current state: nodes that are silent now
  * are switched off for long enough to count as dead, and HA is disarmed if it is disarmed now.
- * Nodes that fell silent while HA was disarmed are switched off only after that.
+ * Nodes that fell silent while HA was disarmed are switched off only after the simulated cluster
+ * has been disarmed.
  */
 function awayIn(
   { nodes, ha }: StatusDocument,

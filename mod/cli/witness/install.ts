@@ -74,8 +74,8 @@ export async function installWitness(cli: Cli, ask: WitnessInstallOptions): Prom
 }
 
 /**
- * Returns the items that install the executable and its systemd unit; a package provides these
- * itself.
+ * Returns the installation steps for the executable and its systemd unit. They are not needed if
+ * pentad was installed from a package, which provides both files.
  */
 async function programIn(places: Places, file: string): Promise<readonly Item[]> {
   const { item, target } = await placeOf(places, file, (await versionOf(file)).version);

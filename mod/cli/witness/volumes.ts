@@ -50,7 +50,10 @@ export function newTicket(
   }
 }
 
-/** The given addresses; by default, the address from which this host reaches other hosts. */
+/**
+ * Returns the server addresses to put in a ticket: those given with `--address` or, by default, the
+ * address from which this host reaches other hosts.
+ */
 function addressesOf(given: readonly string[] | undefined, port: number): string[] {
   const own = hostAddress();
   const hosts = given ?? (own === null ? [] : [own]);

@@ -55,7 +55,7 @@ export interface PendingRequest {
   readIndex: number | null;
   /**
    * The leader's answer. The client gets it once this node has applied the log up to the answer's
-   * index, so that the client can read its own write here.
+   * index, so that the client can read its own write on this node.
    */
   done: Extract<Outcome, { ok: true }> | null;
 }

@@ -142,8 +142,8 @@ export class ClientRequests {
   }
 
   /**
-   * Accepts a write that a program made through this node's mount. If there is a patch, the write
-   * can be applied even if the version of the file has changed in the meantime.
+   * Accepts a write that a program made through this node's mount. If `patch` is set, it describes
+   * the write as a delta, which the leader can apply even if the file has changed in the meantime.
    */
   propose({ tag, transaction, patch }: PatchProposal): void {
     this.#want(tag, { want: "propose", transaction, ...(patch !== null && { patch }) });
@@ -375,9 +375,10 @@ export class ClientRequests {
       const place = this.#forecast.place(patch, this.#parts.rows());
       const laid = { ...transaction, ...planOf(patch, place) };
       const longer = encodeEntry({ kind: "transaction", writer, transaction: laid });
-      // If the file has since been renamed to a much longer path, the rebuilt entry may exceed the
-      // size limit. In that case the original transaction is appended unchanged. It still names the
-      // old path, so it is refused, and the node that proposed it retries.
+      // If the file was renamed to a much longer path after the write was proposed, the entry built
+      // from the patch may exceed the size limit. In that case the original transaction is
+      // appended. It still names the old path, so it is refused, and the node that proposed it
+      // retries.
       if (longer.length <= ENTRY_BYTES_MAX) {
         this.#forecast.note(index, laid);
         this.#backlog.added(longer.length - body.length);
@@ -388,7 +389,10 @@ export class ClientRequests {
     return body;
   }
 
-  /** True if the locks that protected a patch are still held, or if there were none. */
+  /**
+   * True if the node `writer` still has the file locks that it held when it created a patch, or if
+   * it held none.
+   */
   #isCurrent({ incarnation }: FilePatch, writer: NodeId): boolean {
     if (incarnation === null) return true;
     const { raft, locks } = this.#parts;
@@ -477,13 +481,13 @@ export class ClientRequests {
     if (asked === undefined) return;
     this.#askers.delete(index);
     if ("node" in asked.requester) this.#underway.delete(keyOf(asked.requester));
-    // Another leader's entry has replaced the requested one at this index, so this outcome is
-    // not the answer to the request.
+    // If the terms differ, another leader has overwritten the request's entry at this log index, so
+    // `outcome` belongs to a different entry.
     if (asked.term !== term) return;
     const { requester } = asked;
     if ("node" in requester) {
-      // Send the commit index before the answer, because the other node answers its client only
-      // once it has applied the entry.
+      // Send the commit index before the reply, because the node that forwarded the request answers
+      // its client only once it has applied the entry.
       if (outcome.ok) sendCommit(this.#parts.raft, requester.node);
       return this.#answer(requester.node, requester.id, answerOf(outcome));
     }

@@ -102,7 +102,8 @@ export class WriteQueue {
 
   /**
    * Called when an entry has been committed or dropped: subtracts its size from the uncommitted
-   * bytes. It is also called for entries from former leaders, which this leader never counted.
+   * bytes. The total is clamped at zero, because this is also called for entries from former
+   * leaders, which this leader never counted.
    */
   committed(bytes: number): void {
     this.#uncommitted = Math.max(0, this.#uncommitted - bytes);

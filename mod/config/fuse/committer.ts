@@ -27,7 +27,7 @@ import type { Stat } from "./stat.ts";
 
 const NOTHING = new Uint8Array(0);
 
-/** What the committer needs. */
+/** The dependencies of {@link Committer}. */
 export interface CommitterParts {
   readonly parts: MountParts;
   readonly flights: Flights;
@@ -65,7 +65,8 @@ export class Committer {
 
   /**
    * FSYNC: commits everything that was written to the file, through any handle (POSIX), and
-   * reports the first error, if any. Returns a function like that of {@link flush}.
+   * reports the first error, if any. Returns a function that withdraws the request, as
+   * {@link flush} does.
    */
   sync(file: OpenFile, waiter: Waiter): () => boolean {
     const others = this.unsynced(file);
@@ -124,8 +125,8 @@ export class Committer {
     const more = commit === null ? this.#hasMore(file) : !file.draft.empty;
     if (broken !== null || !more) return this.#dispose(file);
     if (lost === null) return void this.commit(file, () => {});
-    // The last commit failed, and close(2) returned the error to the program. A program that was
-    // killed did not get the error, so log it.
+    // The file's last commit failed, so discard its changes. The loss is logged, because a program
+    // that was killed never saw the error from close(2).
     this.#drop(file);
   }
 
@@ -198,7 +199,7 @@ export class Committer {
     });
   }
 
-  /** The transaction that applies the changes to the inode as it is now. */
+  /** Builds the transaction that applies uncommitted changes to the current version of a file. */
   #plan({ node, fenced }: OpenFile, draft: Draft): Plan {
     if (fenced) return { errno: "EIO" };
     const { nodes, parts, stat } = this.#parts;
@@ -225,7 +226,7 @@ export class Committer {
       const { ino, version, data: { length } } = place.row;
       const seen = { path, version, length };
       const plan = { ...planOf(patch, seen), reason };
-      // A full rewrite may only replace the version that it is based on.
+      // Send no patch with a full rewrite: the leader must not apply it to a newer file version.
       return isLong ? plan : { ...plan, patch: { ...patch, ino, seen } };
     }
     const written = patch === null ? [] : operationsOf(patch, path, 0);
@@ -259,8 +260,8 @@ export class Committer {
       for (const waiter of waiters) waiter(null);
       const rest = file.closed && !file.draft.empty && file.lost === null;
       if (file.waiting.length > 0 || rest) {
-        // Data written during this commit is committed by the next one. Callbacks that wait for
-        // this commit must not wait for the next one as well, because the program's threads may
+        // Data written during a commit goes into the next commit. Callbacks that were waiting for
+        // the finished commit must not wait for the next one too, because the program's threads may
         // keep writing forever.
         if (!file.closed) this.#settled(file);
         return this.#pump(file);
@@ -295,9 +296,9 @@ export class Committer {
   }
 
   /**
-   * Called after a commit through this handle. If the writing process is also reading the file
-   * through another handle, switches that handle to the new version, so that the process sees its
-   * own writes.
+   * Called after a commit through the handle `file`. If the writing process is also reading the
+   * file through another handle, switches that handle to the new version, so that the process sees
+   * its own writes.
    */
   #unpin(file: OpenFile, draft: Draft): void {
     for (const each of this.#same(file.node)) {
@@ -331,7 +332,7 @@ export class Committer {
   #withdraw(file: OpenFile, waiter: Waiter): boolean {
     const queued = file.waiting.indexOf(waiter);
     if (queued >= 0) {
-      // The commit that is in progress may still succeed, so the outcome is unknown.
+      // The request was queued behind a commit that may still succeed, so its outcome is unknown.
       file.waiting.splice(queued, 1);
       file.lost = UNKNOWN_OUTCOME;
       return false;

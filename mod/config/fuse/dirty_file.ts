@@ -53,12 +53,12 @@ export class Draft {
     this.#writers.add(owner);
   }
 
-  /** True if this process is known to have made some of the changes. */
+  /** True if the process with the lock owner ID `owner` is known to have made some changes. */
   isBy(owner: bigint): boolean {
     return this.#writers.has(owner);
   }
 
-  /** True if all of the changes are known to have been made by other processes. */
+  /** True if all changes are known to come from processes other than the lock owner `owner`. */
   isOfOthers(owner: bigint): boolean {
     return this.#writers.size > 0 && !this.isBy(owner) && !this.#writers.has(null);
   }

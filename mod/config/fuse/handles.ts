@@ -38,7 +38,7 @@ export interface OpenFile {
   readonly text: Uint8Array | null;
   draft: Draft;
   commit: Commit | null;
-  /** Callbacks of requests that arrived during a commit, and wait for the next one. */
+  /** Callbacks of requests that arrived during a commit and are waiting for the next commit. */
   waiting: Waiter[];
   /**
    * The error of a failed write; null if no write has failed. After a failed write, the written
@@ -196,8 +196,8 @@ export class Handles {
   }
 
   /**
-   * Lets a handle keep reading this version of the content. If `content` is null, the handle reads
-   * the current version.
+   * Pins a handle to one version of the file's content, which it then keeps reading. If `content`
+   * is null, the handle reads the current version.
    */
   pin(file: OpenFile, content: Uint8Array | null): void {
     this.#pinned -= file.pin?.length ?? 0;
@@ -241,8 +241,8 @@ export class Handles {
 
   /**
    * Called when a program reads an open directory from the beginning. The first time, returns the
-   * entries that the directory had when it was opened; later, returns the entries that `look`
-   * finds.
+   * entries that the directory had when it was opened; after that, calls `look` to list the
+   * directory again.
    */
   renew(id: number, look: () => readonly Entry[]): readonly Entry[] | undefined {
     const open = this.#directories.get(id);

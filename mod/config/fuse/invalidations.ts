@@ -26,7 +26,7 @@ export interface EditNews {
    * cached names need no invalidation.
    */
   readonly silent: boolean;
-  /** True if another inode has taken the old name. */
+  /** True if the name that the inode had before the change now belongs to another inode. */
   readonly replaced: boolean;
   /**
    * If the change commits data written on this node: the FUSE node ID of that file, whose cached
@@ -70,7 +70,7 @@ export class Notices {
     this.#add(`e${directory}/${name}`, { notice: "entry", directory, name });
   }
 
-  /** Called when a name has been removed together with its file. */
+  /** Called when the file `name` has been deleted from the directory with the inode `ino`. */
   gone(ino: number, name: string, child: number): void {
     const directory = Nodes.nodeOfDirectory(ino);
     if (!this.#nodes.knows(directory)) return;

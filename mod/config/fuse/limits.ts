@@ -45,9 +45,9 @@ export const ORPHAN_BYTES_MAX = 64 * 1024 * 1024;
  */
 export const PINNED_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * Maximum number of retries of a transaction after another one changed the file first. That can
- * happen many times in a row: a node closer to the leader is faster, and its programs may write
- * continuously.
+ * Maximum number of times that a transaction is retried because another transaction changed the
+ * file first. That can happen many times in a row: a node closer to the leader is faster, and its
+ * programs may write continuously.
  */
 export const RETRIES_MAX = 64;
 /**
@@ -81,8 +81,8 @@ export const VALID_MS = 60_000;
 /** A warning is logged when the tree reaches this fraction of a limit. */
 export const FULL_WARN = 0.8;
 /**
- * After a warning, the next one is logged only if usage has been below this fraction in the
- * meantime.
+ * After a warning that the tree is nearly full, another one is logged only if usage has dropped
+ * below this fraction of the limit in the meantime.
  */
 export const FULL_CALM = 0.75;
 /** Block size reported by statfs(2). */

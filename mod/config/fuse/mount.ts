@@ -139,7 +139,7 @@ export class Mount {
       case "link":
         return calls.refuse(request, "EPERM");
       // For extended attributes, Linux turns ENOSYS into EOPNOTSUPP and sends no further requests
-      // of this kind. Otherwise it would send one before each write.
+      // of this kind. With any other reply, it would query them before each write.
       case "setxattr":
       case "getxattr":
       case "listxattr":
@@ -311,8 +311,8 @@ export class Mount {
       return notices.edit(edit, { silent, replaced, written });
     }
     nodes.bind(pending, after.ino);
-    // Only the old name must be invalidated in the kernel's cache: the kernel already knows that
-    // the new name refers to this file.
+    // If the file was renamed, only its old name must be invalidated in the kernel's cache: the
+    // kernel already knows the file under its new name.
     if (before !== null && !silent) notices.entry(before.parent, before.name);
     for (const node of nodes.knownAs(after.ino)) if (node !== written) notices.inode(node);
   }

@@ -40,7 +40,10 @@ const ROUNDS_MAX = 10_000;
 /** Tag prefix for the mount's transactions. */
 const TAG = "fuse:";
 
-/** Changes the seed, so that the IDs of lock sessions come from a separate random sequence. */
+/**
+ * XORed into the random seed, so that the IDs of lock sessions come from a separate random
+ * sequence.
+ */
 const LIVES_SALT = 0x10c5;
 
 /** A synthetic DESTROY request for when the kernel could not send one; it releases all locks. */
@@ -105,8 +108,9 @@ export class MountSeat {
 
   /**
    * Handles a kernel request. Returns true if it was answered from local state, as most are.
-   * In that case the core skips its usual processing, and its clock is reset to `before`, so that
-   * timers that fell due in the meantime still fire.
+   * In that case the config core skips the work that normally follows an event, such as checking
+   * its timers. Its clock is therefore reset to `before`, the time of the previous event, so that
+   * timers that have expired since then still fire.
    */
   onFuse(bytes: Uint8Array, before: Instant): boolean {
     const { raft, clients } = this.#parts;
@@ -115,16 +119,16 @@ export class MountSeat {
     if (request.call === "init") this.#logs.reads = true;
     if (request.call === "destroy") this.#logs.reads = false;
     this.#mount.request(request, raft.now);
-    // Record the previous mount's pending writes only after INIT or DESTROY has been handled,
-    // because handling it may withdraw one write and thereby start another that was queued behind
-    // it.
+    // INIT and DESTROY both end the previous mount. List its pending writes only after the request
+    // has been handled, because handling it may withdraw one write and thereby start another that
+    // was queued behind it.
     if (request.call === "init" || request.call === "destroy") {
       this.#former = [...clients.proposals.tags()].filter((tag) => tag.startsWith(TAG));
     }
     // The connection to the kernel has ended, so drop the replies.
     if (request === ENDED) this.#mount.take();
-    // Send lock commands only if no write was proposed: an unlock must not overtake the commit of a
-    // file that was closed before it.
+    // Hold back lock commands while a newly proposed write is waiting to be sent: an unlock must
+    // not overtake the commit of a file that was closed before the unlock.
     if (!this.#proposed) this.#courier.turn();
     if (this.#proposed && clients.proposals.size > 1) {
       this.#gathers = earliest(this.#gathers, raft.now);
@@ -138,8 +142,9 @@ export class MountSeat {
   }
 
   /**
-   * Like {@link onFuse} and {@link turn} for a node that has stopped. Nothing is sent or proposed,
-   * so changes by programs are refused, and calls in progress time out at their deadlines.
+   * Handles a kernel request, or a timer if `bytes` is null, after this node has stopped because it
+   * cannot write to its database. Nothing is sent or proposed, so changes by programs are refused,
+   * and calls in progress time out at their deadlines.
    */
   serveEnded(bytes: Uint8Array | null): void {
     const { now } = this.#parts.raft;

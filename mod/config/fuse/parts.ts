@@ -133,7 +133,8 @@ export class Shared {
     const flight = flights.start({
       ...{ plan, retry, caller: request.caller, silent: () => !call.ended },
       done: (result) => {
-        // This transaction is never sent again, so forget it even if the call has timed out.
+        // A transaction with an unknown outcome is not retried here, so stop tracking it, even if
+        // the kernel request has already timed out.
         if (result.result === "unknown") flights.forget(flight);
         if (call.ended) return;
         if (result.result === "done") return calls.end(call, then(result.index));

@@ -26,8 +26,8 @@ export class Call {
   /** Withdraws the work in progress. Returns true if it is guaranteed to have had no effect. */
   withdraw: () => boolean = () => true;
   /**
-   * The reply if the deadline passes or a signal arrives. If null, the reply is an error that
-   * indicates whether the work was done.
+   * The reply if the deadline passes or a signal arrives. If null, the request fails with an error
+   * instead.
    */
   late: FuseReply | null = null;
   /** True if a signal arrived, so that the reply at the deadline is EINTR. */
@@ -71,8 +71,8 @@ export class Calls {
    * error and returns null.
    */
   open(request: FuseRequest, holds: readonly number[] = []): Call | null {
-    // Non-root users have a lower limit. Their waiting requests are counted only when the caller is
-    // not root, which spares most calls that work.
+    // Non-root users have a lower limit on waiting requests. Counting their requests takes a pass
+    // over all requests, so it is skipped for root, which makes most calls.
     const { uid } = request.caller;
     const full = this.#open.size >= CALLS_MAX ||
       (uid !== 0 && ofOthers(this.#open.values()) >= OTHERS_CALLS_MAX);
@@ -96,8 +96,8 @@ export class Calls {
   }
 
   /**
-   * Ends the wait and calls `again`, which processes the request again within the time that is
-   * left.
+   * Removes a request from the table of waiting requests and calls `again` to reprocess it. The
+   * request keeps its original deadline.
    */
   resume(call: Call, again: () => void): void {
     if (call.ended) return;
@@ -114,9 +114,10 @@ export class Calls {
 
   /**
    * Called when a signal has arrived for a waiting program. Any signal counts, even SIGCHLD. But
-   * programs do not expect EINTR from mkdir(2), rename(2) or close(2): a program that retries its
-   * mkdir(2) would find the very lock that it has just created. So work in progress gets a little
-   * more time. A wait for another program's lock is aborted immediately.
+   * programs do not expect EINTR from mkdir(2), rename(2) or close(2): a program that takes a lock
+   * with mkdir(2) and retries after EINTR would be locked out by the directory that it has just
+   * created. So an interrupted request gets a short grace period in which to complete. A wait for
+   * another program's lock is aborted immediately.
    */
   interrupt(unique: number): void {
     const call = this.#open.get(unique);
@@ -172,7 +173,7 @@ export class Calls {
     this.#held.clear();
   }
 
-  /** The replies since the last call. */
+  /** Returns and clears the replies that are waiting to be sent to the kernel. */
   take(): MountOutput[] {
     const out = this.#out;
     this.#out = [];

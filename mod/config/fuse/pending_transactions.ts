@@ -29,7 +29,10 @@ export type Plan =
     readonly expect: readonly Expectation[];
     readonly operations: readonly Operation[];
     readonly reason: string;
-    /** The same change as a patch, which the leader can apply to a newer version of the file. */
+    /**
+     * The transaction's change to the file as a delta, which the leader can apply to a newer
+     * version of the file.
+     */
     readonly patch?: Omit<FilePatch, "incarnation">;
   }
   | { readonly errno: Errno }
@@ -83,8 +86,8 @@ export interface Flight {
    */
   isDoubtful: boolean;
   /**
-   * A conflict that the leader reported before this node applied the entry, and how long to wait
-   * for the entry.
+   * Set if the leader reported a conflict before this node applied the transaction's log entry: the
+   * reported outcome, and the time until which this node waits for that entry.
    */
   conflict: { readonly outcome: Outcome; readonly until: Instant } | null;
   /** The result of a transaction that is committed but not applied here yet. */
@@ -98,7 +101,7 @@ export class Flights {
   readonly #byTag = new Map<Tag, Flight>();
   readonly #byRequest = new Map<RequestId, Flight>();
   readonly #turns = new Turns<Flight>();
-  /** Transactions whose turn it is to be sent. */
+  /** Transactions that have reached the head of their file's queue and are ready to be sent. */
   readonly #ready: Flight[] = [];
   #passing = false;
   #tags = 0;
@@ -132,8 +135,8 @@ export class Flights {
    * `done` is not called.
    */
   withdraw(flight: Flight): boolean {
-    // Do not withdraw a transaction that is still waiting for its turn: shells ignore the result of
-    // close(2), so their output would be lost.
+    // Do not withdraw a transaction that is still queued behind another commit of the same file:
+    // shells ignore errors from close(2), so their redirected output would be lost silently.
     if (flight.tries === 0 || !this.#parts.withdraw(flight.tag)) return false;
     this.forget(flight);
     return true;
@@ -241,8 +244,8 @@ export class Flights {
   #end(flight: Flight, outcome: Outcome): void {
     if (!outcome.ok && isOpen(outcome.problem.code, flight)) {
       flight.isDoubtful = true;
-      // Forget only the tag: if the transaction is applied here later, it can still be found by its
-      // request ID and completed.
+      // The outcome is unknown, so remove the transaction only from `#byTag`. If it is applied here
+      // later, it can still be found by its request ID and completed.
       this.#byTag.delete(flight.tag);
       return this.#tell(flight, { result: "unknown" });
     }
@@ -259,8 +262,9 @@ export class Flights {
     const { plan, caller } = flight.ask;
     const { heldIncarnation } = this.#parts.locks;
     if (flight.tries === 0) flight.incarnation = heldIncarnation;
-    // If the lock session has changed since the first attempt, the cluster considered this node
-    // dead. The lock that protected this write may now belong to another node.
+    // If this node's lock session has changed since the write was first sent, the cluster has
+    // declared the node dead and released its locks. The lock that protected the write may now
+    // belong to another node.
     const isLost = flight.incarnation !== null &&
       flight.incarnation !== this.#parts.locks.incarnation;
     const planned = isLost ? { errno: "EIO" } as const : plan();

@@ -70,7 +70,7 @@ export function undoOf(record: HistoryRecord, ground: UndoGround): Undo | Proble
     const now = tree.find(path);
     return { path, then: meant(path, then.get(path) ?? null, now), now };
   })
-    // Skip a path that was named but not changed, for example by a rename to itself.
+    // Skip a path that the transaction named but did not change, such as a file renamed to itself.
     .filter((step) => step.then !== null || step.now === null || changed.has(step.now.ino));
   const operations = [...takenAway(steps), ...putBack(steps)];
   const expect = steps.map(({ path, now }) => ({ path, version: now?.version ?? 0 }));
@@ -139,8 +139,9 @@ function touchedSince(
     }
   }
   for (const [path, { first, why }] of changes) {
-    // The undo record of the first later change to this path shows what the transaction being
-    // undone left there. The undo is allowed if the path has that content again.
+    // Allow the undo if the path again has the content that the transaction being undone left
+    // there. That content is stored in the undo record of the next transaction that changed the
+    // path.
     const left = recordAt(first)?.undo?.find((each) => each.path === path)?.before;
     if (left === undefined || !isSame(left, tree.find(path))) return cannot(why);
   }
@@ -181,7 +182,7 @@ function putBack(steps: readonly PathStep[]): readonly Operation[] {
     if (differs && then.data.length > 0) {
       operations.push({ op: "write", path, offset: 0, data: then.data });
     }
-    // The operations above set a new modification time, so restore the old one after them.
+    // Recreating or rewriting a path updates its modification time, so restore the old time last.
     const moved = operations.length > 0 || now?.mtime !== then.mtime;
     if (moved) operations.push({ op: "utime", path, mtime: then.mtime });
     return operations;

@@ -97,7 +97,7 @@ export class PersistDriver {
   #waiting: Persist[] = [];
   /** Deferred writes of data that can be rebuilt from the log. Log entries may overtake them. */
   #later: Persist[] = [];
-  /** Size of the data in `#later`. */
+  /** Total size in bytes of the deferred writes in `#later`. */
   #laterBytes = 0;
   #held: HeldFrame[] = [];
   #reads: Read[] = [];
@@ -111,11 +111,11 @@ export class PersistDriver {
    */
   #deriving: number | null = null;
   /**
-   * Number of the newest durable write; all before it are durable too, except derived data in
-   * `#later` or in progress.
+   * Sequence number of the newest durable write. All earlier writes are durable too, except for
+   * deferred writes of data that can be rebuilt from the log.
    */
   #durable = -1;
-  /** All writes up to this number are durable, without exception. */
+  /** All writes up to this sequence number are durable, including deferred ones. */
   #whole = -1;
   /** Number of the newest write. */
   #newest = -1;
@@ -149,8 +149,8 @@ export class PersistDriver {
       return done({ failure: "too many requests are already reading the history" });
     }
     this.#reads.push({ ask, done, behind: this.#newest });
-    // The history is among the deferred writes, so flush them now rather than make the reader wait
-    // for their timer.
+    // History records are written lazily, so flush the deferred writes now instead of making the
+    // reader wait for the flush timer.
     if (this.#later.length > 0) this.#lazyDue = this.#parts.clock.now();
     this.#commitNext();
     this.#readNext();
@@ -205,8 +205,8 @@ export class PersistDriver {
         this.#timer.set(this.#lazyDue);
       }
     } else {
-      // Only log entries may overtake the waiting writes of derived data; any other write goes
-      // behind them.
+      // Only appended log entries may overtake the deferred writes; any other write is queued
+      // behind the deferred ones.
       if (!isPlain(effect.batch)) this.#waiting.push(...this.#takeLater());
       this.#waiting.push(effect);
     }
@@ -222,7 +222,8 @@ export class PersistDriver {
     const flush = !isBusy &&
       (isMuch || this.#later.length >= LATER_MAX || this.#parts.clock.now() >= this.#lazyDue);
     if (this.#waiting.length === 0 && !flush) return;
-    // Only log entries may be written concurrently with derived data.
+    // While a batch of deferred writes is in progress, only log entries may be written alongside
+    // it.
     if (isBusy && !this.#waiting.every(({ batch }) => isPlain(batch))) return;
     const group = this.#waiting.splice(0, this.#groupSize());
     const alone = group.some(({ batch }) => standsAlone(batch));
@@ -241,7 +242,7 @@ export class PersistDriver {
     if (beside && due.length > 0) this.#commit(due, true);
   }
 
-  /** Takes the oldest waiting writes of derived data out of their queue. */
+  /** Removes and returns up to `most` of the oldest deferred writes. */
   #takeLater(most = Infinity): Persist[] {
     const taken = this.#later.splice(0, most);
     this.#laterBytes = this.#later.reduce((sum, { batch }) => sum + appliedBytes(batch), 0);
@@ -275,8 +276,9 @@ export class PersistDriver {
       return this.#parts.onFatal(failure);
     }
     const open = [...this.#waiting.map(({ number }) => number), this.#committing ?? Infinity];
-    // A concurrent write of derived data can finish before older log entries are durable. Do not
-    // advance the durable position past those entries, because frames are waiting for them.
+    // A batch of deferred writes can finish before older log entries are durable. Do not count
+    // those entries as durable yet, because that would release the frames that are waiting for
+    // them.
     const reached = beside ? Math.min(newest, ...open.map((number) => number - 1)) : newest;
     this.#durable = Math.max(this.#durable, reached);
     const derived = [this.#later[0]?.number ?? Infinity, this.#deriving ?? Infinity];

@@ -21,9 +21,9 @@ export interface ConfigLimits {
   readonly tailEntries: number;
   /**
    * Maximum size, in bytes, of the bodies of the applied entries that are kept. It takes precedence
-   * over both minimums, and applies even if a member still needs the entries. While no member needs
-   * them, the maximum may be lower, a few times the size of a snapshot, because the disk may be
-   * small.
+   * over `tailBytes` and `tailEntries`, and applies even if a member still needs the entries. While
+   * no member needs them, a lower limit of a few times the size of a snapshot may apply, to save
+   * disk space.
    */
   readonly tailBytesMax: number;
   /** Size of one chunk of a snapshot, in bytes. */

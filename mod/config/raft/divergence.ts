@@ -74,7 +74,7 @@ export class Twins {
     }
     progress.diverged = true;
     progress.divergedAt = differs?.index ?? message.applied;
-    // Send a heartbeat immediately, because it also tells the peer that its replica differs.
+    // Send the next heartbeat now, so that the peer quickly learns that its replica has diverged.
     raft.beatAt = raft.now;
     const told = differs ?? { index: message.applied, theirs: formatCrc(message.state), mine: "?" };
     const because = reason("config.diverged", { ...told, node: raft.name(from) });

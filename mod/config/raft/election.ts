@@ -31,10 +31,10 @@ const LEAVING_ELECTIONS = 10;
  * but not forever: they may be unable to win because only this node has the newest log entries. If
  * it wins, it hands over leadership immediately.
  *
- * For the same reason, a node may campaign although its own removal is in its log, if that is not
- * known to be committed: perhaps no other node has that entry, and then this node, whose log is
- * longer, can vote for none of the others (Ongaro's dissertation, 4.2.2). It does not count its own
- * vote, and leads until the removal is committed.
+ * A node may also campaign while its log contains its own removal, as long as the removal is not
+ * known to be committed. If no other node has that entry, this node's longer log prevents it from
+ * voting for any of them, so it may be the only node that can win (Ongaro's dissertation, 4.2.2).
+ * It does not count its own vote, and leads until the removal is committed.
  */
 export function mayStand(raft: Raft): boolean {
   const missing = raft.now - raft.heardLeaderAt > LEAVING_ELECTIONS * raft.timing.electionMinMs;
@@ -90,7 +90,7 @@ export function onVote(raft: Raft, from: NodeId, message: MessageOf<"vote">): vo
   const leaderLives = raft.role === "leader" ||
     (raft.leader !== null && raft.now - raft.heardLeaderAt < raft.timing.electionMinMs);
   if (raft.twins.has(from)) return reply(false);
-  // With `transfer`, the leader is alive but wants the candidate to take over.
+  // Refuse while the leader is alive, unless it asked the candidate to take over (`transfer`).
   if ((leaderLives && !transfer) || term < raft.term) return reply(false);
   const upToDate = mayVote(raft, from, raft.log.isUpToDate(lastTerm, lastIndex));
   // If this node lost data, it has no vote. Report this to a candidate whose log is at least as up
@@ -100,8 +100,8 @@ export function onVote(raft: Raft, from: NodeId, message: MessageOf<"vote">): vo
   if (pre && behind) sayRecovery(raft, from);
   if (pre) {
     const good = upToDate && term > raft.term && !isAhead(raft, from, message);
-    // The candidate is about to campaign. If this node campaigned too, it would only split the
-    // votes.
+    // After granting a pre-vote, postpone this node's own election: the candidate is about to
+    // campaign, and a second candidate would only split the vote.
     if (good) raft.electionAt = latest(raft.electionAt, after(raft.now, raft.timing.raftBeatMs));
     return reply(good);
   }
@@ -240,7 +240,7 @@ function askTheWitness(raft: Raft): void {
   if (!raft.hasWitness || !held || register === null) return;
   const verdict = askWitness(register, candidacy(raft, raft.term));
   if (!verdict.granted) {
-    // This node's term is behind the register's; its next campaign must use a newer term.
+    // The witness register has a newer term than this node, so the next campaign must exceed it.
     if (verdict.why === "term") {
       raft.enterTerm(register.term);
       raft.persist({ hardState: raft.hardState() });

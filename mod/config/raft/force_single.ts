@@ -47,13 +47,13 @@ const READ_TAG = "config:force:read";
 const NO_VERSION = -1;
 
 /**
- * What the command is waiting for. `asking`: the answers of the voters; `claiming`: the witness
- * register; `writing`: the new cluster spec is in the log, and the result is reported once it is
- * applied.
+ * What the `force-single` command is waiting for. `asking`: the answers of the voters; `claiming`:
+ * the witness register; `writing`: the new cluster spec is in the log, and the result is reported
+ * once it is applied.
  */
 type Phase = "idle" | "asking" | "claiming" | "writing";
 
-/** Carries out the command to continue alone; one per node. */
+/** Carries out `pentad config force-single`, which lets this node continue without a majority. */
 export class Force {
   readonly #raft: Raft;
   #phase: Phase = "idle";
@@ -104,7 +104,7 @@ export class Force {
     }
   }
 
-  /** Called when a voter has answered: whatever the answer is, the voter is alive. */
+  /** Records a voter's reply to this node's vote request. Even a refusal shows that it is alive. */
   onVoteReply(from: NodeId, { granted }: MessageOf<"vote-reply">): void {
     if (this.#phase !== "asking" || !this.#raft.electors.includes(from)) return;
     this.#answered.add(from);
@@ -130,8 +130,8 @@ export class Force {
   }
 
   /**
-   * Called when a compare-and-swap on the witness register has completed. Returns true if this
-   * command requested it.
+   * Called when a compare-and-swap on the witness register has completed. Returns true if
+   * `force-single` requested it.
    */
   onSwapped({ tag, ok, register }: Swapped): boolean {
     if (tag === READ_TAG) {
@@ -145,7 +145,10 @@ export class Force {
     return true;
   }
 
-  /** Advances the command after each event; `applied` is the index of the last applied entry. */
+  /**
+   * Advances a running `force-single` command after each event; `applied` is the index of the last
+   * applied entry.
+   */
   tend(applied: number): void {
     const ask = this.#ask;
     if (ask === null) return;
@@ -162,7 +165,7 @@ export class Force {
     return this.#phase === "asking" || this.#phase === "claiming" ? this.#until : NEVER;
   }
 
-  /** Why the command is refused without asking the other nodes; null if it is not. */
+  /** Why `force-single` is refused without asking the other nodes; null if it is not. */
   #refusal(): Problem | null {
     const raft = this.#raft;
     const { role, leader, now, heardLeaderAt, timing } = raft;

@@ -21,8 +21,7 @@ import type { Raft } from "./state.ts";
 const DOUBLINGS_MAX = 6;
 
 /**
- * Hands over leadership while another voter reaches more members than this leader; one per
- * node.
+ * Hands over leadership while another voter reaches more members than this leader.
  */
 export class Narrow {
   readonly #raft: Raft;

@@ -21,7 +21,7 @@ import type { Raft } from "./state.ts";
  */
 const DOUBLINGS_MAX = 6;
 
-/** Hands over leadership while no majority hears from this leader; one per node. */
+/** Hands over leadership while no majority hears from this leader. */
 export class Unheard {
   readonly #raft: Raft;
   readonly #narrow: Narrow;

@@ -90,7 +90,7 @@ export function tendTransfer(raft: Raft): void {
   const { last: lastIndex, lastTerm } = raft.log;
   if (match < lastIndex) return;
   const { toldAt } = transfer;
-  // Resend the message until the target campaigns, because the first one may have been
+  // Keep telling the target of the transfer to campaign until it does, because a message may be
   // lost.
   if (toldAt !== null && raft.now < after(toldAt, raft.timing.raftBeatMs)) return;
   transfer.toldAt = raft.now;
@@ -107,7 +107,8 @@ function end(raft: Raft, refused: Problem | null): void {
 export function onTimeoutNow(raft: Raft, from: NodeId, message: MessageOf<"timeout-now">): void {
   const { term, lastIndex, lastTerm } = message;
   if (raft.role !== "follower" || raft.leader !== from || raft.term !== term) return;
-  // With a shorter log this node would only unseat the leader, because no voter would vote for it.
+  // Do not campaign if this node's log is behind the leader's: it would unseat the leader and then
+  // fail to win the election.
   if (raft.log.last < lastIndex || raft.log.lastTerm < lastTerm) return;
   if (!mayStand(raft)) return;
   raft.say("starting an election", reason("config.asked-to-lead", { node: raft.name(from) }));

@@ -11,12 +11,14 @@ import { after, EPOCH, type Instant, NEVER } from "../../base/time.ts";
 import { bestSuccessor, startTransfer } from "./leader_transfer.ts";
 import type { Raft } from "./state.ts";
 
-/** After this many minimum election timeouts the node stops, even if it is still the leader. */
+/**
+ * How long a node that is shutting down tries to hand over leadership, in minimum election
+ * timeouts. After that it stops, even if it is still the leader.
+ */
 const LIMIT_ELECTIONS = 6;
 
 /**
- * Hands over leadership before this node stops; one per node, idle until the node is told to
- * stop.
+ * Hands over leadership before this node stops. Does nothing until the node is told to stop.
  */
 export class Leaving {
   readonly #raft: Raft;
@@ -57,8 +59,9 @@ export class Leaving {
     }
     if (raft.leadTransfer !== null) return;
     if (bestSuccessor(raft) === null) return this.#end();
-    // Wait until the witness register names both nodes, which happens as soon as the other node
-    // holds the whole log.
+    // Do not hand over until the witness register names both nodes, or the other node could not
+    // lead once this one has stopped. The register is updated as soon as that node has the whole
+    // log.
     if (raft.hasWitness && !raft.witness.shared) return;
     startTransfer(raft, null, (refused) => {
       if (refused !== null) this.#end();

@@ -88,10 +88,10 @@ export function changeSpec(raft: Raft, change: SpecChange): SpecAt | Problem {
 }
 
 /**
- * Refuses a change of votes until a majority has applied the last one. Outside Raft, the nodes
- * count votes by the newest spec that they know to be committed. If two changes followed each other
- * too quickly, a node that still uses the first of three specs could find a majority that shares no
- * node with a majority of the third.
+ * Refuses a change of votes until a majority has applied the previous change. A node's other cores
+ * count votes by the newest cluster spec that it knows to be committed. If two changes followed
+ * each other too quickly, a node could be two specs behind, and a majority under its spec might
+ * share no node with a majority under the newest one.
  */
 function hasty(raft: Raft, next: ClusterSpec): Problem | null {
   if (haveSameVotes(raft.spec, next)) return null;
@@ -182,8 +182,8 @@ export function readyLearner(raft: Raft): Member | null {
 
 /**
  * Called after each event: once both nodes of a pair hold the whole log, the leader makes the
- * witness register name both. If the witness was removed while the leader was running alone, it is
- * enough that all voters hold the whole log.
+ * witness register name both. If the witness was removed while the leader was committing alone,
+ * there is no register to write, and the leader only records that it no longer commits alone.
  */
 export function tendWitness(raft: Raft): void {
   const { witness } = raft;
@@ -199,8 +199,8 @@ export function tendWitness(raft: Raft): void {
   // the register succeeds.
   witness.solo = false;
   raft.alone = false;
-  // Record immediately that this node is no longer committing alone. If it later loses its
-  // database, it may vote for the other node only if that was recorded.
+  // Record immediately that this node is no longer committing alone. Without that record, it could
+  // not vote for the other node after losing its database.
   if (!raft.hasWitness) return raft.persist({ hardState: raft.hardState() });
   const { term } = raft;
   const known = witness.register;

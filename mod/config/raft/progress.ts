@@ -14,7 +14,10 @@ import type { Transfer } from "../snapshot/sender.ts";
 export interface Recovery {
   readonly nonce: number;
   readonly known: boolean;
-  /** A ReadIndex round that began after the leader heard of the recovery. */
+  /**
+   * Number of a heartbeat round (Raft's ReadIndex) that began after the leader learned that the
+   * member is recovering.
+   */
   readonly round: number;
   /**
    * True once enough members have answered round `round`, which proves that the leader was
@@ -70,9 +73,9 @@ export interface Progress {
   /** Set while this member is recovering from a loss of data. */
   recovery: Recovery | null;
   /**
-   * Set if this member refused entries after `match`, although it had acknowledged everything up to
-   * there. Its answer to the ReadIndex round `round`, or to a later one, shows whether it really
-   * lost data.
+   * Set if this member may have lost data: it rejected an append although it had acknowledged the
+   * log up to the index `match`. The rejection may be a delayed old message, so the loss is
+   * `certain` only if the member also rejects an append in the heartbeat round `round` or later.
    */
   loss: { readonly round: number; readonly match: number; readonly certain: boolean } | null;
   /** How well this member keeps up with the log, if it is a learner. */
@@ -131,9 +134,9 @@ export interface CatchUp {
   readonly since: Instant;
   /** The log index that the learner had to reach, and did reach, in its last round. */
   readonly reached: number;
-  /** True if the last round was so short that the learner may get a vote. */
+  /** True if the learner finished its last catch-up round quickly enough to be given a vote. */
   readonly ready: boolean;
-  /** True if too many rounds in a row took too long. */
+  /** True if the learner has been too slow in too many consecutive catch-up rounds. */
   readonly slow: boolean;
 }
 

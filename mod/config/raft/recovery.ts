@@ -4,8 +4,9 @@
  * an empty log it would vote for any candidate, even for one that lacks those entries.
  *
  * It has no vote until the leader has restored all of its data. If its term and vote are known from
- * the database's seal file, its acknowledgements of restored entries count. If they are not, it may
- * have forgotten a promise to a newer leader, and none of its replies count.
+ * the seal file (a small file beside the database that keeps a copy of them), its acknowledgements
+ * of restored entries count. If they are not, it may have forgotten a promise to a newer leader,
+ * and none of its replies count.
  *
  * The leader ends the recovery, and must be sure that it leads: after it heard of the loss, a
  * majority *without* this replica must have answered it (if term and vote are lost: every other
@@ -47,9 +48,9 @@ export function judgeLoss(
   const { term, vote, known, sealed } = rescued;
   const entry = sealed?.spec ? decodeEntry(sealed.spec.body) : null;
   const members = entry?.kind === "spec" ? entry.spec : spec;
-  // Recovery needs another voter to copy the data from. Prefer the member list in the database's
-  // seal file to the one in the node's identity, because on the node that created the cluster, the
-  // identity lists no other node.
+  // Recovery needs another voter to copy the data from. Prefer the member list in the seal file (a
+  // small file beside the database) to the one in the node's identity file, which lists no other
+  // node if this node created the cluster.
   if (!voters(members).some(({ id }) => id !== self)) return { code: "node.database-lost", why };
   return { beginning: { term, vote, sealed, recovery: { nonce, known, why } } };
 }
@@ -69,7 +70,7 @@ export function isHeir(raft: Raft, candidate: NodeId): boolean {
   return raft.isSettledPair && !raft.alone && raft.electors.includes(candidate);
 }
 
-/** Tells the leader, ahead of each answer, that this node is recovering. */
+/** If this node is recovering lost data, reports that to the node `to`; called before replying. */
 export function sayRecovery(raft: Raft, to: NodeId): void {
   if (raft.recovery === null) return;
   const { nonce, known } = raft.recovery;
@@ -83,15 +84,15 @@ export function announceRecovery(raft: Raft): void {
 }
 
 /**
- * Called at startup if the database is sound but its seal file is damaged, so that the database may
- * be an older copy. The database is kept, and this node has no vote until a leader has confirmed
- * that nothing is missing. Without peers the node continues: its database is intact, and there is
- * no other node to ask.
+ * Called at startup if the database is sound but its seal file is damaged. That file, kept beside
+ * the database, is what reveals an outdated copy, so the database may be outdated. The database is
+ * kept, and this node has no vote until a leader has confirmed that nothing is missing. Without
+ * peers the node continues: its database is intact, and there is no other node to ask.
  */
 export function onUnproven(raft: Raft, why: string): void {
   const others = raft.electors.some((id) => id !== raft.self);
-  // Only the seal file recorded whether this node committed alone. Assume that it did, so that it
-  // does not vote for the other node without comparing logs.
+  // Whether this node committed entries without its peer was recorded only in the damaged file
+  // beside the database. Assume that it did, so that it compares logs before voting for the peer.
   raft.alone ||= others && raft.hasWitness;
   if (others) raft.recovery ??= { nonce: 1 + raft.prng.u32(), known: true, why };
   raft.say("database seal damaged", reason("config.unproven", { why }));
@@ -133,8 +134,8 @@ function onRecovered(raft: Raft, from: NodeId, message: MessageOf<"recovered">):
   const { recovery } = raft;
   if (recovery === null) return raft.send(from, { kind: "recovery", term, nonce: 0, known: true });
   if (nonce !== recovery.nonce || raft.commit < commit) return;
-  // This term already has a leader. Count this node's vote as given to that leader, so that no
-  // other node gets it.
+  // If this node has forgotten how it voted in this term, record a vote for the current leader, so
+  // that it cannot vote for another node in the same term.
   if (!recovery.known) raft.vote ??= from;
   raft.endRecovery();
   raft.persist({ hardState: raft.hardState(), recovery: null });
@@ -191,8 +192,8 @@ function isConfirmed(raft: Raft, node: NodeId, { round, known }: Recovery): bool
   const { electors, electorates, witness } = raft;
   const witnessed = witness.solo && witness.held;
   if (!known && electors.includes(node)) {
-    // The recovering node may have been elected by the witness, in a term that is recorded only in
-    // the witness register.
+    // The witness may have elected the recovering node in a newer term that only the witness
+    // register records. So if there is a witness, this leader must hold the witness vote.
     const sure = !raft.hasWitness || witnessed;
     return sure && electors.every((id) => id === node || answered(id));
   }
@@ -201,9 +202,9 @@ function isConfirmed(raft: Raft, node: NodeId, { round, known }: Recovery): bool
 }
 
 /**
- * Called when a member refuses entries that follow one that it had acknowledged. The refusal may be
- * an old message that was delayed, so the leader asks again in a new round, where stale answers are
- * impossible. Returns true if the member lost data.
+ * Called when a member rejects an append although it had acknowledged the preceding entry. The
+ * rejection may be a delayed old message, so the leader asks again in a new heartbeat round, whose
+ * replies cannot be stale. Returns true if the member lost data.
  */
 export function noteLoss(
   raft: Raft,

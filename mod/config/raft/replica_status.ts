@@ -89,8 +89,9 @@ export class Standing {
   }
 
   /**
-   * Reports the specs that other nodes may use instead of the committed one, if these have changed.
-   * This must happen before this node acknowledges the entries that contain them.
+   * Tells this node's other cores which cluster specs other nodes may be using instead of the
+   * committed one, if that list has changed. This must happen before this node acknowledges the log
+   * entries that contain those specs.
    */
   #tellOpen(): void {
     const raft = this.#raft;

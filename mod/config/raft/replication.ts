@@ -61,7 +61,7 @@ export function tickLeader(raft: Raft): void {
 
 function sendBeat(raft: Raft): void {
   raft.beatAt = after(raft.now, raft.timing.raftBeatMs);
-  // The new round serves all read barriers that arrived since the last round began.
+  // Start a new heartbeat round if read barriers are waiting for one; one round serves them all.
   if (raft.barriers.some(({ round }) => round > raft.round)) raft.round++;
   tendParting(raft);
   for (const [node, progress] of raft.progress) {
@@ -221,8 +221,8 @@ export function onAppend(raft: Raft, from: NodeId, message: MessageOf<"append">)
   const { term, commit, round } = message;
   const reply = (ok: boolean, index: number, chain: number) => {
     const { term: now, applied, stateCrc: state, content, diverged } = raft;
-    // Do not confirm a ReadIndex round of an older term: its leader may have restarted and been
-    // elected again, and then counts its rounds from the start.
+    // Do not echo the heartbeat round number of an older term. Its sender may have restarted and
+    // been re-elected since, and could mistake the number for one of its new rounds.
     const rest = { applied, state, content, round: term < now ? 0 : round, diverged };
     if (term >= now) sayRecovery(raft, from);
     raft.send(from, { kind: "append-reply", term: now, ok, index, chain, ...rest });
@@ -264,7 +264,7 @@ export function onAppend(raft: Raft, from: NodeId, message: MessageOf<"append">)
     }
     const truncated = first <= raft.log.last;
     if (truncated) raft.truncate(first);
-    // Copy the bodies: they are views into the received frame, and are kept for longer.
+    // Copy the entries' bodies: they are views into the received frame, which the log outlives.
     const copies = entries.slice(fresh).map((e) => ({ term: e.term, body: e.body.slice() }));
     const added = raft.append(copies);
     raft.persist({ ...hardState, ...(truncated ? { truncateFrom: first } : {}), entries: added });
@@ -341,8 +341,8 @@ export function onAppendReply(
     beginAt(progress, Math.max(progress.match + 1, Math.min(index, raft.log.last + 1)));
     // If the log no longer holds what this member needs next, the member needs a snapshot.
     if (progress.next <= raft.log.base.index) progress.behind = true;
-    // Retry immediately only if the reply moved `next` back; otherwise the same append would be
-    // rejected in an endless loop. In that case the next heartbeat retries.
+    // Retry immediately only if the next append starts at an earlier index. Otherwise leave the
+    // retry to the next heartbeat, or the same append would be rejected in an endless loop.
     else if (progress.next < before) sendAppend(raft, from, progress);
     return;
   }

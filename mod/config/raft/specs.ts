@@ -26,7 +26,7 @@ export interface SpecAt {
   readonly forced: boolean;
 }
 
-/** A spec from the database's seal file, which outlives a loss of the database. */
+/** A cluster spec from the seal file, which is kept beside the database and survives its loss. */
 export interface LostSpec {
   readonly at: SpecAt;
   /** True if this spec was known to be committed, and the log held no newer one. */
@@ -93,7 +93,7 @@ export class Specs {
     return found;
   }
 
-  /** The specs in which a majority is currently required, newest last. */
+  /** The cluster specs whose voters must each form a majority for a decision, newest last. */
   inForce(commit: number): readonly ClusterSpec[] {
     const [before, newest] = this.#all.slice(-2);
     const single = before === undefined || newest === undefined;

@@ -138,7 +138,7 @@ export class Raft {
   effects: ConfigEffect[] = [];
   readonly #specs: Specs;
   #number = 0;
-  /** The content of the database's seal file. */
+  /** What was last recorded in the seal file, a small file that survives a loss of the database. */
   #sealed: Omit<SealedSpec, "spec"> & { readonly index: number };
   #pending: { number: number; last: number; done: (() => void) | null }[] = [];
 
@@ -319,7 +319,10 @@ export class Raft {
     this.effects.push({ kind: "persist", number, batch: whole, lazy });
   }
 
-  /** Returns the new content of the database's seal file; null if it has not changed. */
+  /**
+   * Returns the cluster spec and flags to record in the seal file, a small file that survives a
+   * loss of the database; null if they have not changed.
+   */
   #sealChange(): SealedSpec | null {
     const committed = this.committedSpec;
     const { index } = committed;

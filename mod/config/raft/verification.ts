@@ -36,7 +36,7 @@ export const VERIFY_EACH_MS = 60 * 60 * 1000;
 /** More new log entries than this in a second count as a burst of writes. */
 const RUSH_ENTRIES = 200;
 const RUSH_MS = 1000;
-/** Maximum time that a verification waits for a burst to end. */
+/** Maximum time that a scheduled verification waits for a burst of writes to end. */
 export const VERIFY_PATIENCE_MS = 10 * 60 * 1000;
 /**
  * Maximum number of callers that may wait for a verification at the same time; further ones get no
@@ -49,7 +49,7 @@ export class Verification {
   readonly #raft: Raft;
   readonly #replica: Replica;
   #dueAt: Instant;
-  /** From this time on the verification no longer waits for a burst to end. */
+  /** From this time on, a verification that is due starts even during a burst of writes. */
   #lateAt: Instant;
   /**
    * The latest measurement of the write rate: its time, the last log index at that time, and the
@@ -60,7 +60,7 @@ export class Verification {
   #last: Verified | null = null;
   /** Describes damage that was found on disk and is not repaired yet; null if there is none. */
   #damage: string | null = null;
-  /** True if the damaged data was written again and must be read once more. */
+  /** True if damaged data on disk was rewritten from memory, and the repair is not verified yet. */
   #mended = false;
   /** True if the data in memory fails its own content hash. */
   #unsound = false;

@@ -1,7 +1,7 @@
 /**
  * The witness as a voter: which node it votes for, and which entries it lets a leader commit. These
- * are pure functions of the witness register, which holds a term, a vote and a replication set, as
- * in "extended Raft".
+ * are pure functions of the witness register, which holds a term, a vote and a replication set (the
+ * nodes that have every committed entry), as in "extended Raft".
  *
  * - The witness votes only for a node in the replication set, and only once per term. So a node
  *   that it elects has every committed entry.

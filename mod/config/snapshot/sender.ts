@@ -93,13 +93,13 @@ export class Transfer {
   acknowledge(next: number, now: Instant): void {
     if (next === 0 && this.#acknowledged > 0) return this.#begin(now);
     const arrived = next - this.#acknowledged;
-    // The receiver has received a later chunk than the one it needs, so the needed one was lost or
-    // overtaken.
+    // A reply that acknowledges nothing new means that a later chunk arrived first. The chunk that
+    // the receiver needs was lost or overtaken, so resend it.
     if (arrived === 0 && next > this.#doubled) this.#repeat();
     // Ignore stale replies, and replies that acknowledge a chunk that was never sent.
     if (arrived <= 0 || next > this.#most) return;
-    // After an unnecessary restart of the transfer, the receiver may acknowledge chunks that have
-    // not been re-encoded yet. Skip over them in the encoder.
+    // If the transfer was restarted although the receiver still had its chunks, the receiver may
+    // acknowledge chunks that have not been re-encoded yet. Skip over them in the encoder.
     for (let at = this.#acknowledged + this.#window.length; at < next; at++) this.#encoder.next();
     this.#window.splice(0, arrived);
     this.#sent = Math.max(0, this.#sent - arrived);

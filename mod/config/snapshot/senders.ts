@@ -115,7 +115,7 @@ export class Transfers {
       return this.#send(from, transfer);
     }
     const { index } = transfer.snapshot.base;
-    // A rebuilt member has exactly this state, whatever it acknowledged before.
+    // A forced snapshot replaces the member's state, so its earlier acknowledgements are void.
     progress.match = transfer.forced ? index : Math.max(progress.match, index);
     beginAt(progress, progress.match + 1);
     Object.assign(progress, { transfer: null, behind: false });

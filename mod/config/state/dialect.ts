@@ -1,5 +1,5 @@
 /**
- * Tracks which of the message forms added after the first release the leader can read.
+ * Tracks whether the leader can read the message forms added after the first release.
  *
  * Clusters are upgraded node by node, and an older version drops a message that it does not know.
  * So a node sends a later form only to a leader that has reported, in its current term, that it
@@ -19,7 +19,7 @@ export const LATER_FORMS = ["patch"] as const;
 /** A message form that was added after the first release. */
 export type LaterForm = typeof LATER_FORMS[number];
 
-/** Tracks which of the message forms added after the first release the leader can read. */
+/** Tracks whether the leader can read the message forms added after the first release. */
 export class Dialect {
   readonly #raft: Raft;
   /**

@@ -10,7 +10,7 @@ export function addressName(address: string): string {
   return parseIp(address)?.join(".") ?? address;
 }
 
-/** Watches which of these addresses this host has. */
+/** Returns an observer that reports which of the IP `addresses` this host currently has. */
 export function keepalivedObserver(node: string, addresses: readonly string[]): Observer {
   return {
     needsPrograms: false,

@@ -40,7 +40,10 @@ export function sightOf(node: string, { code, text }: Answer): Sight {
   };
 }
 
-/** Without fencing, only `expected_up` distinguishes a node failure from a shutdown. */
+/**
+ * Derives a node's state from its attributes in the output of `crm_mon`. If fencing is disabled,
+ * only the `expected_up` attribute distinguishes a failed node from one that was shut down.
+ */
 function stateOf(node: CibElement["attributes"]): NodeState {
   if (node.online !== "true") {
     return node.unclean === "true" || node.expected_up === "true" ? "lost" : "off";
@@ -50,8 +53,8 @@ function stateOf(node: CibElement["attributes"]): NodeState {
 }
 
 /**
- * Returns standalone resources and group members. Resources that run on several nodes are not
- * compared.
+ * Returns standalone resources and group members. Resources that run on several nodes are left out,
+ * because the report does not cover them.
  */
 function resourcesIn(element: CibElement): readonly CibElement[] {
   if (element.name === "resource") return [element];

@@ -1,10 +1,11 @@
 /**
- * Decides which nodes' locks the leader releases. A lock session is over if its node is DOWN, had an
- * armed watchdog, and a majority has heard nothing from it for `deadMs + fenceWaitMs`. By then the
- * host has been reset or has killed its resources: this is the same proof as the HA core's `wait`.
- * On a host that was not reset, other programs keep running, but their open files have lost the
- * lock and fail. A session is also over if an administrator has confirmed the node's death. All
- * other locks stay until the node is back with a new session, or is no longer a member.
+ * Decides which nodes' file locks the leader releases. Each node holds its locks in a *lock
+ * session*. A lock session is over if its node is DOWN, had an armed watchdog, and a majority has
+ * heard nothing from it for `deadMs + fenceWaitMs`. By then the host has been reset or has killed
+ * its resources: the HA core proves a node's death by waiting in the same way. On a host that was
+ * not reset, other programs keep running, but their open files have lost the lock and fail. A
+ * session is also over if an administrator has confirmed the node's death. All other locks stay
+ * until the node is back with a new session, or is no longer a member.
  *
  * A node may have disarmed its watchdog after its last report, because of `pentad ha disarm`, so
  * the replicated tree is checked as well: it contains that command before any node acts on it, and
@@ -21,7 +22,7 @@ import { DISARM_FILE, isDisarmed, STATUS_FILE } from "../../state/protected_file
 import type { LockTable } from "../../state/lock_table.ts";
 import type { TreeReader } from "../../state/tree.ts";
 
-/** A lock session whose locks are to be released. */
+/** The lock session of a dead node, whose file locks are to be released. */
 export interface DeadIncarnation {
   readonly node: number;
   readonly incarnation: string;
@@ -34,7 +35,7 @@ type Decided = Readonly<
   Record<string, { readonly unguarded?: unknown; readonly confirmed?: unknown } | undefined>
 >;
 
-/** Finds the lock sessions that are over. */
+/** Finds the dead nodes whose file locks must be released. */
 export class LockDeaths {
   readonly #health = new Map<NodeId, MemberHealth>();
   /** For each node: the lock session whose release has already been proposed, and in which term. */
@@ -75,7 +76,7 @@ export class LockDeaths {
   }
 
   /**
-   * Called when an entry that releases the locks of this session has been proposed in this term.
+   * Records that the release of a dead node's file locks was proposed in the Raft term `term`.
    */
   proposed({ node, incarnation }: DeadIncarnation, term: number): void {
     this.#proposed.set(node, { incarnation, term });

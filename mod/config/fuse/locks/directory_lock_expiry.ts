@@ -49,8 +49,9 @@ export class LockAges {
   }
 
   /**
-   * Called when a program wants this version of a lock removed. Returns how long the lock has gone
-   * without renewal, or null if it has not expired yet.
+   * Called when a program asks for the removal of the lock directory `path`, which it saw at
+   * `version`. Returns how long the lock has gone without renewal, or null if it has not expired
+   * yet.
    */
   expired(path: string, version: number, now: Instant): Millis | null {
     const sight = this.#sights.get(path);

@@ -1,8 +1,9 @@
 /**
- * Sends this node's lock commands to the log. One entry is in progress at a time; commands that
- * arrive in the meantime go with the next one. An entry is sent again until it is applied here,
- * because no command may be lost, least of all an unlock. Sequence numbers and lock sessions (see
- * `lock_table.ts`) make it harmless to send an entry again.
+ * Sends this node's file lock commands (lock and unlock) to the replicated log. One log entry is in
+ * progress at a time; commands that arrive in the meantime go with the next one. An entry is sent
+ * again until it is applied here, because no command may be lost, least of all an unlock. Resending
+ * is harmless, because each entry carries a sequence number and the ID of its *lock session*, under
+ * which the node holds all its locks (see `lock_table.ts`).
  *
  * @module
  */
@@ -30,7 +31,7 @@ interface Item {
 interface Batch {
   readonly seq: number;
   readonly items: readonly Item[];
-  /** The locks that the owner of each command held before the command. */
+  /** For each lock command: the locks that its lock owner held before the command. */
   readonly before: ReadonlyMap<LockCommand, readonly Lock[]>;
   /**
    * The leader, term and time of the last attempt to send the entry; null if it still has to be
@@ -66,9 +67,9 @@ export class LockCourier {
   #seq = 0;
   #queue: Item[] = [];
   #batch: Batch | null = null;
-  /** True once this lock session has appeared in the lock table. */
+  /** True once the replicated lock table has listed this node's current lock session. */
   #known = false;
-  /** Called when the locks of this session have been released without a command from this node. */
+  /** Called when the cluster has released this node's file locks without being asked to. */
   onLost: () => void = () => {};
 
   constructor(parts: CourierParts) {
@@ -85,12 +86,12 @@ export class LockCourier {
     return this.#parts.self;
   }
 
-  /** The ID of this lock session. */
+  /** The ID of the current lock session, under which this node holds all its file locks. */
   get incarnation(): string {
     return this.#incarnation;
   }
 
-  /** The ID of this lock session if this node holds any lock; otherwise null. */
+  /** The ID of this node's lock session if the node holds any lock; otherwise null. */
   get heldIncarnation(): string | null {
     return this.table.count(this.self) > 0 ? this.#incarnation : null;
   }
@@ -101,13 +102,13 @@ export class LockCourier {
     return items.reduce((sum, { commands }) => sum + commands.length, 0);
   }
 
-  /** True if an owner of this session holds a lock on an inode. */
+  /** True if `owner`, a process or open file on this node, holds a lock on the inode `ino`. */
   owns(ino: number, owner: Omit<Owner, "node">): boolean {
     return this.table.incarnation(this.self)?.incarnation === this.#incarnation &&
       this.table.held(ino, { ...owner, node: this.self }).length > 0;
   }
 
-  /** True if a command of this owner is queued or in progress. */
+  /** True if a lock command for the given lock owner and inode is queued or in progress. */
   concerns({ ino, type, owner }: Pick<LockCommand, "ino" | "type" | "owner">): boolean {
     return [...this.#queue, ...this.#batch?.items ?? []].some(({ commands }) =>
       commands.some((each) => each.ino === ino && each.type === type && each.owner === owner)
@@ -170,7 +171,7 @@ export class LockCourier {
     if (this.#parts.send(entry) && leader !== null) batch.sent = { to: leader, term, at: now };
   }
 
-  /** Returns when the entry in progress must be sent again. */
+  /** Returns when the pending log entry with this node's lock commands must be resent. */
   deadline(): Instant {
     const sent = this.#batch?.sent ?? null;
     const { leader, retryMs } = this.#parts.lead();
@@ -180,16 +181,16 @@ export class LockCourier {
 
   /**
    * Called when this node has applied an entry that can change locks, or has installed a snapshot.
-   * `entry` is null if it contains no lock commands; `step` is its effect, or null after a
-   * snapshot.
+   * `entry` identifies the lock commands that were applied, or is null if there were none. `step`
+   * is the entry's effect on the lock table, or null after a snapshot.
    */
   onApplied(
     entry: Pick<LocksEntry, "node" | "incarnation" | "seq"> | null,
     step: LockStep | null,
   ): void {
     const known = this.table.incarnation(this.self);
-    // Record that the session has appeared in the table even if it has already ended: a single
-    // snapshot can cover both its start and its end.
+    // Record that the lock table lists this node's lock session, even if the session is marked as
+    // ended: a single snapshot can cover both the start and the end of a session.
     if (known?.incarnation === this.#incarnation) this.#known = true;
     if (known?.incarnation === this.#incarnation && !known.gone) {
       const batch = this.#batch;
@@ -201,8 +202,8 @@ export class LockCourier {
       return this.#settle(batch, outcomes);
     }
     if (this.#known) return this.#lose();
-    // The table lists a different lock session for this node, so the entry that this session sent
-    // has no effect. Resend it, this time naming that session as its predecessor.
+    // The lock table lists another lock session for this node, so the current session's entry had
+    // no effect. Resend the entry, this time naming the listed session as the one that it replaces.
     if (this.#batch !== null && entry?.node === this.self) this.#batch.sent = null;
   }
 
@@ -226,8 +227,9 @@ export class LockCourier {
   }
 
   /**
-   * Returns the locks that each owner holds before its command, assuming that no other node's lock
-   * conflicts with these commands, which is not certain until the entry is applied.
+   * For each of `commands`, predicts which locks its lock owner will hold just before the command
+   * runs. The prediction assumes that no command conflicts with another node's lock, which is not
+   * certain until the commands are applied.
    */
   #before(commands: readonly LockCommand[]): Batch["before"] {
     const before = new Map<LockCommand, readonly Lock[]>();
@@ -256,7 +258,7 @@ export class LockCourier {
     this.#queue = [];
     this.onLost();
     for (const item of again) {
-      // An unlock has nothing left to do: all locks of the old session are released.
+      // Report unlocks as done without resending them: this node has already lost all its locks.
       if (item.commands.every(({ kind }) => kind !== "unlock")) this.#queue.push(item);
       else item.done(item.commands.map(() => ({ result: "done", before: [] })));
     }
@@ -279,10 +281,11 @@ export class LockCourier {
   }
 
   /**
-   * Selects the commands for the next entry. After a lock command, the entry contains no further
-   * command of the same owner on the same inode. So if the program no longer waits for that lock,
-   * the lock can be reverted before the later commands run, without affecting the locks that they
-   * grant to other processes sharing the descriptor.
+   * Selects the queued commands for the next log entry. Once the entry contains a command that
+   * takes a lock, later commands of the same lock owner on the same inode are left for a later
+   * entry. If the program has stopped waiting by the time the lock is granted, the lock can then be
+   * reverted before those commands run. Reverting it after them could also undo locks granted to
+   * other processes that share the descriptor.
    */
   #take(): readonly Item[] {
     const taken: Item[] = [];
@@ -306,8 +309,8 @@ export class LockCourier {
     const { leader, term, now, retryMs } = this.#parts.lead();
     if (leader === null) return false;
     if (sent === null || sent.to !== leader || sent.term !== term) return true;
-    // If this node is the leader, the entry is in its own log and stays there, so it need not be
-    // sent again.
+    // If this node is the leader, the lock commands are already in its own log and cannot be lost
+    // in transit, so they need not be resent.
     return leader !== this.self && now - sent.at >= retryMs;
   }
 }

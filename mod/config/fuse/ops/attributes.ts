@@ -79,8 +79,8 @@ export class AttributeCalls {
     if (place.place !== "row" || (file?.flags.write && set.size !== undefined)) {
       return this.#draft(request, file ?? handles.writer(node) ?? [...handles.on(node)][0]);
     }
-    // If the file is being written (cp -p), the time belongs to its new content and is committed
-    // with it.
+    // If a program sets mtime while the file is still being written, as `cp -p` does, the new mtime
+    // is committed together with the new content.
     const writer = file?.draft.written ? file : handles.writer(node);
     if (set.size === undefined && writer !== undefined) return this.#draft(request, writer);
     this.#transact(request, place);
@@ -111,11 +111,12 @@ export class AttributeCalls {
   }
 
   /**
-   * Returns an error if a mode or owner cannot be set: both are determined by the file's path. A
-   * mode is accepted if group and others have no more access than it grants, so that `cp -a`,
-   * `rsync -a` and `tar` work. A more restrictive mode is refused, because the file would appear to
-   * be protected although it is not. Files that are being written are exempt: mkstemp(3) sets 0600
-   * first, and programs set the final mode when the file is complete.
+   * Returns an error if a chmod(2) or chown(2) must be refused. A file's mode and owner are
+   * determined by its path, and never change. A requested mode is accepted and ignored if it grants
+   * group and others at least the access that they already have, so that `cp -a`, `rsync -a` and
+   * `tar` work. A more restrictive mode is refused, because the file would appear to be protected
+   * although it is not. Files that are being written are exempt: mkstemp(3) sets 0600 first, and
+   * programs set the final mode when the file is complete.
    */
   #whyNotOwn({ node, set: { mode, uid, gid } }: SetAttr, place: Place): Errno | null {
     const { stat, parts, handles } = this.#shared;
@@ -143,8 +144,8 @@ export class AttributeCalls {
   }
 
   /**
-   * Adds a new size or time to the uncommitted changes of a handle, so that all are committed
-   * together.
+   * Adds a file's new size or mtime to the uncommitted changes of a handle, so that they are
+   * committed together.
    */
   #draft(request: SetAttr, file: OpenFile | undefined): void {
     const { calls } = this.#shared;
@@ -160,8 +161,8 @@ export class AttributeCalls {
   }
 
   /**
-   * Commits a new size or time on its own. A new size also applies to data that was written through
-   * open handles and has not been committed yet.
+   * Commits a file's new size or mtime in a separate transaction. A new size also applies to data
+   * that was written through open handles and has not been committed yet.
    */
   #transact(request: SetAttr, { row }: Row): void {
     const { nodes, handles, stat, committer } = this.#shared;

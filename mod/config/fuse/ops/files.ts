@@ -189,7 +189,7 @@ export class Files {
       if (this.#shared.frozen !== null) calls.end(call, reply);
     };
     if (idle) return waiter(null);
-    // If a lock is about to be released, even a file that was only emptied is committed first.
+    // A close that releases a lock first commits the file, even if it was only opened with O_TRUNC.
     const withdraw = kind !== "flush"
       ? committer.sync(file, waiter)
       : locked
@@ -325,7 +325,7 @@ export class Files {
     return file.pin ?? content;
   }
 
-  /** The content that this handle's uncommitted changes are based on. */
+  /** The file content on which the uncommitted changes of the handle `file` are based. */
   #base(file: OpenFile): Uint8Array {
     const { stat, nodes } = this.#shared;
     const content = stat.content(nodes.find(file.node)) ?? EMPTY;
@@ -346,9 +346,10 @@ export class Files {
 }
 
 /**
- * True if the uncommitted changes are all known to have been made by other processes, and no write
- * or commit has failed. After a failure, the process that wrote them may have exited without seeing
- * the error, so the next process that closes the file tries again or gets the error.
+ * True if a file's uncommitted changes are all known to come from processes other than the lock
+ * owner `owner`, and no write or commit has failed. After a failure, the writing process may have
+ * exited without seeing the error, so the next process that closes the file must retry the commit
+ * or get the error.
  */
 function isOfOthers({ draft, commit, lost, broken }: OpenFile, owner: bigint): boolean {
   const failed = lost !== null || broken !== null;

@@ -35,13 +35,13 @@ interface Wait {
   readonly patient: boolean;
 }
 
-/** One owner's locks on an inode, which will be released once a commit has finished. */
+/** A pending release of one lock owner's locks on an inode, waiting for written data to commit. */
 interface Leaving {
-  /** Number of closes and unlocks that have not released these locks yet. */
+  /** Number of close and unlock calls that are still waiting to release the owner's locks. */
   left: number;
   /**
-   * Callbacks for new lock requests from the same owner, which must wait until these locks are
-   * released.
+   * Callbacks that resume the owner's new lock requests, which are held back until its old locks
+   * are released.
    */
   readonly waiting: (() => void)[];
 }
@@ -105,8 +105,8 @@ export class LockCalls {
     if (frozen !== null) return calls.refuse(request, frozen);
     if (request.wait && !calls.canWait(request.caller)) return calls.refuse(request, "ENOLCK");
     if (nodes.find(node)?.place !== "pending") return this.#take(request, file);
-    // Other nodes can only respect a lock on an inode that they know, so the file is committed
-    // first.
+    // The file is new and exists only on this node. Commit it before locking it, because other
+    // nodes can only respect a lock on an inode that they know.
     const call = calls.open(request);
     if (call === null) return;
     if (request.wait) call.deadline = NEVER;
@@ -199,7 +199,7 @@ export class LockCalls {
     const withdraw = locks.submit([command], ([outcome]) => {
       if (outcome !== undefined) this.#settle(wait, outcome);
     });
-    // Withdrawing always succeeds: if the lock is still granted afterwards, it is released
+    // Withdrawing a lock request always succeeds: if the lock is granted anyway, it is released
     // immediately, so the request has no effect.
     call.withdraw = () => withdraw() || true;
   }
@@ -212,8 +212,8 @@ export class LockCalls {
       if (result === "done" && !told) this.#undo(command, before);
       return;
     }
-    // Discard the reply that was prepared for a timeout. For a downgrade to a shared lock that
-    // reply is success, which is no longer guaranteed if this node has lost its locks in the
+    // A downgrade from an exclusive to a shared lock is set up to report success if it times out.
+    // Cancel that, because success is no longer guaranteed if this node has lost its locks in the
     // meantime.
     call.late = null;
     if (result === "full") return calls.fail(call, "ENOLCK");
@@ -237,7 +237,7 @@ export class LockCalls {
   /**
    * Called when a lock is granted after its program has stopped waiting for it: restores the locks
    * that the owner held before, unless the new lock has been released since. An interrupted program
-   * usually asks again, so these commands go ahead of its newer requests.
+   * usually asks again, so the restoring commands are queued ahead of its newer requests.
    */
   #undo(command: LockCommand, before: CommandOutcome["before"]): void {
     const { locks } = this.#shared.parts;
@@ -249,8 +249,8 @@ export class LockCalls {
   }
 
   /**
-   * True if the request would wait, directly or through other owners, for its own owner. Only
-   * owners on this node are considered.
+   * True if a lock request would deadlock: it would wait, directly or through other lock owners,
+   * for a lock that its own owner holds. Only owners on this node are considered.
    */
   #isDeadlock(asked: LockCommand): boolean {
     if (asked.type !== "posix") return false;
@@ -315,8 +315,8 @@ export class LockCalls {
    * Announces that an owner's locks on an inode will be released. Returns a function to call when
    * the release is queued. Until then, this owner's lock requests are held back. Otherwise they
    * would be granted immediately, as if to the current holder, and then be released with the old
-   * lock. Such a request may come from the same program, if a signal ended its call early, or from
-   * another program, because the kernel reuses owner numbers immediately.
+   * lock. Such a request may come from the same program, if a signal interrupted its close or
+   * unlock, or from another program, because the kernel reuses lock owner IDs immediately.
    */
   #leave(owned: Pick<LockCommand, "ino" | "type" | "owner">): () => void {
     const key = ownerKey(owned);
@@ -341,9 +341,9 @@ export class LockCalls {
   }
 
   /**
-   * Commits what a process wrote to any file before its lock is released. If the lock belongs to an
-   * open file, its owner does not identify the process, so `pid` does: the process that opened the
-   * locked file.
+   * Commits what a process wrote to any file before its lock is released. The process is normally
+   * identified by its lock owner ID, `owner`. If the lock belongs to an open file rather than to a
+   * process, `pid` is the process that opened the file.
    */
   #publishOf(owner: bigint, pid: number | null, then: () => void): void {
     // Include files with a commit in progress, which may need another attempt. If the lock
@@ -353,7 +353,7 @@ export class LockCalls {
       (caller.pid === pid && (draft.written || commit !== null))
     );
     let [ready, running] = [false, false];
-    // Thousands of these commits may finish immediately, so use a loop rather than recursion.
+    // Use a loop rather than recursion, because thousands of commits may finish synchronously.
     const next = (): void => {
       ready = true;
       if (running) return;

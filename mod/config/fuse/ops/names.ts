@@ -112,9 +112,8 @@ export class Names {
   }
 
   /**
-   * Renames a file that exists only on this node. Other nodes do not see the new name either,
-   * unless it is the name of a committed file: to replace that file, the renamed one is committed
-   * first.
+   * Renames a file that exists only on this node. The rename is local too, unless it replaces a
+   * committed file, in which case the source file is committed first.
    */
   #renamePending(
     request: Rename,
@@ -158,7 +157,7 @@ export class Names {
   }
 
   /**
-   * Commits what was written to a file through these handles, and then renames it, so that no
+   * Commits what was written to a file through the handles `files`, and then renames it, so that no
    * program sees the target replaced by an incomplete file.
    */
   #commitFirst(request: Rename, node: number, files: readonly OpenFile[]): void {
@@ -178,8 +177,9 @@ export class Names {
   }
 
   /**
-   * Processes the request again once the newly created file has no commit in progress. A commit
-   * with an unknown outcome is sent again first: it may still create the file under its old name.
+   * Postpones the renaming or removal of a newly created file until the file has no commit in
+   * progress. A commit with an unknown outcome is sent again first: it may still create the file
+   * under its old name.
    */
   #later(
     request: Rename | Removal,

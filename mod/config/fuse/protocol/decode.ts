@@ -42,7 +42,7 @@ export function decodeRequest(bytes: Uint8Array): FuseRequest | null {
   const caller = { uid: header.u32(), gid: header.u32(), pid: header.u32() };
   const extensionBytes = header.u16() * 8;
   header.skip(2);
-  // The kernel would mistake a reply to request 0 for a notice.
+  // Ignore a request whose ID is 0: the kernel would mistake the reply for a notification.
   if (header.fault !== null || unique === 0 || opcode === OPCODE.notifyReply) return null;
   const node = Number(askedNode);
   const bodyBytes = bytes.length - IN_HEADER_BYTES - extensionBytes;
@@ -159,7 +159,7 @@ function getattr(body: LittleReader): FuseCall {
   return { call: "getattr", handle: optionalHandle(body, (flags & GETATTR_HANDLE) !== 0) };
 }
 
-/** Reads a handle if the field holds one; otherwise skips it. */
+/** Reads a file handle field if `holds` is true; otherwise skips the field and returns null. */
 function optionalHandle(body: LittleReader, holds: boolean): number | null {
   if (holds) return body.id();
   body.skip(8);

@@ -1,9 +1,9 @@
 /**
  * Negotiates the features of the connection with the kernel at INIT.
  *
- * The writeback cache is not used: written data must have reached the mount when write(2) returns,
- * because close(2) turns it into a transaction. EXPORT_SUPPORT is not used: an NFS server would
- * need it to look up inodes by number, which the mount does not support.
+ * The writeback cache is not used: written data must have reached pentad by the time write(2)
+ * returns, because close(2) commits that data as one transaction. EXPORT_SUPPORT is not used: an
+ * NFS server would need it to look up inodes by number, which the mount does not support.
  *
  * @module
  */

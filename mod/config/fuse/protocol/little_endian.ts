@@ -164,7 +164,7 @@ export class LittleWriter {
 
   /** Writes a whole number as u64, or as i64 if it is negative. */
   u64(value: number): this {
-    assert(Number.isSafeInteger(value), `${value} is a whole number`);
+    assert(Number.isSafeInteger(value), `The value is a whole number (got ${value})`);
     const at = this.#next(8);
     this.#view.setUint32(at, value >>> 0, true);
     this.#view.setInt32(at + 4, Math.floor(value / HIGH) | 0, true);

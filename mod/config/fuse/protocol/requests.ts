@@ -66,7 +66,7 @@ export type FuseCall =
     readonly call: "setattr";
     readonly handle: number | null;
     readonly set: SetAttributes;
-    /** Lock owner of the process that sets the size, as for a write. */
+    /** The lock owner ID of the process that is changing the file's size. */
     readonly owner?: bigint;
   }
   | { readonly call: "readlink" }

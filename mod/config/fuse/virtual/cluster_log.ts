@@ -54,7 +54,8 @@ export class ClusterLog {
   }
 
   /**
-   * The newest entries, oldest first; with `of`, only those of one node with a `uid` above `after`.
+   * Returns the newest entries, oldest first. If `of` is given, returns only entries from the node
+   * `of.node` whose sequence number is above `of.after`.
    */
   newest(of?: { readonly node: string; readonly after: number }): readonly LogEntry[] {
     const wanted = of === undefined

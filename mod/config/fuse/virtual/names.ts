@@ -13,7 +13,7 @@ export type Special =
   }
   & (
     | { readonly kind: "file"; readonly mode: number }
-    /** `target` is relative to this node's own directory. */
+    /** A symbolic link to `nodes/NAME` followed by `target`, where NAME is this node's name. */
     | { readonly kind: "link"; readonly target: string }
   );
 
