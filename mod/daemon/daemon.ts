@@ -533,7 +533,7 @@ export class Daemon implements RunningNode {
    */
   async #become<T extends { readonly identity: Identity }>(make: () => Promise<T>): Promise<T> {
     const { state } = this.#settings;
-    // `make` may take a while; meanwhile no other command may set this host up.
+    // Creating the database may take a while; meanwhile no other command may set this host up.
     this.#starting = true;
     try {
       // Move any existing database aside: it is left over from an interrupted `pentad leave`, and
@@ -598,8 +598,8 @@ export class Daemon implements RunningNode {
   }
 
   /**
-   * Restarts the node with a new runtime, because a runtime that has been drained never starts
-   * resources again.
+   * Restarts the node with a new runtime. The old one cannot be reused: once it has stopped its
+   * resources for a shutdown, it never starts any again.
    */
   async #beginAnew(): Promise<void> {
     await this.#halt();
@@ -653,7 +653,7 @@ export class Daemon implements RunningNode {
     this.#failed = { code: "node.drill", why: `it will restart after ${ms / 1000} s` };
     try {
       await lieDead(running, { watchdog: this.#drills.watchdog, going: this.#going, ms });
-      // The node has already stopped, so an orderly stop has nothing left to do.
+      // Do not restart the node if the daemon began to stop or to leave during the drill.
       if (this.#going.isUnderWay) return;
       this.#failed = null;
       await this.#beginAnew();

@@ -53,8 +53,8 @@ class Look {
 
   constructor(processes: ProcessPort, name: string) {
     this.#engine = new Engine(processes);
-    // Run the engine under an id other than the resource's. Otherwise the resource's own health
-    // checks would terminate these commands.
+    // Run the container engine's commands under an id that differs from the resource's. Otherwise
+    // the resource's own health checks would terminate these commands.
     this.#id = resourceId(`new:${name}`);
   }
 
@@ -122,7 +122,7 @@ async function pinned(look: Look, image: string): Promise<Prepared> {
   const known = (JSON.parse(digests) as readonly string[] | null) ?? [];
   for (const digest of pull?.status === 0 ? digestsIn(known, name) : []) {
     const exact = `${name}@${digest}`;
-    // deno-lint-ignore no-await-in-loop -- the first one is almost always right
+    // deno-lint-ignore no-await-in-loop -- the first digest is almost always the right one
     const isKnown = (await look.run(["pull", pinnedName(exact)], FETCH_MS)).status === 0;
     if (isKnown) return { image: exact };
   }

@@ -100,9 +100,9 @@ export class NodeRequests {
   }
 
   /**
-   * Proposes a single write immediately. While other requests wait, all writes that arrive in one
-   * turn of the event loop are proposed together: the log, the disk and the peers handle them as
-   * one, at little extra cost.
+   * Proposes a write, immediately if no other request is waiting. Otherwise all writes that arrive
+   * in one turn of the event loop are proposed together: the log, the disk and the peers handle
+   * them as one, at little extra cost.
    */
   #propose(proposal: Proposal): void {
     if (this.#waiting.size === 1) {
@@ -122,7 +122,7 @@ export class NodeRequests {
    */
   async changeSpec(change: SpecChange, check?: () => Promise<void>): Promise<void> {
     for (let tries = 1;; tries++) {
-      // deno-lint-ignore no-await-in-loop -- what was true before the last attempt may have changed
+      // deno-lint-ignore no-await-in-loop -- the caller's check must run again before each attempt
       await check?.();
       // deno-lint-ignore no-await-in-loop -- each attempt repeats the same change
       const outcome = await this.#outcome((tag) => (
@@ -249,8 +249,8 @@ export class NodeRequests {
       throw new ProblemError("api.busy", `${WAITING_MAX} requests are already waiting`);
     }
     const tag = this.#tag();
-    // The node answers within `proposeMs`. This timeout only keeps a bug from blocking a caller
-    // forever.
+    // The node itself answers every request within the profile's `proposeMs`. The longer timeout
+    // here only keeps a bug from blocking a caller forever.
     const limitMs = longMs ?? 2 * timingOf(this.#runtime.spec.profile).proposeMs;
     return new Promise((done, late) => {
       this.#waiting.set(tag, { done, late, stopped, until: performance.now() + limitMs });

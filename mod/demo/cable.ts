@@ -84,7 +84,7 @@ export class Cable {
         far.readable.pipeTo(near.writable),
       ]);
     } catch {
-      // Whichever end failed, both are closed below.
+      // Ignore the error: if either connection fails, both are closed below.
     } finally {
       for (const connection of [near, far]) {
         if (connection === null) continue;

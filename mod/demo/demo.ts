@@ -250,7 +250,8 @@ export class Demo {
   async #cutNetwork(): Promise<void> {
     this.#title("the network is partitioned; heartbeats on the disk continue");
     const before = await this.#visitUntil(() => true);
-    // A daemon that has just started may not have written to the disk yet.
+    // Before cutting the network, wait until each node sees the other's pulse on the disk: a daemon
+    // that has just started may not have written one yet.
     const isSeen = ({ self, disk_pulse_s: age }: StatusDocument["nodes"][number]) =>
       self || (age !== null && 1000 * age < this.#timing.deadMs);
     for (const node of this.#cluster.nodes) {

@@ -259,7 +259,7 @@ export class LocalNode {
       const empty = response.status === 204 || response.status === 304;
       return new Response(empty ? null : body, response);
     } catch (error) {
-      // The client's open connections point to a daemon that has exited.
+      // Drop the HTTP client's open connections: they may lead to a daemon that has exited.
       this.hangUp();
       throw error;
     }

@@ -21,7 +21,7 @@ export function markedPids(mark: string): number[] {
     const pid = Number(entry.name);
     if (!Number.isInteger(pid)) continue;
     let environ = readEnvironment(pid);
-    // During execve(2) a process briefly has no environment.
+    // Retry if the environment is empty, as it briefly is during execve(2).
     for (let look = 0; environ === "" && look < LOOKS && isStarting(pid); look++) {
       environ = readEnvironment(pid);
     }

@@ -1,8 +1,9 @@
 /**
- * Records in the tree which members a forced cluster spec removed. These members may be running
- * resources that this node's log knows nothing about, so the HA manager starts nothing until an
- * administrator has confirmed that each of them is dead. The log entry of the spec itself writes
- * this list, replacing whatever is at its path, so a crash cannot separate the two.
+ * Records in the tree which members were removed by a forced cluster spec (one that a node adopted
+ * without a majority). These members may be running resources that this node's log knows nothing
+ * about, so the HA manager starts nothing until an administrator has confirmed that each of them is
+ * dead. A single log entry both changes the spec and writes the list, so a crash cannot leave the
+ * members removed but unlisted.
  *
  * @module
  */

@@ -12,7 +12,7 @@ export function overlaps(a: Range, b: Range): boolean {
   return a.start <= b.end && b.start <= a.end;
 }
 
-/** True if a single lock of this kind covers the whole range. */
+/** True if one of the locks in `held` is of the given kind and covers the whole given range. */
 export function covers(
   held: readonly Lock[],
   { start, end }: Range,
@@ -40,8 +40,9 @@ function outside(lock: Lock, { start, end }: Range): Lock[] {
 }
 
 /**
- * Returns an owner's locks after a command that conflicts with no other owner: the range gets the
- * new kind or is unlocked, and adjacent locks of the same kind are merged (fcntl(2)).
+ * Applies a lock command that conflicts with no other owner, and returns the owner's new locks: the
+ * command's range is locked as requested or unlocked, and adjacent locks of the same kind are
+ * merged (fcntl(2)).
  */
 export function withCommand(own: readonly Lock[], command: LockCommand, node: number): Lock[] {
   const { kind, start, end, owner, type, pid } = command;

@@ -3,10 +3,10 @@
  * which inode. They are part of the replicated state: a command is granted or refused when its log
  * entry is applied, with the same result on every replica.
  *
- * Locks belong to a *lock session* of their node, which lasts from one mount to the next. The first
- * entry of a session names the session before it, as the node saw it in the table, so late commands
- * of an older session are void. The entries of a session are numbered, so a duplicate is applied
- * only once.
+ * Locks belong to a *lock session* of their node, which lasts from one mount to the next. A log
+ * entry that begins a session names the session that it replaces, and is void unless that one is
+ * still the node's current session. A delayed entry therefore cannot revive an older session. The
+ * entries of a session are numbered, so a duplicate is applied only once.
  *
  * @module
  */
@@ -40,7 +40,7 @@ export type LockResult = "done" | "conflict" | "full";
 /** The result of one lock command, and the locks that its owner had before. */
 export interface CommandOutcome {
   readonly result: LockResult;
-  /** The locks that the owner had on that inode before the command. */
+  /** The locks that the command's owner held on the inode before the command was applied. */
   readonly before: readonly Lock[];
 }
 
@@ -163,7 +163,7 @@ export class LockTable {
 
   /**
    * Releases the locks of all nodes that are no longer members of the cluster, and forgets their
-   * lock sessions, because node ids are never reused.
+   * lock sessions. Node ids are never reused, so these sessions will not be needed again.
    */
   keep(members: ReadonlySet<number>): LockStep {
     const strangers = [...this.#lives.keys()].filter((node) => !members.has(node));

@@ -1,8 +1,8 @@
 /**
  * Changes to one file that do not depend on its version. A program that appends a line or
  * overwrites a file does not care what other programs wrote in the meantime. So its node sends only
- * the difference, and the leader applies that to the content that the file has when its turn comes.
- * The log contains only ordinary operations.
+ * the difference (a patch), and the leader applies it to the file's latest content. The leader
+ * converts each patch to ordinary operations, such as writes, before appending it to the log.
  *
  * @module
  */
@@ -37,9 +37,9 @@ export interface FilePatch extends Patch {
   readonly ino: number;
   readonly seen: Seen;
   /**
-   * The lock session of the author's node when it made the patch (`lock_table.ts`); null if the
-   * node held no locks. If that session has ended, another node may hold its locks, so the patch
-   * must not be applied on top of what that node wrote.
+   * The lock session (`lock_table.ts`) of the node that made the patch; null if the node held no
+   * file locks. If the session has ended since, another node may have taken the locks and written
+   * to the file, so the patch must not be applied to a newer version.
    */
   readonly incarnation: string | null;
 }
@@ -84,8 +84,8 @@ export function planOf(
 }
 
 /**
- * Computes the length of a file after one operation from its length before it; null if the
- * operation does more than change the content.
+ * The effect of one operation on a file, as a function from the old length to the new one; null if
+ * the operation creates, removes or renames a path.
  */
 type Step = ((length: number) => number) | null;
 
@@ -144,8 +144,8 @@ export class Forecast {
     if (row === null || path === null) return seen;
     let now = { path, version: row.version, length: row.data.length };
     for (const { index, step } of this.#steps.get(path) ?? []) {
-      // This operation creates, removes or renames the path, which may then refer to a different
-      // file. If so, the patch is refused, and its author checks the tree again.
+      // Stop predicting at an operation that creates, removes or renames the path. If the path then
+      // refers to a different file, the patch is refused, and its author checks the tree again.
       if (step === null) break;
       const length = step(now.length);
       // The tree refuses an entry that makes a file too long, so the file stays as it is.

@@ -24,7 +24,7 @@ export const STATUS_FILE = "ha/manager_status";
  */
 export const DISARM_FILE = "ha/disarmed";
 
-/** True if, according to this tree, all nodes may run resources without a lease. */
+/** True if, according to the given tree, all nodes may run resources without a lease. */
 export function isDisarmed(tree: Pick<RowsView, "find">): boolean {
   const file = tree.find(DISARM_FILE);
   return file !== null && decodeText(file.data)?.trim() !== "arming";

@@ -8,8 +8,9 @@
 import type { Problem } from "../../base/problem/problem.ts";
 
 /**
- * Number of log entries for which a request is remembered. A request with an older `base` is
- * refused, because it is no longer known whether it was applied.
+ * Number of log entries for which a request is remembered. A request whose `base` (the log index on
+ * which it is based) is older than that is refused, because it is no longer known whether it was
+ * applied.
  */
 export const REQUEST_WINDOW = 65_536;
 

@@ -36,7 +36,10 @@ export class Rows {
   readonly #guests = new GuestIndex();
   #bytes = 0;
 
-  /** Asserts that these rows form a tree, because the database has already checked that. */
+  /**
+   * Indexes the stored `rows`. The database has already checked that they form a tree, so this is
+   * only asserted here.
+   */
   constructor(rows: readonly StoredRow[]) {
     for (const row of rows) {
       if (row.kind === "directory") this.#children.set(row.ino, new Map());
@@ -83,7 +86,7 @@ export class Rows {
     return this.#rows.get(ino) ?? null;
   }
 
-  /** The row with this name in a directory, or null. */
+  /** The row with the given name in a directory, or null. */
   child(directory: number, name: string): StoredRow | null {
     const ino = this.#children.get(directory)?.get(name);
     return ino === undefined ? null : this.row(ino);

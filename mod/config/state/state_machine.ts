@@ -75,7 +75,10 @@ export class Replica {
   #applied = 0;
   #crc = 0;
 
-  /** `limits` must be the same on all replicas; by default they are those of `tree.ts`. */
+  /**
+   * Loads the state from the database's content. `limits` (the maximum size of the tree) must be
+   * the same on all replicas; the defaults are in `tree.ts`.
+   */
   constructor({ rows, requests, locks, applied }: DatabaseContent, limits?: TreeLimits) {
     this.#limits = limits;
     this.restore({ rows, requests, locks, applied: applied.index, stateCrc: applied.stateCrc });
@@ -113,8 +116,8 @@ export class Replica {
       request,
       problem: refused?.code ?? "",
       why: refused?.why ?? "",
-      // Old requests are only dropped when a transaction is applied; other entries since then
-      // (locks, a new leader) may have made some too old.
+      // Leave out expired request outcomes. They are dropped from memory only when a transaction is
+      // applied, so some may have expired during later entries (locks, a new leader).
     })).filter(({ index }) => index + REQUEST_WINDOW >= this.#applied);
     const rows = this.#tree.rows();
     const locks = this.#locks.stored();
@@ -213,8 +216,8 @@ export class Replica {
   #transact(index: number, entry: Extract<Entry, { kind: "transaction" }>): Step {
     const { transaction, writer } = entry;
     const before = this.#requests.get(transaction.request);
-    // Compare log indexes instead of relying on what is still remembered: every replica must forget
-    // a request at the same entry.
+    // Treat a request as a duplicate only if its earlier outcome is recent, judged by log index. A
+    // replica may still have an older outcome in memory, but all replicas must decide alike.
     if (before !== undefined && before.index + REQUEST_WINDOW >= index) return this.#again(before);
     // A request must be based on a recent log index, and not on a future one. Otherwise it could be
     // applied a second time once its outcome has been forgotten.
@@ -232,8 +235,9 @@ export class Replica {
   }
 
   /**
-   * Applies the entry of a forced cluster spec. It writes the list of removed members even if
-   * something else is at its path or the tree is full, because these members must be on record.
+   * Applies the entry of a cluster spec that was adopted without a majority. The file that lists
+   * the removed members is written even if its path is occupied or the tree is full, because those
+   * members may still be running resources.
    */
   #applyForced(index: number, entry: ForcedEntry): Step {
     const transaction = transactionOfForced(entry, this.#tree);

@@ -78,7 +78,10 @@ export class Tree {
   #before = new Map<number, Omit<UndoRow, "ino">>();
   #touched = new Set<string>();
 
-  /** Asserts that these rows form a tree, because the database has already checked that. */
+  /**
+   * Loads the stored `rows`. The database has already checked that they form a tree, so this is
+   * only asserted here.
+   */
   constructor(rows: readonly StoredRow[], limits = LIMITS) {
     this.#rows = new Rows(rows);
     this.limits = limits;
@@ -165,8 +168,8 @@ export class Tree {
       const refused = this.#one(operation, { ...stamp, time, ino: inoOf(stamp.index, at) });
       if (refused !== null) return refused;
     }
-    // A forced entry may have made the tree too large. In that case, allow changes that do not make
-    // it larger: otherwise nothing could be removed.
+    // A forced transaction, which ignores the limits, may have made the tree too large. In that
+    // case, allow changes that do not make it larger: otherwise nothing could be removed.
     if (!stamp.forced && this.#rows.bytes > Math.max(this.limits.bytes, bytes)) {
       return problem(
         "config.full",
@@ -323,9 +326,9 @@ export class Tree {
   }
 
   /**
-   * Returns a row as it was before the transaction, with its path. When a row is first changed, its
-   * path is still the old one: the directories above it are not empty, so the transaction can have
-   * neither moved nor removed them.
+   * Returns the undo information for a row that the transaction is about to change for the first
+   * time: the row and its path. The path is still the original one, because the directories above
+   * the row are not empty, and an ordinary transaction can move or remove only empty directories.
    */
   #asIs(row: Row | null): Omit<UndoRow, "ino"> {
     return { path: row === null ? "" : this.#rows.pathOf(row.ino) ?? "", before: row };

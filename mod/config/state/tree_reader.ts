@@ -42,7 +42,10 @@ export class Library {
     return rows && rows.map((row) => statOf(prefix + row.name, row));
   }
 
-  /** Like `list`, but unsorted, and each entry is created only when the caller gets to it. */
+  /**
+   * Lists the directory at `path`, unsorted. Each entry is created only when the caller iterates to
+   * it.
+   */
   listing(path: string): Iterable<PathStat> | null {
     const prefix = path === "" ? "" : `${path}/`;
     const rows = this.#treeNow().childrenOf(path);

@@ -13,7 +13,10 @@ export type GuestKind = "qemu" | "lxc";
 
 /** Where a guest is configured. */
 export interface Guest {
-  /** A string of digits, because a file name may have more digits than a number can hold. */
+  /**
+   * The guest's id, taken from its file name. It is kept as a string, because it may have more
+   * digits than a number can hold.
+   */
   readonly vmid: string;
   readonly node: string;
   readonly kind: GuestKind;

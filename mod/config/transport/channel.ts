@@ -11,10 +11,11 @@
  * both            sealed frames: stream u8 (the number of the core), payload
  * ```
  *
- * Mode and id are not encrypted, because they name the key; both are bound into the transcript, as
- * are the roles. Until the other end is authenticated, only messages of exactly the right length
- * are read. Any violation closes the channel with its {@link ChannelFault}; untrusted bytes never
- * cause an exception.
+ * The mode (member or join) and the id (of the cluster or the ticket) are not encrypted, because
+ * the responder needs them to choose the key. The handshake authenticates both, as well as the
+ * roles of the two ends. Until the other end is authenticated, only messages of exactly the right
+ * length are read. Any violation closes the channel with its {@link ChannelFault}; untrusted bytes
+ * never cause an exception.
  *
  * @module
  */
@@ -34,10 +35,11 @@ import { deriveKey, TAG_BYTES } from "../../base/codec/seal.ts";
 export const PEER_VERSION = 4;
 /** Maximum length of the payload of one frame. */
 export const FRAME_BYTES_MAX = 2 * 1024 * 1024;
-/** The stream byte of frames without payload: the first one, and keepalives. */
+/** The stream number of frames that have no payload: a connection's first frame, and keepalives. */
 export const STREAM_ALIVE = 0;
 /**
- * The stream bytes of frames with payload, by mode: the numbers of the cores that exchange them.
+ * The stream numbers that frames with a payload may have, for connections between members and for
+ * those from joining hosts. Each number identifies the core that exchanges the frames.
  */
 export const STREAMS_OF_MODE = { member: [2, 3], join: [5] } as const satisfies Readonly<
   Record<ChannelMode, readonly number[]>
@@ -107,7 +109,10 @@ const NOTHING = new Uint8Array(0);
 const NAMED_BYTES = 17;
 const HELLO_BYTES = NAMED_BYTES + MESSAGE_OVERHEAD_BYTES + INTRODUCTION_BYTES;
 const ANSWER_BYTES = MESSAGE_OVERHEAD_BYTES + INTRODUCTION_BYTES;
-/** Minimum length of a sealed frame: the stream byte and the tag, without any payload. */
+/**
+ * Minimum length of an encrypted frame: the stream number and the authentication tag, without any
+ * payload.
+ */
 const SEALED_BYTES_MIN = 1 + TAG_BYTES;
 const SEALED_BYTES_MAX = SEALED_BYTES_MIN + FRAME_BYTES_MAX;
 
@@ -186,7 +191,10 @@ export class Channel {
     return headed(this.#sending.seal(plain, NOTHING, LENGTH_BYTES));
   }
 
-  /** Copies received bytes into the header; returns how many it took. */
+  /**
+   * Copies received bytes into the next message's length header; returns how many bytes were
+   * consumed.
+   */
   #takeHeader(bytes: Uint8Array, from: number, out: ChannelOutput[]): number {
     let at = from;
     while (this.#filled < LENGTH_BYTES && at < bytes.length) {
@@ -244,7 +252,7 @@ export class Channel {
         return { min: SEALED_BYTES_MIN, max: SEALED_BYTES_MAX };
       case "new":
       case "closed":
-        // Bytes that arrive before this end's first message are always wrong.
+        // No message is valid before the handshake has started or after the channel has closed.
         return { min: 0, max: -1 };
     }
   }
@@ -373,7 +381,7 @@ function withLength(body: Uint8Array): Uint8Array {
   return new Writer(LENGTH_BYTES + body.length).u32(body.length).bytes(body).finish();
 }
 
-/** Writes the length of a body into the space that was left before it. */
+/** Fills in the length header at the start of `message`, where space was left for it. */
 function headed(message: Uint8Array): Uint8Array {
   let rest = message.length - LENGTH_BYTES;
   for (let at = LENGTH_BYTES - 1; at >= 0; at--) {

@@ -145,8 +145,8 @@ export class Dialer {
     // A session that ended soon after it opened counts as a failed attempt.
     const lasted = openedAt !== null && now >= after(openedAt, RETRY_MAX_MS);
     const steady = openedAt !== null && now >= after(openedAt, STEADY_MS);
-    // If no session opened, the key may be the reason: try all keys on an address before the next
-    // one.
+    // A failed attempt may be due to a wrong key, so try every key on one address before moving on
+    // to the next address.
     const isLast = lasted || this.#key + 1 >= this.#keys.length;
     if (steady && why !== "idle") this.#way = 0;
     else if (isLast) this.#way++;

@@ -22,9 +22,10 @@ const SILENT_MS = 1000;
 export type Answerer = "member" | "unknown" | "nobody";
 
 /**
- * Calls `done` with what answers at the address of a member. This end identifies itself with the
- * member's own node id, which the member refuses only after both ends are authenticated. If it used
- * another node's id, this session would replace that node's session.
+ * Connects to a member's address, and calls `done` with what is listening there. The probe poses as
+ * that same member, because using another node's id would make the member drop its real session
+ * with that node. The member rejects its own id, but only after it has proven that it has the
+ * cluster's key.
  */
 export function greet(
   { tcp, clock, random }: SessionPorts,

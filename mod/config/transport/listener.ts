@@ -44,7 +44,8 @@ export interface AcceptEvents {
 }
 
 /**
- * Accepts connections. Throws what `TcpPort.listen` throws if none of the addresses is available.
+ * Accepts connections from members and joining hosts. The constructor throws if it cannot listen on
+ * any of the configured addresses.
  */
 export class Acceptor {
   readonly #ports: SessionPorts;
@@ -70,7 +71,7 @@ export class Acceptor {
     });
   }
 
-  /** The open session that this member dialed, or null. */
+  /** Returns the open session that the member `node` dialed to this node, or null. */
   open(node: NodeId): PeerSession | null {
     const session = this.#members.get(node);
     return session?.isOpen ? session : null;
@@ -81,7 +82,7 @@ export class Acceptor {
     return this.#joins.get(session)?.send(JOIN_STREAM, bytes) ?? false;
   }
 
-  /** Closes each member's session that was opened with a key other than these. */
+  /** Closes each member's session that was opened with a key that is not in `keys`. */
   keep(keys: readonly Uint8Array[]): void {
     for (const session of this.#members.values()) {
       const psk = this.#keys.get(session);
@@ -126,7 +127,7 @@ export class Acceptor {
         },
       },
     );
-    // The oldest connection is the least likely to complete its handshake.
+    // If too many handshakes are in progress, close the oldest, which is least likely to complete.
     const [oldest] = this.#pending;
     if (oldest !== undefined && this.#pending.size >= PENDING_MAX) oldest.close("crowded");
     this.#pending.add(session);
@@ -136,7 +137,7 @@ export class Acceptor {
 
   #seat(session: PeerSession, { mode, id, peer, psk }: SessionPeer): Place | null {
     const node = nodeId(peer.node);
-    // The key may have been replaced since the initiator's first message.
+    // Check the session's key again: the cluster key may have been replaced during the handshake.
     const keys = this.#options.lookup(mode, id);
     if (!keys.some((key) => equalSecrets(key, psk))) return refuse(session, "rekeyed");
     const before = this.#members.get(node);

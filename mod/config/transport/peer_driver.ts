@@ -49,7 +49,10 @@ export interface PeerEvents {
   onJoinClose(session: number): void;
 }
 
-/** The peer channel of one node. The constructor throws what `TcpPort.listen` throws. */
+/**
+ * The peer channel of one node. The constructor throws if it cannot listen on any of the configured
+ * addresses.
+ */
 export class PeerDriver {
   readonly #options: PeerDriverOptions;
   readonly #events: PeerEvents;

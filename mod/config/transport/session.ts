@@ -172,8 +172,8 @@ export class PeerSession implements TcpEvents {
   }
 
   /**
-   * Called when the timer fires. Traffic can only move the deadline later, so the timer is rearmed
-   * here rather than on every frame.
+   * Called when the timer for the session's timeouts and keepalives fires. Traffic can only
+   * postpone these deadlines, so the timer is rearmed here rather than on every frame.
    */
   #onTime(): void {
     if (this.#closed) return;

@@ -30,7 +30,7 @@ export const LOCKS_PER_NODE_MAX = 1024;
 export const INCARNATIONS_MAX = 4096;
 /** Maximum size in bytes of the locks of one inode, or of all lock sessions. */
 export const LOCKS_BYTES_MAX = 128 * 1024;
-/** The lock session of a node that has never locked anything. */
+/** The placeholder lock session id of a node that has never locked a file. */
 export const NO_INCARNATION = "0".repeat(16);
 
 /**
@@ -67,8 +67,8 @@ export const LOCKS_ENTRY = struct({
   node: u16,
   incarnation: hex(8),
   /**
-   * For a new lock session: the session of this node that was in the lock table when the entry was
-   * sent. The entry is void if the table contains a different session when the entry is applied.
+   * The id of the sender's previous lock session, which a new session replaces. An entry that
+   * begins a session is void unless the lock table still lists this id for the sender.
    */
   before: hex(8),
   /**

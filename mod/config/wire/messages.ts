@@ -40,7 +40,10 @@ export const OPERATIONS_MAX = 1024;
 const PATCH_WRITES_MAX = OPERATIONS_MAX / 2;
 /** Maximum size of one encoded log entry, in bytes: a whole file, and room for the other fields. */
 export const ENTRY_BYTES_MAX = FILE_BYTES_MAX + 128 * 1024;
-/** Maximum size of the entries in one append, in bytes; a longer entry is sent alone. */
+/**
+ * Maximum size of the log entries in one Raft append message, in bytes; a longer entry is sent
+ * alone.
+ */
 export const APPEND_BYTES_MAX = 256 * 1024;
 /** Maximum length in bytes of the clause that says why a transaction was refused. */
 export const WHY_BYTES_MAX = 1000;
@@ -51,9 +54,12 @@ export const WHY_BYTES_MAX = 1000;
 export const CHUNK_BYTES_MAX = 512 * 1024;
 /** Maximum number of items (rows, for example) in one snapshot chunk. */
 export const PARTS_MAX = 16_384;
-/** Maximum number of supported message forms that a node may list in a `reads` message. */
+/**
+ * Maximum number of message formats that a node may list when it tells a peer which newer formats
+ * it can read.
+ */
 const FORMS_MAX = 64;
-/** Maximum number of entries in one append. */
+/** Maximum number of log entries in one Raft append message. */
 export const APPEND_ENTRIES_MAX = 1024;
 
 const PATH = text(PATH_BYTES_MAX);
@@ -188,7 +194,10 @@ export const MESSAGE = union({
         APPEND_ENTRIES_MAX,
       ),
       commit: u64,
-      /** Number of the ReadIndex round; the reply echoes it. */
+      /**
+       * Number of the round in which the leader confirms that it still leads before it serves reads
+       * (Raft's ReadIndex); the reply echoes it.
+       */
       round: u64,
     }),
   ],
@@ -233,7 +242,8 @@ export const MESSAGE = union({
         barrier: [3, struct({})],
         transfer: [4, struct({ to: option(u16) })],
         /**
-         * Sent only to a leader that has reported that it can read this form (`state/dialect.ts`).
+         * Asks the leader to apply a patch to a file. Older versions cannot read this request, so
+         * it is sent only to a leader that has announced support for it (`state/dialect.ts`).
          */
         patch: [5, PATCHED],
       }),
@@ -268,7 +278,7 @@ export const MESSAGE = union({
   /** Entries of `.clusterlog` that the receiver may not have yet. There is no reply. */
   log: [19, struct({ entries: list(LOG_ENTRY, LOG_SHOWN_MAX) })],
   /**
-   * The message forms added after the first release that the sender can read
+   * Lists the message formats, among those added after the first release, that the sender can read
    * (`state/dialect.ts`). If `ask` is set, the sender wants to know which of them the receiver can
    * read.
    */
@@ -278,7 +288,7 @@ export const MESSAGE = union({
     7,
     struct({
       term: u64,
-      /** Number of the transfer, counted by the leader. */
+      /** Sequence number that the leader gave this snapshot transfer. */
       transfer: u64,
       /** Index of the last log entry that the state includes. */
       index: u64,
@@ -307,19 +317,23 @@ export const MESSAGE = union({
     struct({
       term: u64,
       transfer: u64,
-      /** The chunk that the receiver needs next; all before it have arrived. */
+      /** Number of the snapshot chunk that is needed next; all earlier chunks have arrived. */
       next: u64,
       /** True if the whole state is installed and durable, or was not needed. */
       done: bool,
     }),
   ],
-  /** The leader of this term, whose log ends at this entry, wants the receiver to take over. */
+  /**
+   * The leader of `term` asks the receiver to take over the leadership. `lastIndex` and `lastTerm`
+   * identify the last entry in the leader's log.
+   */
   "timeout-now": [9, struct({ term: u64, lastIndex: u64, lastTerm: u64 })],
   /** The receiver is no longer a member, according to the cluster spec at this index. */
   removed: [10, struct({ index: u64 })],
   /**
-   * The sender is recovering from a loss of data (`raft/recovery.ts`). A nonce of 0 means that it
-   * has all its data again.
+   * The sender is recovering from a loss of data (`raft/recovery.ts`). `nonce` identifies the loss;
+   * 0 means that the sender has all its data again. `known` is true if it still knows its term and
+   * vote.
    */
   recovery: [11, struct({ term: u64, nonce: u64, known: bool })],
   /**

@@ -79,8 +79,8 @@ export function makeBackup(
     // in a file of their own and obtain the cluster key.
     const fault = exchangeFault(directory, sudoer);
     if (fault !== null) throw new ProblemError("config.backup-failed", `"${target}": ${fault}`);
-    // SQLite writes into this empty file, which already has mode 0600, so no other user can ever
-    // open it.
+    // Create the backup file with mode 0600 before SQLite writes to it, so that no other user can
+    // ever open it.
     Deno.openSync(temporary, { write: true, createNew: true, mode: 0o600 }).close();
     if (((Deno.statSync(temporary).mode ?? 0) & 0o077) !== 0) {
       const why = `other users could read "${target}", which contains the cluster key`;
@@ -191,7 +191,7 @@ function remove(path: string): void {
   try {
     Deno.removeSync(path);
   } catch {
-    // The file was never created or the directory is gone; the caller reports the original error.
+    // Ignore a failed cleanup: the file was never created, or its directory is gone.
   }
 }
 

@@ -74,7 +74,8 @@ export function restoreBackup(
     copyFile(file, copy);
     const { entry, at, applied, tree, clusterKey: formerKey } = readBackup(copy, file);
     const others = entry.spec.members.filter(({ name }) => name !== self.name);
-    // With HA disarmed, no resource starts, so none can run twice.
+    // Other members of the former cluster may still run resources. Refuse unless an administrator
+    // rules that out, or HA will be disarmed, so that no resource can run twice.
     if (others.length > 0 && !alone && !disarmed) {
       const why = `"${entry.spec.name}" had other members: ${
         others.map(({ name }) => name).join(", ")
@@ -146,8 +147,8 @@ function outdated(tree: BackupContent["tree"]): readonly Operation[] {
  */
 function disarming(tree: BackupContent["tree"], former: FormerCluster): readonly Operation[] {
   const word = printMode("disarmed") ?? new Uint8Array(0);
-  // Keep the existing entries: if the backup comes from a cluster that was itself restored and
-  // never armed, it already lists earlier clusters.
+  // Append to the list of former clusters: if the backup comes from a cluster that was itself
+  // restored and never armed, it already lists earlier clusters.
   const known = tree.get(FORMER_FILE)?.data ?? new Uint8Array(0);
   const files = [[DISARM_FILE, word], [FORMER_FILE, concat(known, formerLine(former))]] as const;
   return files.flatMap(([path, data]) => {
@@ -159,7 +160,7 @@ function disarming(tree: BackupContent["tree"], former: FormerCluster): readonly
   });
 }
 
-/** Encodes the first transaction of the new log, which performs these operations. */
+/** Encodes `operations` as the first transaction in the restored cluster's log. */
 function forgetting(
   operations: readonly Operation[],
   { node, name, applied, at }: { node: number; name: string; applied: number; at: string },

@@ -164,8 +164,8 @@ export class Backups {
       const problem = error instanceof ProblemError
         ? error
         : new ProblemError("config.backup-failed", String(error), { cause: error });
-      // A caller that named a file gets the error in the response, so only other failures need to
-      // appear in the status.
+      // Show the failure in `pentad status` only if no target file was given. A caller that named a
+      // file gets the error in the response.
       if (file === null) this.#failed = { at: Date.now(), why: problem.problem.why };
       if (!this.#stopped) this.#say(recorder, problem.message, problem.problem.code);
       throw problem;

@@ -42,8 +42,8 @@ const LOOK_MS = 60_000;
 const LIMIT_MS = 10 * 60_000;
 const WATCH_MS = 60_000;
 /**
- * Results older than this are not logged: this node has only just caught up with them, or the
- * results file was restored from an older version.
+ * Test results older than this are not logged, because they are not news. A node sees such results
+ * when it catches up, or when an older version of the results file is restored.
  */
 const NEWS_MS = 20 * 60_000;
 
@@ -51,7 +51,7 @@ export interface BootTestsParts {
   readonly settings: Pick<Settings, "run">;
   readonly running: () => Pick<Running, "runtime" | "member" | "ports"> | null;
   readonly recorder: Pick<Recorder, "write">;
-  /** Milliseconds since 1970. */
+  /** Returns the current time, in milliseconds since 1970. */
   readonly now: () => number;
 }
 
@@ -73,7 +73,7 @@ export class BootTests {
     this.#parts = parts;
   }
 
-  /** Must be called every few seconds. */
+  /** Starts the next boot test if one is due. Must be called every few seconds. */
   look(): void {
     const now = this.#parts.now();
     const isEarly = now < this.#lookAt && this.#lookAt - now <= LOOK_MS;

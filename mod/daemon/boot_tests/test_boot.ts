@@ -95,7 +95,8 @@ async function letRun(sockets: string, ports: QmpPorts): Promise<boolean> {
 
 async function mustRun(sockets: string, ports: QmpPorts): Promise<void> {
   const result = await ask(sockets, "query-status", ports);
-  // A busy host may respond late. If QEMU has exited, the next poll detects that.
+  // Ignore an unanswered status query: the host may just be busy, and if QEMU has exited, the next
+  // poll detects that.
   if ("why" in result) return;
   const health = healthOfMachine(statusIn(result.answers[0]));
   if (health.state === "failed") throw new Error(health.why);

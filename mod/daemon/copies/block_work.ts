@@ -34,7 +34,10 @@ interface Begun {
 interface Comparing {
   /** Identifies the request that triggered this comparison. */
   readonly asked: number;
-  /** DRBD's event counts at the start of the comparison. */
+  /**
+   * DRBD's comparison counters when this comparison started, used to tell later whether it has
+   * finished or was interrupted.
+   */
   readonly counts: ComparisonCounts;
   /** How many bytes differed; null until the comparison is complete. */
   differed: number | null;
@@ -60,8 +63,8 @@ export class BlockWorks {
   }
 
   /**
-   * Updates the progress figures for these disks, and starts or finishes any comparison that is
-   * due. Only one check runs at a time.
+   * Updates the progress figures for the disks in `names`, and starts or finishes any comparison
+   * that is due. Only one check runs at a time.
    */
   async lookAt(names: readonly string[]): Promise<void> {
     if (this.#isBusy) return;
@@ -124,8 +127,8 @@ export class BlockWorks {
       if (outcome === "interrupted") return await this.#beginComparison(name, asked);
       begun.differed = await this.#heal(name);
     }
-    // Resynchronizing the differing blocks also updates the disk's record in the configuration
-    // tree. If that update conflicts with this one, the result is recorded at the next check.
+    // Store the comparison's result in the disk's record. The resync of the differing blocks also
+    // updates that record; if the two updates conflict, the result is stored at the next check.
     await this.#note(name, { asked, ended: Date.now(), differed: begun.differed });
   }
 

@@ -6,7 +6,7 @@ export class RepeatedFaults {
   readonly #what: string;
   #last = "";
 
-  /** `what` is the service name to use in log messages. */
+  /** `what` is the name of the service whose errors are reported, as it appears in log messages. */
   constructor(recorder: Pick<Recorder, "write">, what: string) {
     this.#recorder = recorder;
     this.#what = what;

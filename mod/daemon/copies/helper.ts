@@ -27,9 +27,10 @@ export function answersPath(folder: string, disk: string): string {
 }
 
 /**
- * Returns the script. In some events the kernel identifies the disk by its number, so both
- * directories also have an entry for that number: `folder` holds queries and replies, and `known`
- * lists the disks of this host. Events for other disks are passed to DRBD's default helper.
+ * Returns the shell script through which DRBD queries the daemon. The directory `folder` holds
+ * queries and replies, and the directory `known` lists the disks that pentad manages on this host;
+ * events for other disks are passed to DRBD's default helper. In some events the kernel identifies
+ * a disk by its minor number, so both directories also have an entry for that number.
  */
 export function helperScript(folder: string, known: string): string {
   return `#!/bin/sh
@@ -65,7 +66,8 @@ export interface WrittenQuestion<Event extends string> extends Pick<CopyQuestion
 }
 
 /**
- * Parses a query file for one of these events; returns null if the file is not fully written yet.
+ * Parses the file in which a waiting program queries the daemon; returns null if the file is not
+ * fully written yet.
  */
 export function parseQuestion<Event extends string>(
   text: string,

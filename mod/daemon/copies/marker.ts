@@ -15,13 +15,17 @@ interface Known {
 
 /** A host's persistent state for one disk. Paths that do not apply are empty strings. */
 export interface CopyMarker {
-  /** Where this host has created a copy. */
+  /** Path of the device or file on which this host has created its copy of the disk. */
   readonly made: string;
   /** The volume to delete if the disk cannot be created. */
   readonly goes: string;
   /** The device that was empty before, and must be wiped again if the disk cannot be created. */
   readonly blank: string;
-  /** The volume that this host has chosen for a wish such as `*`, until the disk's record names it. */
+  /**
+   * The location that was requested for this host's copy (`wish`: a volume group, a directory, or
+   * `*` for anywhere), and the volume path that this host chose for it (`place`). Kept until the
+   * disk's record in the configuration tree names that path.
+   */
   readonly chosen: { readonly wish: string; readonly place: string } | null;
 }
 

@@ -43,8 +43,9 @@ export class AnswerPipes<Event extends string = CopyEvent> {
   }
 
   /**
-   * Opens the pipe of a disk. An existing one is kept, because processes may already be waiting on
-   * it. The pipe is also opened for reading, so that it never blocks and retains unread data.
+   * Opens the named pipe that carries the replies about a disk. An existing one is kept, because
+   * processes may already be waiting on it. The pipe is also opened for reading, so that it never
+   * blocks and retains unread data.
    */
   async open(disk: string): Promise<void> {
     const path = answersPath(this.#folder, disk);

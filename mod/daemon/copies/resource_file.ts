@@ -22,15 +22,18 @@ export function deviceIn(text: string): string {
 }
 
 /**
- * Identifies a disk and its two nodes. DRBD accepts a peer from any address, so a node whose copy has
- * moved elsewhere could otherwise connect again, and pass for its successor. It is used as DRBD's shared
- * secret, but is not secret.
+ * Returns an id for a disk and its two nodes, which serves as DRBD's shared secret although it is
+ * not confidential. DRBD accepts a peer from any address, so without this id, a node whose copy has
+ * moved to another node could reconnect and be mistaken for that node.
  */
 export function pairOf(name: string, { nodes }: Pick<ReplicatedDisk, "nodes">): string {
   return `pair-${crc32(encodeText([name, ...nodes].join()))}`;
 }
 
-/** Extracts {@link pairOf} from a DRBD resource file; null if pentad did not write the file. */
+/**
+ * Extracts the id of the disk and its two nodes ({@link pairOf}) from a DRBD resource file; null if
+ * pentad did not write the file.
+ */
 export function pairIn(text: string): string | null {
   return /^ +shared-secret "(pair-\d+)";$/m.exec(text)?.[1] ?? null;
 }
@@ -41,7 +44,7 @@ export interface ResourceParts {
   readonly hosts: Readonly<Record<string, string>>;
   /** The helper program that queries pentad. */
   readonly helper: string;
-  /** The node that the file is for, and the block device that holds its copy. */
+  /** The name of the node for which the resource file is written. */
   readonly self: string;
   readonly device: string;
 }

@@ -58,7 +58,10 @@ export class ReplicatedDisks {
   readonly #own = new Map<string, string>();
   /** The disks whose local copy is not fully set up yet. */
   readonly #unfinished = new Set<string>();
-  /** For each disk, the pair of nodes for which DRBD is configured here: see {@link pairOf}. */
+  /**
+   * For each disk, the id ({@link pairOf}) of the two nodes that this host's DRBD configuration
+   * names.
+   */
   readonly #pairs = new Map<string, string>();
   #repairedAt = 0;
   /** Serializes the work on this host's disks. */
@@ -67,7 +70,10 @@ export class ReplicatedDisks {
   #watcher: Deno.FsWatcher | null = null;
   #timer: ReturnType<typeof setInterval> | undefined;
   #isBusy = false;
-  /** True if something happened while the service was busy. */
+  /**
+   * True if a check for queries and state changes was requested during the previous check, so that
+   * another must follow.
+   */
   #isBehind = false;
   #isClosed = false;
   #lastFault = "";
@@ -87,7 +93,8 @@ export class ReplicatedDisks {
       ? this.#parts.runtime.node.config.list(DISKS_FOLDER) ?? []
       : fact.changes;
     const names = changed.flatMap(({ path }) => diskAt(path) ?? []);
-    // A disk may have been removed while this node was offline.
+    // When the whole tree is loaded, also check the disks that are set up on this host: one may
+    // have been removed while this node was offline.
     const before = fact.whole ? disksHere(this.#places) : [];
     for (const name of new Set([...names, ...before])) this.#enqueue(name);
   }
@@ -241,13 +248,13 @@ export class ReplicatedDisks {
     if (this.#events === null) return;
     await this.#records.answerAll();
     for (const name of this.#own.keys()) {
-      // After a move, DRBD may still be connected to the former peer, whose state says nothing about
-      // the new one.
+      // Skip a disk whose other copy has just moved to a different node: DRBD may still be
+      // connected to the former peer, whose state says nothing about the new copy.
       const { disk } = this.#records.read(name);
       if (disk !== null && this.#pairs.get(name) !== pairOf(name, disk)) continue;
       await this.#records.record(name);
     }
-    // Runs in the background, so that it never delays the reply to a query.
+    // Track resyncs and comparisons in the background, so that replies to DRBD are never delayed.
     this.#work.lookAt([...this.#own.keys()]).catch((error) => this.#fail(error));
   }
 
@@ -268,8 +275,8 @@ export class ReplicatedDisks {
 }
 
 /**
- * Describes a disk after the node `self` has tried to set up its copy, with the error if it could not.
- * Returns the same object if nothing has changed.
+ * Returns a disk's record, updated with the outcome (`copy`) of the attempt by the node `self` to
+ * set up its copy. Returns the same object if nothing has changed.
  */
 function settled(disk: ReplicatedDisk, self: string, copy: SetUpCopy | Error): ReplicatedDisk {
   if (!(copy instanceof Error)) {

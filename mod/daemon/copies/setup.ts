@@ -38,7 +38,10 @@ export function resourceFile(name: string): string {
   return `${FILES}/${name}.res`;
 }
 
-/** The pair of nodes that this host's resource file for a disk identifies; null if there is none. */
+/**
+ * Returns the id of the two nodes that this host's DRBD resource file for a disk names; null if
+ * pentad has written no such file.
+ */
 export function configuredPair(name: string): string | null {
   const path = resourceFile(name);
   return isThere(path) ? pairIn(smallText(path)) : null;
@@ -85,7 +88,7 @@ export async function setUpCopy(
   const { places, hosts, self, state } = parts;
   const path = resourceFile(name);
   const old = isThere(path) ? smallText(path) : null;
-  // An existing disk that pentad does not manage yet is being adopted.
+  // When pentad adopts an existing DRBD disk, back up its resource file before replacing it.
   if (old !== null && !isOurs(old) && !disk.isNew) Deno.copyFileSync(path, `${path}${FORMER}`);
   else if (old !== null && !isOurs(old)) {
     throw new Error(
@@ -163,8 +166,9 @@ async function provideMetadata(
   const marker = readMarker(places, name);
   const { made } = marker;
   if (!disk.overwritten.includes(self)) {
-    // Metadata that this host did not create is accepted only if it could belong to this disk, so
-    // that a reinstalled host finds its copy again. DRBD itself rejects a copy of another disk.
+    // Reuse DRBD metadata on the device if this host created it, or if the disk is not new and this
+    // host has no record of a copy, as after a reinstallation. DRBD itself rejects a copy of
+    // another disk.
     const mayBeOurs = made === place || (made === "" && !disk.isNew);
     if (mayBeOurs && (await run("drbdadm", "apply-al", name)).code === 0) return;
     const { code, said } = await run("blkid", "-p", device);
@@ -200,9 +204,9 @@ export function diskBytes(minor: number): number {
 }
 
 /**
- * Declares this node's copy authoritative, so that DRBD copies it to the other node. Only for a new
- * disk with two empty copies: DRBD does not call its handlers in this case. New files contain only
- * zeros, so nothing is copied for them.
+ * Declares this node's copy authoritative, so that DRBD copies it to the other node. Use this only
+ * for a new disk with two empty copies, because DRBD does not ask pentad for permission here. If
+ * both copies are new files, they contain only zeros, so nothing is copied.
  */
 export async function beginFirstSync(name: string, disk: ReplicatedDisk | null): Promise<void> {
   if (disk !== null && disk.size !== null && Object.values(disk.devices).every(isFilePath)) {

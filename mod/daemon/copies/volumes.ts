@@ -145,7 +145,7 @@ export async function openVolume(place: string): Promise<string> {
     // Direct I/O avoids caching all data twice in the host's memory.
     const attach = ["--find", "--show", "--direct-io=on", place];
     const device = (await must("losetup", ...attach)).trim();
-    // A discard, which mkfs sends for the whole disk, would free the blocks that were reserved.
+    // Disable discards: mkfs discards the whole disk, which would free the file's reserved blocks.
     allowDiscard(device, false);
     return device;
   }
@@ -162,14 +162,18 @@ export async function closeVolume(place: string): Promise<void> {
   }
 }
 
-/** The setting outlives the file's attachment, so it must be restored for the loop device's next user. */
+/**
+ * Enables or disables discard requests on a loop device. The setting persists after the backing
+ * file is detached, so it must be restored for the device's next user.
+ */
 function allowDiscard(loop: string, isAllowed: boolean): void {
   const queue = `/sys/block/${loop.slice("/dev/".length)}/queue`;
   try {
     const bytes = isAllowed ? Deno.readTextFileSync(`${queue}/discard_max_hw_bytes`) : "0";
     Deno.writeTextFileSync(`${queue}/discard_max_bytes`, bytes);
   } catch {
-    // The kernel refuses this if the file system cannot discard anything.
+    // Ignore the error: the kernel rejects the setting if the file system does not support
+    // discards.
   }
 }
 

@@ -25,8 +25,9 @@ const REASON_MAX = 240;
 const LOG_BYTES_MAX = 1024 * 1024;
 
 /**
- * Runs a command so that the servers it starts keep writing to the log `$0`. Unlike the daemon,
- * they may be killed by the kernel when memory runs out.
+ * Shell script that runs a command with its output, and that of any server it starts, appended to
+ * the log file `$0`. It also lets the kernel kill these processes when memory runs out, which the
+ * daemon is exempt from.
  */
 const INTO_LOG = '{ echo 0 >/proc/self/oom_score_adj; } 2>/dev/null; exec >>"$0" 2>&1; exec "$@"';
 

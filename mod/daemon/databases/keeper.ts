@@ -23,8 +23,8 @@ const LOOK_MS: Millis = 1000;
 /** Minimum and maximum delay before a failed step is retried. */
 const PAUSE_MS = { min: 500, max: 10_000 } as const;
 /**
- * Number of consecutive failures before an error is reported. A server that happens to be exiting
- * causes only one failure; other errors persist.
+ * Number of consecutive failures before an error is reported. A single failure is not worth
+ * reporting, because the database server may just be exiting.
  */
 const FAILURES_TOLD = 3;
 const DEMOTE_MS: Millis = 60_000;
@@ -89,7 +89,7 @@ export class DatabaseKeeper {
    * be committed. Initially true, because an earlier daemon may have left such an update behind.
    */
   #isUncertain = true;
-  /** The number of consecutive failures, and the earliest time for a retry. */
+  /** The number of consecutive failed steps. */
   #failures = 0;
   #againAt = -Infinity;
   /** The time since which the instance should have been following the writer, but has not been. */
@@ -114,8 +114,9 @@ export class DatabaseKeeper {
   }
 
   /**
-   * Refuses promotion requests right away if this instance is old. It may be busy catching up for a
-   * long time, and no other node can take over until the request is answered.
+   * Refuses promotion requests right away if this instance's data is old, without waiting for the
+   * work in progress. Catching up may take a long time, and no other node can take over until the
+   * request is answered.
    */
   #refuseOld(): void {
     const { self, read, questions, answer } = this.#parts;

@@ -5,8 +5,8 @@
  * is in the follower's relay log, on disk. Without the follower, the writer confirms nothing until a
  * majority has recorded that this follower is old.
  *
- * MariaDB deletes the relay log whenever replication is set up again. So the daemon first applies
- * everything in it, as long as the instance is current.
+ * MariaDB deletes the relay log whenever replication is set up again. So if the instance is
+ * current, the daemon applies the whole relay log before it sets up replication again.
  *
  * @module
  */
@@ -24,7 +24,7 @@ const LONG = { ...ASK, limitMs: 300_000 };
 const FOLLOW = { limitMs: 30_000, connectMs: 10_000 } as const;
 const SETTLE_MS = 10_000;
 const LOOK_MS = 50;
-/** Debian's data directory, and the link that starts the server at boot. */
+/** MariaDB's data directory on Debian. */
 const DATA = "/var/lib/mysql";
 const UNIT = "/etc/systemd/system/multi-user.target.wants/mariadb.service";
 /** The files in which mariadb-backup records the transaction position of a copy. */
@@ -149,7 +149,8 @@ export class MariaDb implements DatabaseServer {
    * is none.
    */
   async #start(writer: string | null): Promise<void> {
-    // After a crash, another process may have the pid that the agent uses to identify the server.
+    // Remove a stale pid file. After a crash, another process may have that pid, and the OCF agent
+    // would mistake it for the server.
     const file = pidFile(this.#agent.parts.action, "mariadb");
     if (!this.#isAlive() && isThere(file)) Deno.removeSync(file);
     await this.#agent.must("start", LONG.limitMs, writer);

@@ -34,8 +34,8 @@ const CRASHED = { follower: "in archive recovery", clean: /^shut down/ } as cons
 
 /**
  * Queries the server for its role, the followers that it waits for and whether it is receiving
- * transactions, followed by one row for each follower. An old connection of the same follower does
- * not count: it lingers until it times out.
+ * transactions, followed by one row for each follower. Only each follower's newest connection
+ * counts, because older ones linger until they time out.
  */
 const LOOK = `
   select 'self', pg_is_in_recovery(), current_setting('synchronous_standby_names'),
@@ -221,7 +221,8 @@ export class PostgreSql implements DatabaseServer {
   }
 
   /**
-   * Confirmed transactions are already on the followers, and the agent's demotion sends the rest.
+   * Returns the followers that have all confirmed transactions. There is no need to wait for the
+   * unconfirmed ones: the server sends them when the OCF agent demotes it.
    */
   async settle(): Promise<readonly string[]> {
     const { followers } = await this.look();
@@ -278,7 +279,9 @@ export class PostgreSql implements DatabaseServer {
   }
 }
 
-/** The value of `synchronous_standby_names` that makes the server wait for all of these nodes. */
+/**
+ * The value of `synchronous_standby_names` that makes the server wait for every node in `nodes`.
+ */
 export function listOf(nodes: readonly string[]): string {
   if (nodes.length === 0) return "";
   return `FIRST ${nodes.length} (${nodes.map((node) => `"${node}"`).join(", ")})`;

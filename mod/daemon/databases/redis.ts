@@ -20,7 +20,9 @@ const ASK = { limitMs: 5000, bytesMax: 256 * 1024 };
 const START_MS: Millis = 120_000;
 /** How long a follower may be silent before the writer refuses writes. */
 const LAG_SECONDS = 3;
-/** An impossibly high number of required followers, so that no write is accepted. */
+/**
+ * An impossibly high value for `min-replicas-to-write`, which makes the server refuse all writes.
+ */
 const NONE = 1000;
 const SETTLE_MS: Millis = 10_000;
 /**
@@ -30,7 +32,7 @@ const SETTLE_MS: Millis = 10_000;
  */
 const FOLLOW_MS: Millis = 5000;
 const LOOK_MS: Millis = 50;
-/** The configuration that Debian's unit uses, and the link that starts this unit at boot. */
+/** The configuration file that Debian's systemd unit for Redis uses. */
 const CONFIG = "/etc/redis/redis.conf";
 const UNIT = "/etc/systemd/system/multi-user.target.wants/redis-server.service";
 const CONFIG_BYTES_MAX = 1024 ** 2;
@@ -42,8 +44,8 @@ export class Redis implements DatabaseServer {
   /** Returns the node with this address; null if no member has it. */
   readonly #nodeAt: (address: string) => string | null;
   /**
-   * The followers that the server waits for: their number, and the server's position when it
-   * started waiting.
+   * The followers that the server waits for, with the server's run id and replication offset when
+   * it started waiting.
    */
   #waits:
     | { readonly nodes: readonly string[]; readonly run: string; readonly offset: number }

@@ -21,9 +21,11 @@ export interface Following {
   readonly isCurrent: boolean;
 }
 
-/** All methods throw an Error with the reason if they fail. */
+/**
+ * Controls a database server on this host. All methods throw an Error with the reason if they fail.
+ */
 export interface DatabaseServer {
-  /** Throws if the server is running but does not respond. */
+  /** Returns the instance's current state. Throws if the server is running but does not respond. */
   look(): Promise<Instance>;
   /** Returns why the instance cannot take part in replication, with the remedy; null if it can. */
   fault(isFirst: boolean): Promise<string | null>;
@@ -35,8 +37,8 @@ export interface DatabaseServer {
    */
   follow(writer: string, how: Following): Promise<void>;
   /**
-   * From now on the server confirms nothing that these followers do not have. If the list is empty,
-   * a follower prepares to be promoted.
+   * Makes the server confirm a transaction only once all followers in `nodes` have it. If the list
+   * is empty, a follower prepares to be promoted.
    */
   waitFor(nodes: readonly string[]): Promise<void>;
   /** Stops all writes; returns the followers that have received everything. */
@@ -49,7 +51,7 @@ export const DOWN: Instance = {
   followers: new Map(),
 };
 
-/** True if the process with this id is a server of this kind. */
+/** True if the process `pid` is a running server of the given database engine. */
 export function isRunning(pid: string, engine: Engine): boolean {
   if (!/^\d+$/.test(pid)) return false;
   try {

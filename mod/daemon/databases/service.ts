@@ -47,13 +47,14 @@ import { Redis } from "./redis.ts";
 import type { DatabaseServer } from "./server.ts";
 import { databaseStatus } from "./status.ts";
 
-/** How often to check for queries. */
+/** How often to check for queries that resource drivers have sent to the daemon. */
 const TICK_MS = 200;
 const CLOSE_MS = 1000;
 
 /**
- * Returns the script that drivers use to query the daemon. After a reboot, a driver may ask before
- * this host knows its databases.
+ * Returns the script that resource drivers use to query the daemon. It waits a few seconds for the
+ * database's reply pipe to appear, because after a reboot a driver may ask before this host knows
+ * its databases.
  */
 function askScript(folder: string): string {
   return `#!/bin/sh

@@ -90,8 +90,8 @@ export class SharedDisks implements StorageNode {
     const { steps, warnings } = planWitness(this.#situation(), disks);
     const after = steps.length === 0 ? before : steps.at(-1) ?? null;
     if (!commit) return { before, after, steps, warnings };
-    // Remove the former location of the witness from the tree first. Otherwise the nodes would
-    // start to use that witness again.
+    // Remove the former location of the witness from the tree first. Otherwise the nodes would give
+    // that witness its vote back automatically.
     const leavesHome = this.#places.home !== null && (after === null || after !== this.#uuidAtHome);
     if (leavesHome) await this.#removeHome();
     if (steps.length > 0) {
@@ -150,8 +150,8 @@ export class SharedDisks implements StorageNode {
     const { spec, self } = this.#runtime;
     if (place.kind === "ticket") {
       const { ticket } = place;
-      // If a later step failed, the administrator reruns the command with the same ticket, which
-      // has already been used.
+      // A ticket can be redeemed only once, so reuse the earlier result if the administrator reruns
+      // a failed command with the same ticket.
       if (this.#claimed?.ticket === ticket) return this.#claimed.home;
       const home = await this.#places.claim(ticket, spec, self);
       this.#claimed = { ticket, home };
@@ -176,7 +176,10 @@ export class SharedDisks implements StorageNode {
     return { runtime: this.#runtime, member: this.#member };
   }
 
-  /** `rest` is appended to the error if the first step fails. */
+  /**
+   * Changes the witness in the cluster spec, step by step: each step is the uuid of a disk, or null
+   * for no witness. The text `rest` is appended to the error if the first step fails.
+   */
   async #change(steps: readonly (string | null)[], rest = ""): Promise<void> {
     if (this.#changing) {
       const why = "this node is already changing the witness";

@@ -60,7 +60,7 @@ export class DiskTests {
     const wall = Date.now();
     return this.#past.tests.filter(({ by }) => by === "daily")
       .map(({ disk: uuid, at, verdict, steps }) => {
-        // The system clock may have been set back since the test.
+        // Never let a test's age be negative: the system clock may have been set back since.
         return { uuid, at: after(now, -Math.max(0, wall - at)), test: { verdict, steps } };
       });
   }

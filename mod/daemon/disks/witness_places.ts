@@ -57,9 +57,9 @@ export class WitnessPlaces implements DiskPort {
   open(path: string, done: (result: Disk | DiskFailure) => void, how?: OpenHow): void {
     const home = this.#home;
     if (home === null || homeName(home) !== path) return this.#disks.open(path, done, how);
-    // When the witness is reinitialized, an older copy of its content is accepted, so this node
-    // forgets the revision that it has seen. With a witness server it forgets nothing: the server
-    // decides for all nodes whether an older copy is accepted.
+    // This node remembers the newest revision of the witness that it has seen, and rejects older
+    // content. When the witness is reinitialized, forget that revision, unless the witness is a
+    // server, which decides for all nodes whether older content is accepted.
     const forgets = how?.anew === true && home.kind !== "server";
     if (forgets && this.#forget(path)) this.#port = this.portOf(home);
     this.#port ??= this.portOf(home);
@@ -93,7 +93,10 @@ export class WitnessPlaces implements DiskPort {
     }
   }
 
-  /** Writes to the location once, as a test. Throws a ProblemError if it is unsuitable. */
+  /**
+   * Tests a directory or bucket as a witness location by writing to it once. Throws a ProblemError
+   * if it is unsuitable.
+   */
   async tryOut(home: FolderHome | BucketHome): Promise<HomeTrial> {
     const trial = await tryHome(home, this.#disks);
     if (!("failure" in trial)) return trial;

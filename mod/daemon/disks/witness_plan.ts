@@ -80,8 +80,8 @@ function fit(situation: WitnessSituation, chosen: readonly Disk[]): string {
   const [first] = chosen;
   const uuids = new Set(chosen.map(({ uuid }) => uuid ?? ""));
   const group = first?.group.length ? first.group : [first?.uuid ?? ""];
-  // One disk stands for all disks that were labelled together as one witness. If several are named,
-  // they must be exactly those; otherwise the administrator meant something else.
+  // Naming one disk selects the whole group of disks that were labelled together as one witness. If
+  // the administrator names several disks, they must be exactly that group.
   if (uuids.size > 1 && (uuids.size !== group.length || !group.every((each) => uuids.has(each)))) {
     const names = chosen.map(({ path }) => `"${path}"`).join(", ");
     throw unfit(

@@ -153,7 +153,10 @@ export class NodeCable {
   }
 }
 
-/** Defers `work`, because a port must never invoke a callback before the call has returned. */
+/**
+ * Runs `work` asynchronously, because a network or disk operation must never invoke its callback
+ * before it has returned.
+ */
 function soon(clock: ClockPort, work: () => void): void {
   clock.timer(work).set(clock.now());
 }

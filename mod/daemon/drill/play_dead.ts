@@ -78,6 +78,6 @@ export async function lieDead(
   const end = performance.now() + ms;
   runtime.stop();
   await new Promise<void>((resolve) => endServices({ ...ports, watchdog }, resolve));
-  // deno-lint-ignore no-await-in-loop -- waits
+  // deno-lint-ignore no-await-in-loop -- polls until the drill ends or the daemon stops
   while (performance.now() < end && !going.isUnderWay) await pause(LOOK_MS);
 }

@@ -12,7 +12,7 @@ const THERE: readonly string[] = ["online", "maintenance"];
 /** What a node knows when it reads a drill order. */
 export interface Circumstances {
   readonly overview: Pick<Overview, "quorate" | "ha" | "nodes">;
-  /** Milliseconds since 1970. */
+  /** The current time, in milliseconds since 1970. */
   readonly now: number;
   /** True if this node is in a drill. */
   readonly isBusy: boolean;

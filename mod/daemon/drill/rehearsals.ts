@@ -27,8 +27,8 @@ const AGAIN_MS = 3_600_000;
  */
 const LIMIT_MS = 600_000;
 /**
- * Results older than this are not logged: this node has only just caught up with them, or the
- * results file was restored from an older version.
+ * Rehearsal results older than this are not logged, because they are not news. A node sees such
+ * results when it catches up, or when an older version of the results file is restored.
  */
 const NEWS_MS = 600_000;
 
@@ -41,7 +41,7 @@ export interface RehearsalParts {
   readonly rehearse: () => Promise<string | null>;
   readonly running: () => Pick<Running, "runtime"> | null;
   readonly recorder: Pick<Recorder, "write">;
-  /** Milliseconds since 1970. */
+  /** Returns the current time, in milliseconds since 1970. */
   readonly now: () => number;
 }
 
@@ -56,7 +56,9 @@ export class Rehearsals {
     this.#parts = parts;
   }
 
-  /** Must be called every few seconds. */
+  /**
+   * Starts a rehearsal if one is due and it is this node's job. Must be called every few seconds.
+   */
   look(): void {
     const now = this.#parts.now();
     // Wait until the next check is due, unless that is implausibly far away because the clock was
@@ -120,8 +122,8 @@ export async function runRehearsal(
     }).spawn();
     endFirst(child.pid);
     const { code, stderr } = await child.output();
-    // `degraded` is not a failure of the command: it found that a takeover would not have worked,
-    // and has stored that result.
+    // The exit code `degraded` is not a failure: the command found that a takeover would not have
+    // worked, and has stored that result.
     if (code === EXIT.ok || code === EXIT.degraded) return null;
     return new TextDecoder().decode(stderr).trim().slice(0, 300);
   } catch (error) {
@@ -130,8 +132,8 @@ export async function runRehearsal(
 }
 
 /**
- * Makes this process the first that the kernel kills if memory runs out: proc(5), oom_score_adj. It
- * would otherwise inherit the value of the daemon, which must never be killed.
+ * Makes the child process `pid` the first that the kernel kills if memory runs out: proc(5),
+ * oom_score_adj. It would otherwise inherit the value of the daemon, which must never be killed.
  */
 function endFirst(pid: number): void {
   try {

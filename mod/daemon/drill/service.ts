@@ -36,7 +36,7 @@ export interface DrillParts {
   readonly running: () => Pick<Running, "member" | "runtime"> | null;
   readonly overview: () => Overview;
   readonly recorder: Pick<Recorder, "write">;
-  /** Kills the services of this node, and restarts the node after this time. */
+  /** Kills the services of this node, and restarts the node after `ms` milliseconds. */
   readonly playDead: (ms: number) => void;
   /**
    * Resets the host immediately; throws if that is impossible. Tests supply their own
@@ -108,7 +108,7 @@ export class Drills {
     });
     if (outcome?.ok !== true || why !== null) return;
     setTimeout(() => {
-      // Check again, because another node may have failed in the meantime.
+      // Check again that the drill is safe: another node may have failed since it was accepted.
       const late = refusal();
       if (late === null) this.#begin(answer);
       else this.#say(`the drill is called off: ${late}`, "ha.drill-over");
@@ -128,7 +128,7 @@ export class Drills {
     try {
       (this.#parts.resetHost ?? resetHost)();
     } catch (error) {
-      // The watchdog resets a host whose daemon hangs.
+      // The reset failed, so hang the daemon instead, which makes the watchdog reset the host.
       this.#say(
         `the kernel did not reset this host, so the watchdog will have to: ${error}`,
         "ha.drill",

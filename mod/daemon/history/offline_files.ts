@@ -25,8 +25,8 @@ export interface OpenFiles {
   /** Reasons why the files may lack the newest changes that the node wrote. */
   readonly faults: readonly string[];
   /**
-   * Verifies all data, including SQLite's write-ahead log and the seal file, which records how far
-   * the database had got.
+   * Verifies all data, including SQLite's write-ahead log and the seal file, a companion file that
+   * records the database's latest state so that a rollback can be detected.
    */
   verify(): VerifyReport;
   /** Closes the database, and deletes the copy of it if one was made. */
@@ -44,8 +44,8 @@ export function openFiles(path: string): OpenFiles {
     const database = Deno.statSync(whole).isDirectory ? `${whole}/${DATABASE_NAME}` : whole;
     Deno.statSync(database);
     const wal = `${database}-wal`;
-    // The seal file records how far the database had got, and a running daemon updates it after its
-    // commits. Read it first, or the database could appear to have been rolled back.
+    // The seal file records the database's latest state, and a running daemon updates it after its
+    // commits. Read it before the database, or the database could appear to have been rolled back.
     const seal = readSeal(database);
     if (isThere(wal)) directory = copyOf(database, wal);
     const place = directory === null ? database : `${directory}/${DATABASE_NAME}`;

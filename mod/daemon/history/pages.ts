@@ -106,8 +106,8 @@ function changeEvent(record: HistoryRecord): ChangeEvent | null {
   if (transaction === null || record.problem !== "") return null;
   const { author, reason, time, operations } = transaction;
   const known = changesOf(record)?.map(pathEvent);
-  // The change was too large to be stored in full. The operations still show what happened to each
-  // path, and a watcher can read the new content.
+  // If the changes were too large to be stored in the history, derive what happened to each path
+  // from the transaction's operations. A watcher can read the new content from the tree.
   const changes = known ?? [...pathsNamed(transaction)].map((path): PathEvent => {
     const last = operations.findLast((each) =>
       each.path === path || (each.op === "rename" && each.to === path)

@@ -140,7 +140,10 @@ class Session {
     return this.#waiting.promise;
   }
 
-  /** Waits for the next message to the Worker; ends the session if there is none in time. */
+  /**
+   * Starts an idle timeout: unless the next chunk of the answer is requested within `limitMs`,
+   * terminates the Worker and calls `onStall`.
+   */
   rest(limitMs: number, onStall: (why: ProblemError) => void): void {
     if (this.#ended) return;
     this.#resting = setTimeout(() => {

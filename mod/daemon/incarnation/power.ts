@@ -54,7 +54,8 @@ export function powerCause(
   if (cause !== undefined) return `${cause} (from the log of its management board)`;
   const known = Object.entries(now.cycles).filter(([id]) => Object.hasOwn(before.cycles, id));
   const more = known.filter(([id, count]) => count > (before.cycles[id] ?? 0)).length;
-  // If only some drives lost power, they may have been replaced or moved.
+  // Draw no conclusion if only some drives recorded a power cycle: they may have been replaced or
+  // moved.
   if (known.length === 0 || (more > 0 && more < known.length)) return null;
   return more > 0
     ? "the host lost power or was switched off (its drives recorded a power cycle)"
@@ -62,7 +63,10 @@ export function powerCause(
       "recorded no power cycle)";
 }
 
-/** Reads the values stored at the last start; null if they are missing or unreadable. */
+/**
+ * Reads the hardware readings that were saved at the daemon's last start; null if they are missing
+ * or unreadable.
+ */
 export function readPowerNote(state: string): PowerNote | null {
   try {
     const note = JSON.parse(smallText(`${state}/${NAME}`)) as Partial<PowerNote> | null;
@@ -78,8 +82,8 @@ export function readPowerNote(state: string): PowerNote | null {
 }
 
 /**
- * Stores the values for the next start to compare against. If they are lost, that start merely has
- * less information.
+ * Saves the hardware readings, so that the daemon can compare against them at its next start. If
+ * they are lost, it merely knows less about the cause of an outage.
  */
 export async function writePowerNote(
   state: string,

@@ -163,8 +163,8 @@ export class IncarnationRecord {
   }
 
   /**
-   * Queries the hardware for why the last run ended, and stores the values for the next start to
-   * compare against. This only adds detail, so a failure is harmless.
+   * Queries the hardware for why the last run ended, and saves the hardware readings for comparison
+   * at the daemon's next start. This only adds detail, so a failure is harmless.
    */
   async #askPower(): Promise<void> {
     this.#hasAskedPower = true;
@@ -173,7 +173,7 @@ export class IncarnationRecord {
     if (now === null) return;
     await writePowerNote(this.#state, before, now);
     const death = this.#death;
-    // An older failure was already explained at an earlier start.
+    // Look for a cause only if the previous run ended in a failure that is still unexplained.
     if (death?.why !== UNKNOWN_END || this.#note === null || !this.#hasJustDied) return;
     const why = powerCause(before, now, Date.now() - Date.parse(death.at));
     if (why === null) return;
@@ -184,11 +184,12 @@ export class IncarnationRecord {
   }
 
   /**
-   * Reports what the keeper has done since the last check, on its own or while this daemon hung.
+   * Reports the lines that the keeper has added to its log since the last check, including those
+   * written while this daemon hung.
    */
   #followKeeper(): void {
     const lines = this.#keeper();
-    // The keeper starts a new log when the old one becomes too long.
+    // If the keeper's log has shrunk, the keeper has rotated it, so all of its lines are new.
     const fresh = lines.length < this.#keeperLines ? lines : lines.slice(this.#keeperLines);
     this.#keeperLines = lines.length;
     // Include the keeper's own timestamps, because the daemon reads these lines only seconds later,
@@ -240,7 +241,7 @@ export class IncarnationRecord {
     try {
       Deno.removeSync(this.#path);
     } catch {
-      // The disk is read-only, so the file cannot be deleted.
+      // Ignore the error: the record cannot be deleted from a read-only disk.
     }
   }
 

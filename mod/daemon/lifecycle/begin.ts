@@ -95,8 +95,8 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
       onConnected: (node) => trouble.onConnected((bytes) => runtime.tell(node, bytes)),
       onStep: (what, ms) => watch.note(what, ms),
       storeKeys: (keys, done) => done(keepKeys(settings.state, keys, recorder)),
-      // This is called only after the database has opened, which is asynchronous, so `running` has
-      // already been set.
+      // The node becomes ready only after its database has opened, which is asynchronous. The
+      // services around it (`running`) have therefore been created before this callback runs.
       onReady: () => {
         ready = true;
         lastWords?.renew();
@@ -119,7 +119,10 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
   });
 }
 
-/** Returns a factory for a state machine that records its inputs; null if they are not recorded. */
+/**
+ * Returns a factory for a version of the node's state machine that records all its inputs in a
+ * file; null if recording is off.
+ */
 function recorded(
   { recordings, recorder }: Beginning,
   boot: BootId,

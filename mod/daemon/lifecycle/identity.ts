@@ -198,7 +198,7 @@ function dropDatabase(directory: string): void {
       if (name.startsWith(DATABASE)) Deno.removeSync(`${directory}/${name}`);
     }
   } catch {
-    // The caller reports the original error.
+    // Ignore a failed cleanup, so that it does not hide the error that made it necessary.
   }
 }
 

@@ -87,7 +87,8 @@ interface GoingNode {
 export type Stay = () => Promise<string>;
 
 /**
- * The {@link Stay} function for a leave that has issued no commands: there is nothing to withdraw.
+ * The rollback function ({@link Stay}) for an attempt to leave the cluster that has issued no HA
+ * commands: it has nothing to withdraw.
  */
 function stays(): Promise<string> {
   return Promise.resolve("");
@@ -183,8 +184,8 @@ export function withRest(error: unknown, rest: string): unknown {
  */
 async function evacuate(runtime: NodeRuntime, member: NodeRequests): Promise<Stay> {
   if (isEmpty(runtime)) return stays;
-  // Without another suitable node there is nowhere to move to. Resources that are meant to be
-  // stopped can stop here.
+  // Resources can move only to a node that is online and not in maintenance. If there is none, this
+  // node may still leave, provided that all of its resources are meant to be stopped.
   const view = runtime.node.ha.view();
   const { nodes } = view;
   const fit = nodes.some(({ node, state, maintenance }) =>
@@ -194,8 +195,8 @@ async function evacuate(runtime: NodeRuntime, member: NodeRequests): Promise<Sta
   if (!fit) {
     const held = busyOn(view, runtime.self).filter(({ wanted }) => wanted === "started");
     if (held.length === 0) return stays;
-    // Once this node has left, only an administrator's confirmation could release the resources
-    // that it still holds.
+    // Refuse to leave: the resources that are still assigned to this node could not start elsewhere
+    // afterwards until an administrator confirmed that it is dead.
     const ids = held.map(({ id }) => id).join(", ");
     const why = `no node can take over ${ids}: every other node is offline or in maintenance`;
     throw new ProblemError("join.held", why);

@@ -71,7 +71,8 @@ function guestsBelow(root: string): string[] {
     folders.push(...GUEST_FOLDERS.map((folder) => `${root}/nodes/${node}/${folder}`));
   }
   const found = folders.flatMap(names).map(vmidOf).filter((vmid) => vmid !== null);
-  // `qemu-server` links to the node's own directory, so guests appear twice.
+  // Remove duplicates: the top-level `qemu-server` is a link into the node's own directory, so the
+  // same guest can be found twice.
   return [...new Set(found)];
 }
 

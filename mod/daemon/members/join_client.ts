@@ -64,7 +64,7 @@ function ask(
     const timer = setTimeout(() => finish(null), ANSWER_LIMIT_MS);
     const finish = (answer: Uint8Array | null): void => {
       clearTimeout(timer);
-      // Resolve first, because closing the session calls `finish` again.
+      // Resolve before closing the session, because closing it calls this function again with null.
       resolve(answer);
       session.close();
     };

@@ -29,7 +29,10 @@ import { writeKeys } from "../lifecycle/identity.ts";
 
 const FOLDER = "priv";
 
-/** Stores these keys for the member in `state`; returns false if they could not be written. */
+/**
+ * Stores the cluster keys in the state directory `state`; returns false if they could not be
+ * written.
+ */
 export function keepKeys(state: string, keys: KeyRing, recorder: Recorder): boolean {
   try {
     writeKeys(state, keys);
@@ -77,8 +80,9 @@ export class KeyRenewal {
   }
 
   /**
-   * Withdraws an offered key. This is possible only until a member encrypts with it: from then on,
-   * some members may have no other key.
+   * Cancels a key renewal by withdrawing the new key that was offered to the members. This is
+   * possible only until a member encrypts with it: from then on, some members may have no other
+   * key.
    */
   async #cancel({ stage }: KeyNote): Promise<RenewKeyAnswer> {
     if (stage !== "offer") {

@@ -68,8 +68,8 @@ export class Membership implements MembershipNode {
       });
     }
     await forgetKeys({ runtime: this.#runtime, member: this.#member }, node);
-    // Meanwhile the manager may have placed a resource there. Once the node is removed, only an
-    // administrator's confirmation could release that resource.
+    // Check before each attempt that the manager has not placed a resource on the node since. After
+    // the removal, it could not start elsewhere until an administrator confirmed the node dead.
     await this.#member.changeSpec({ change: "remove", node }, async () => {
       // Ignore a failure here: without a majority, the removal itself will fail and report the
       // reason.

@@ -39,7 +39,7 @@ export class OwnFolders {
     const name = memberOf(spec, self)?.name;
     if (name === undefined || name === this.#done || !node.config.view().quorate) return;
     this.#busy = true;
-    // If this fails, it is retried at the next notification that is listed in `NEWS`.
+    // If creating the directories fails, it is retried at the next relevant notification.
     this.#make(name).catch(() => false).then((made) => {
       this.#busy = false;
       this.#tries++;

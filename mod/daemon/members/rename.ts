@@ -39,7 +39,7 @@ export async function renameMember(
   name: string,
   to: string,
 ): Promise<void> {
-  // Wait until this node has applied all committed changes, so that no new reference is missed.
+  // Apply all committed changes first, so that no recent reference to the old name is missed.
   await member.barrier();
   const node = member.idOf(name);
   const refuse = (why: string) => new ProblemError("config.rename-refused", why);

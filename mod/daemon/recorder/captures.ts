@@ -35,7 +35,10 @@ export class Captures implements Tap {
   readonly #runtime: NodeRuntime;
   readonly #disks: readonly string[];
   readonly #readers = new Set<Reader>();
-  /** Offsets of the reads in progress, by tag: a response does not include the offset. */
+  /**
+   * Offsets of the disk reads in progress, by request tag. They are kept because a read's response
+   * does not include its offset.
+   */
   readonly #reads = new Map<number, number>();
 
   constructor(runtime: NodeRuntime, disks: readonly string[]) {
@@ -185,7 +188,7 @@ class Reader {
   /** Returns the next chunk of captured messages; null at the end of the capture. */
   async next(): Promise<Uint8Array | null> {
     while (this.#queue.length === 0 && !this.#ended) {
-      // deno-lint-ignore no-await-in-loop -- waits for the next exchange
+      // deno-lint-ignore no-await-in-loop -- waits for the next captured message
       await new Promise<void>((resolve) => this.#wake = resolve);
     }
     this.#wake = null;

@@ -19,7 +19,7 @@ export const ROUTINE_MAX = 2048;
 interface Kept extends Pick<EventLine, "stream" | "text" | "routine" | "code"> {
   readonly seq: number;
   readonly because: Reason | null;
-  /** Milliseconds since 1970. */
+  /** When the event occurred, in milliseconds since 1970. */
   readonly ms: number;
 }
 

@@ -25,12 +25,18 @@ const WORDS_BYTES_MAX = DISTRESS_BYTES_MAX - NONCE_BYTES - TAG_BYTES;
 const OWN_EVENTS_MAX = 1000;
 const CLEAR = new Uint8Array(0);
 
-/** Returns the keys that may decrypt a node's last words, the most likely one first. */
+/**
+ * Returns the keys that may decrypt a node's last words (its final problem events), the most likely
+ * one first.
+ */
 function wordsKeys(ring: KeyRing): readonly Uint8Array[] {
   return keysOf(ring).map((key) => deriveKey(key, "pentad last words"));
 }
 
-/** What is needed to write and read last words. */
+/**
+ * What is needed to write and read last words: the final problem events that a node saves on a
+ * shared disk or witness.
+ */
 export interface LastWordsParts {
   readonly trouble: SharedTrouble;
   readonly keys: KeyRing;
@@ -43,8 +49,8 @@ export interface LastWordsParts {
 }
 
 /**
- * Passes this node's last words to the storage core, and records the last words that the core
- * finds.
+ * Passes this node's last words (its latest problem events) to the storage core, and records the
+ * last words that the core finds on a shared disk or witness.
  */
 export class LastWords {
   readonly #parts: LastWordsParts;
@@ -58,8 +64,10 @@ export class LastWords {
   }
 
   /**
-   * Must be called once the node is ready, and then after each new event that indicates a problem.
-   * Events that arrive together are passed to the storage core in one batch.
+   * Passes this node's latest problem events (its last words) to the storage core, which writes
+   * them to the shared disks or the witness if the lease is about to expire. Must be called once
+   * the node is ready, and then after each such event. Events that arrive together are passed in
+   * one batch.
    */
   renew(): void {
     if (this.#isDue) return;
@@ -96,12 +104,18 @@ export class LastWords {
   }
 }
 
-/** Encrypts last words, because the disk or the witness may belong to a third party. */
+/**
+ * Encrypts a node's last words (its final problem events), because the disk or witness that stores
+ * them may belong to a third party.
+ */
 function sealed(words: Uint8Array, key: Uint8Array, nonce: Uint8Array): Uint8Array {
   return concat(nonce, seal({ key, nonce, clear: CLEAR }, words));
 }
 
-/** Reverses {@link sealed}; null if the words are damaged, or not from this cluster. */
+/**
+ * Decrypts a node's last words (its final problem events); null if they are damaged, or not from
+ * this cluster.
+ */
 function opened(all: Uint8Array, keys: readonly Uint8Array[]): Uint8Array | null {
   const nonce = all.subarray(0, NONCE_BYTES);
   if (nonce.length < NONCE_BYTES) return null;

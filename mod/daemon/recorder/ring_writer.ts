@@ -53,7 +53,8 @@ export class RingWriter {
       const head = headIn(await file.read(at, HEADER_BYTES));
       if (head !== null) heads.push({ at, seq: head.seq });
     }
-    // The first frame of a segment may be torn, or damaged so that its sequence number is too high.
+    // Try the segments newest first until one has a valid frame: a segment's first frame may be
+    // torn, or damaged so that its sequence number is too high.
     for (const { at } of heads.sort((a, b) => b.seq - a.seq)) {
       // deno-lint-ignore no-await-in-loop -- nearly always the first segment is the right one
       const { frames, end } = framesIn(await file.read(at, SEGMENT_BYTES));
@@ -79,7 +80,7 @@ export class RingWriter {
       if (isFull) {
         // deno-lint-ignore no-await-in-loop -- frames are written in order
         await write();
-        // deno-lint-ignore no-await-in-loop -- only the next segment shows where the rest belongs
+        // deno-lint-ignore no-await-in-loop -- the remaining frames need the next segment's offset
         [start, frames] = [this.#at = await this.#nextSegment(), []];
       }
       frames.push(frame);

@@ -24,9 +24,12 @@ import { type Told, wholeText } from "./recorded_event.ts";
 
 /** Maximum number of values in an event, and their length in characters. */
 const [ARGS_MAX, ARG_MAX] = [8, 100];
-/** If enough events to fill one message occur within this time, they count as a flood. */
+/**
+ * If enough events to fill one message occur within this time, they count as a flood, and further
+ * events are not sent to the other members as they occur.
+ */
 const FLOOD_MS = 10_000;
-/** Older events are not sent to a member that reconnects: 24 hours. */
+/** Maximum age of the events that are sent to a member when it reconnects: 24 hours. */
 const NEWS_MS = 24 * 60 * 60 * 1000;
 
 /**
@@ -48,7 +51,7 @@ export interface FoundWords {
   readonly member: Pick<Member, "id" | "name">;
   readonly words: Uint8Array;
   readonly place: "disk" | "witness";
-  /** What this node has already recorded about that member. */
+  /** The events that this node has already recorded for the member whose last words were found. */
   readonly known: readonly Pick<PastEvent, "code" | "at">[];
 }
 
@@ -88,7 +91,7 @@ export class SharedTrouble {
     this.#parts = parts;
   }
 
-  /** Sets the callback that runs whenever the result of {@link newest} has changed. */
+  /** Sets the callback that runs whenever this node has a new problem event. */
   onNews(run: () => void): void {
     this.#onNews = run;
   }
@@ -108,15 +111,15 @@ export class SharedTrouble {
     this.#onNews();
     if (!isForOthers(code)) return;
     this.#own = [...this.#own, event].slice(-TROUBLE_MAX);
-    // If thousands of resources move at once, the first few events are enough.
+    // Stop sending during a flood of events, as when thousands of resources move at once.
     const [oldest] = this.#own;
     const isFlood = this.#own.length === TROUBLE_MAX && event.at - (oldest?.at ?? 0) < FLOOD_MS;
     if (!isFlood) this.#parts.tellAll(this.#encode([event]));
   }
 
   /**
-   * Must be called whenever a member becomes reachable again; `tell` sends a message to that
-   * member.
+   * Sends this node's recent problem events to a member that may have missed them. Must be called
+   * whenever a member becomes reachable again; `tell` sends a message to that member.
    */
   onConnected(tell: (bytes: Uint8Array) => void): void {
     const since = this.#parts.now() - NEWS_MS;
@@ -132,7 +135,8 @@ export class SharedTrouble {
     const known = this.#known.get(id);
     for (const { seq, at, stream, code, text, args } of events) {
       if (known?.run === run && seq <= known.seq) continue;
-      // The clocks of the two hosts may differ, but they agree on the age of the event.
+      // The sender's clock may differ from this node's, so compute the event's age on the sender's
+      // clock, and subtract it from the local time.
       const age = Math.min(Math.max(0, trouble.now - at), NEWS_MS);
       const from = { node, ms: Math.round(this.#parts.now() - age) };
       const values = Object.fromEntries(args.map(({ name, value }) => [name, value]));
@@ -155,8 +159,8 @@ export class SharedTrouble {
   }
 
   /**
-   * Returns the time span covered by the events in a node's last words; null if they cannot be
-   * read.
+   * Returns the time span covered by a node's last words (the final events that it wrote to a
+   * shared disk or witness); null if they cannot be read.
    */
   spanOf(words: Uint8Array): { readonly from: number; readonly to: number } | null {
     const times = decodeTrouble(words)?.events.map(({ at }) => at) ?? [];
@@ -164,7 +168,10 @@ export class SharedTrouble {
     return { from: Math.min(...times) - SAME_MS, to: Math.max(...times) + SAME_MS };
   }
 
-  /** Records the last words of a member, skipping events that are already known. */
+  /**
+   * Records a member's last words (the final events that it wrote to a shared disk or witness),
+   * skipping events that are already known.
+   */
   onLastWords({ member: { id, name: node }, words, place, known }: FoundWords): void {
     const trouble = decodeTrouble(words);
     if (trouble === null) return;

@@ -24,13 +24,17 @@ esac
 `;
 }
 
-/** Creates the files that the wrapper commands need in order to handle this scheduled copy. */
+/**
+ * Creates the files that `pentad-copy` and the `drbdadm` wrapper script need in order to handle the
+ * scheduled copy `name`.
+ */
 export function addCommands(name: string, places: CopyPlaces): void {
   const { run, known, commands } = places;
   installHelper(places);
   writeProgram(`${commands}/drbdadm`, roleScript(run));
   Deno.writeTextFileSync(`${known}/${name}`, "");
-  // Keep an existing role: the resource may have kept running while the daemon restarted.
+  // Keep an existing role file, which says whether the disk's resource is running here: the
+  // resource may have kept running while the daemon restarted.
   if (!isThere(`${run}/${name}.role`)) {
     Deno.writeTextFileSync(`${run}/${name}.role`, "Secondary\n");
   }

@@ -17,7 +17,7 @@ const LOOK_MS = 10_000;
 interface Fault {
   readonly step: string;
   readonly why: string;
-  /** Time of the failure on this node's clock, which may be changed at any time. */
+  /** Time of the failure on this node's wall clock, which can jump. */
   readonly at: number;
 }
 
@@ -41,7 +41,8 @@ export class CopyKeeper {
   /** Does all the work that is possible now. Must be called frequently. */
   async work(): Promise<void> {
     const { copy } = this.#parts.read();
-    // A transfer from a node that is gone must not hold up a takeover.
+    // Abort the snapshot transfer if its source node is down and the resource is waiting to start
+    // here: the transfer must not hold up a takeover.
     const isLate = this.#parts.questions().length > 0 && !this.#parts.isAlive(copy?.source ?? "");
     if (copy === null || isLate) this.#transfer.abort();
     this.#work ??= this.#goOn().finally(() => this.#work = null);

@@ -37,7 +37,7 @@ import { CopyKeeper } from "./keeper.ts";
 import type { CopyParts, KnownCopy } from "./steps.ts";
 import { sshTo } from "./transfer.ts";
 
-/** How often to check for queries and due snapshots. */
+/** How often to check for start requests from resource drivers, and for snapshots that are due. */
 const TICK_MS = 1000;
 
 /**
@@ -76,7 +76,8 @@ export class ScheduledCopies {
       ? this.#parts.runtime.node.config.list(SCHEDULED_FOLDER) ?? []
       : fact.changes;
     const names = changed.flatMap(({ path }) => scheduledAt(path) ?? []);
-    // A copy may have been removed while this node was offline.
+    // When the whole tree is loaded, clean up after copies that were removed while this node was
+    // offline.
     if (fact.whole) removeCommands(this.#places, names);
     for (const name of names) this.#follow(name);
   }

@@ -62,14 +62,14 @@ export interface CopyParts {
    * resource.
    */
   readonly questions: () => readonly string[];
-  /** Answers queries; `refusal` is null if the resource may start. */
+  /** Answers start requests from resource drivers; `refusal` is null if the resource may start. */
   readonly answer: (questions: readonly string[], refusal: string | null) => void;
   /** Logs an event. `code` is null for events that are part of normal operation. */
   readonly say: (text: string, code: string | null) => void;
-  /** The command prefixes that run a script on this host and on another node. */
+  /** The command prefix that runs a script on this host. */
   readonly here: ShellPrefix;
   readonly there: (node: string) => ShellPrefix;
-  /** Milliseconds since 1970. */
+  /** Returns the current time, in milliseconds since 1970. */
   readonly now: () => number;
 }
 
@@ -164,7 +164,8 @@ export class CopySteps {
       }
       case "receive": {
         const held = await this.#receive(step, copy, signal).catch((error) => {
-          // The source has removed this snapshot, because it has a newer one.
+          // Ignore a failed transfer if the source node has a newer snapshot by now: it has removed
+          // the one that was requested.
           if (this.#parts.read().copy?.snapshots[copy.source]?.id !== step.newest.id) return null;
           throw error;
         });
@@ -222,7 +223,8 @@ export class CopySteps {
     const { here, there, now } = this.#parts;
     const host = this.#host(copy);
     const { id, at: takenAt } = newest;
-    // The snapshot was received earlier, but the copy's record does not list it yet.
+    // Skip the transfer if this host already has the snapshot, and only the copy's record does not
+    // list it yet.
     if (bases.includes(id)) return { id, at: await host.timeOf(id) };
     await host.clean();
     const askedAt = now();

@@ -48,7 +48,7 @@ export class ThinVolume implements CopyVolume {
   readonly kind = "a thin logical volume";
   readonly place: string;
   readonly #group: string;
-  /** The name of the data volume, and the name prefix of its snapshots, as `GROUP/VOLUME`. */
+  /** The name of the data volume, as `GROUP/VOLUME`. */
   readonly #data: string;
   readonly #prefix: string;
   readonly #shell: ShellPrefix;
