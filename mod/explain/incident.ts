@@ -16,7 +16,7 @@ const CALM_MS = 120_000;
 /** Only problems within this time of the start of an incident are candidates for its root cause. */
 const CAUSE_MS = 60_000;
 
-/** A takeover follows its cause within this time, with any profile. */
+/** Longest time between a failure and the takeover that it causes, with any profile. */
 const TAKEOVER_MS = 90_000;
 
 /** An event with the time when it happened, in milliseconds since 1970. */
@@ -26,18 +26,20 @@ export interface TimedEvent extends PastEvent {
 
 /** Events that belong together. */
 export interface Incident {
-  /** The lowest sequence number among its events, which identifies the incident on this node. */
+  /**
+   * Identifies the incident on this node: the lowest sequence number among the incident's events.
+   */
   readonly id: number;
   /** The events that describe what happened, oldest first. */
   readonly events: readonly TimedEvent[];
   readonly cause: TimedEvent;
-  /** Advice on how to prevent or shorten such an incident. */
+  /** Advice on how to prevent or shorten similar incidents. */
   readonly prevention: readonly string[];
 }
 
 /** Returns all incidents, oldest first. */
 export function incidentsIn(all: readonly PastEvent[]): readonly Incident[] {
-  // Reports from other members may arrive long after the event.
+  // Sort the events by when they happened: reports from other members may arrive much later.
   const events = all.map((event): TimedEvent => ({ ...event, ms: timeOf(event) }))
     .toSorted((a, b) => a.ms - b.ms);
   const groups: TimedEvent[][] = [];
@@ -53,9 +55,9 @@ export function incidentsIn(all: readonly PastEvent[]): readonly Incident[] {
 }
 
 /**
- * Returns how close the problem that an event reports is to a root cause; null if the event reports
- * no problem. A restarted node also uses `node.died` to report where its resources are now, which
- * is not a problem.
+ * Classifies the problem that an event reports by whether it is more likely a root cause or an
+ * effect; null if the event reports no problem. A restarted node also uses `node.died` to report
+ * where its resources are now, which is not a problem.
  */
 function troubleIn({ code, text }: Pick<TimedEvent, "code" | "text">): Depth | null {
   return code === "node.died" && text.startsWith("the resources") ? null : depthOf(code);
@@ -173,14 +175,14 @@ function incidentOf(events: readonly TimedEvent[]): Incident {
     !isAside(event, early) && !isFromLoss(event, early, events)
   );
   const first = serious.filter((event) => !serious.some((other) => isEffectOf(event, other)));
-  // If two events are equally close to the root cause, prefer the one that this node observed
+  // If two events are equally likely to be the root cause, prefer the one that this node observed
   // itself.
   const rank = (event: TimedEvent) =>
     2 * DEPTHS.indexOf(troubleIn(event) ?? "effect") + (event.node === null ? 0 : 1);
   // The sort is stable: among equally ranked events, the earliest is the cause.
   const [cause] = first.toSorted((a, b) => rank(a) - rank(b));
   if (cause === undefined) throw new Error("An incident contains at least one problem event");
-  // Give advice only for the root cause and for the final effects, not for the problems in between.
+  // Give advice only on an incident's root cause and its final effects, not on intermediate ones.
   const effects = trouble.filter((event) => troubleIn(event) === "effect");
   const prevention = [cause, ...effects].flatMap(({ code }) => preventionOf(code) ?? []);
   const id = Math.min(...events.map(({ seq }) => seq));

@@ -38,8 +38,8 @@ export interface ProfileVerdict {
   /** Number of samples with a heartbeat that was late by half of `tolerance_ms` or more. */
   readonly close_calls: number;
   /**
-   * Lower bound on the mean time between false alarms, at the {@link CONFIDENCE} level; null if a
-   * heartbeat was late enough to count in `close_calls`, or if nothing was recorded.
+   * Lower bound on the mean time between false alarms, at the {@link CONFIDENCE} level; null if any
+   * heartbeat was late by half of `tolerance_ms` or more, or if nothing was recorded.
    */
   readonly alarm_interval_ms: Millis | null;
 }
@@ -49,7 +49,7 @@ export interface ProvenTiming {
   readonly recorded_ms: Millis;
   /** The most delayed heartbeat; null if nothing was recorded. */
   readonly worst: { readonly node: string; readonly late_ms: Millis; readonly at: string } | null;
-  /** Slowest profile first. */
+  /** How each profile would have performed, slowest profile first. */
   readonly profiles: readonly ProfileVerdict[];
   /**
    * The fastest profile for which no heartbeat was late by half of the profile's tolerance or more;

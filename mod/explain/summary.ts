@@ -18,8 +18,8 @@ export function summaryOf({ events, cause }: Incident): Summary {
   });
   const phases = events.findLast(({ code }) => code === "ha.takeover")?.text.match(PHASE) ?? [];
   return {
-    // If the cause is a known host failure, report that rather than guess that the network has
-    // failed.
+    // If the incident was caused by a known host failure, report that failure rather than guess
+    // that the network has failed.
     because: (depthOf(cause.code) === "host" ? null : lostAll(events)) ?? causeText(cause),
     moved: [...new Set(moved)].join(", "),
     phases: phases.join(", ").replaceAll("=", " "),
@@ -27,8 +27,9 @@ export function summaryOf({ events, cause }: Incident): Summary {
 }
 
 /**
- * Describes the cause of an incident. For a heartbeat event, it returns both what happened and why.
- * For other events, the two would say the same thing, so only the reason is used.
+ * Describes the cause of an incident. If the cause is a heartbeat event, the description contains
+ * both the event's text and its reason. For other events, the text and the reason would say the
+ * same thing, so only the reason is used.
  */
 function causeText(cause: TimedEvent): string {
   const { what, why } = partsOf(cause);
@@ -83,12 +84,15 @@ export function timelineOf({ events }: Incident): readonly TimedEvent[] {
 /** Splits the text of an event into what happened and the reason behind it. */
 function partsOf({ text, node }: Pick<TimedEvent, "text" | "node">) {
   const [what = "", why = ""] = text.split(/ {2}\((.*)\)$/);
-  // It does not matter which node decided on a takeover.
+  // Do not prefix a takeover event with the name of the node that reported it: that is irrelevant.
   if (what.startsWith("takeover:")) return { what, why };
   return { what: saidBy(node, what), why: saidBy(node, why) };
 }
 
-/** Rewords another member's report about itself from this node's point of view. */
+/**
+ * Rewords the text of an event that another member (`node`) reported: replaces "this node" or "this
+ * host" with that member's name, or else prefixes the text with the name.
+ */
 function saidBy(node: string | null, text: string): string {
   if (node === null || text === "") return text;
   const said = text.replaceAll(/\bthis (?:node|host)\b/g, node);

@@ -35,8 +35,8 @@ const CLOCK_SECONDS = 30;
 const MARGIN_LEAST = 1 / 3;
 
 /**
- * The note shown for a cluster that has only two votes. The limitation does not affect resources
- * that are already running.
+ * The note that explains that a cluster with only two votes cannot fail over. Resources that are
+ * already running on the surviving node are not affected.
  */
 const PAIR_ALONE = "if one node fails, the other cannot take over or change anything: there " +
   "is no third vote";
@@ -304,8 +304,8 @@ function ofInterfaces(status: StatusDocument): Warning[] {
 }
 
 /**
- * Warns about errors in files that users edit. Earlier definitions stay in force; new ones have no
- * effect.
+ * Warns about errors in the HA files that users edit. A definition with an error has no effect; its
+ * last valid version, if any, stays in force.
  */
 function ofFiles({ ha: { faults = [] }, mount }: StatusDocument): Warning[] {
   return faults.map(({ file, line, why }) => {
@@ -330,8 +330,8 @@ function howToCorrect(file: string, mount: StatusDocument["mount"]): string {
 }
 
 /**
- * Warns about fence devices that fail. If the device's node is down, the device may have lost its
- * power too, and the warning about the node is enough.
+ * Warns about fence devices that fail. A device is skipped if the node that it controls is down:
+ * the device may have lost power too, and the warning about the node is enough.
  */
 function ofFenceDevices({ ha: { fence_devices: ill = [] }, nodes }: StatusDocument): Warning[] {
   return ill.filter(({ node }) => nodes.find(({ name }) => name === node)?.state !== "down")
@@ -441,8 +441,8 @@ function ofResource(
     return [{ grade: "warn", code: "ha.unchecked", what: `${id}: ${detail}`, fix }];
   }
   if (state !== "error" && state !== "recovery" && state !== "fence") return [];
-  // This resource is waiting because of nodes that were removed by force, and there is already a
-  // warning about these nodes.
+  // Do not warn about a resource that is only waiting for a node that was removed by force: there
+  // is already a warning about that node.
   const { out = [] } = ha;
   if (state === "fence" && node !== null && FORMER.test(node) && out.length > 0) return [];
   const why = reason === "" ? "" : `: ${reason}`;
@@ -552,8 +552,8 @@ function ofFailed(node: NodeStatus, { ha, quorate, votes }: StatusDocument): War
 }
 
 /**
- * Warns that the cluster cannot lose another vote, but only if one is already missing: two nodes
- * without a witness never have a vote to spare.
+ * Warns if losing one more vote would cost the cluster its quorum. The warning appears only if a
+ * vote is already missing; otherwise two nodes without a witness would get it all the time.
  */
 function ofVotes(status: StatusDocument): Warning[] {
   const { quorate, nodes, votes: { present, expected, needed } } = status;
@@ -568,7 +568,7 @@ function ofVotes(status: StatusDocument): Warning[] {
 }
 
 function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument): Warning[] {
-  // While HA is disarmed, watchdogs are released on purpose.
+  // Do not warn about missing watchdogs while HA is disarmed: they are released on purpose.
   if (ha.mode === "disarmed") return [];
   const warn = (name: string, because: string): Warning => ({
     grade: "warn",
@@ -579,9 +579,9 @@ function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument):
       "settings, and run systemctl restart pentad; without a watchdog, confirm a node failure " +
       "with pentad node confirm-dead NAME",
   });
-  // Warn only about nodes that are in contact with this one. An isolated node also releases its
-  // watchdog once its lease has expired and its resources have stopped; that is expected and needs
-  // no warning.
+  // Warn about a missing watchdog only on nodes that are in contact with this one. An isolated node
+  // releases its watchdog once its lease has expired and its resources have stopped; that is
+  // expected and needs no warning.
   const others = nodes.filter((node) => !node.self && node.armed === false && isThere(node.state));
   return [
     ...(armed || guard.state === "lapsed"
@@ -592,8 +592,9 @@ function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument):
 }
 
 /**
- * Warns about two members that can reach this node but not each other. Otherwise only those two
- * would warn, and no notification would be sent if the manager is another node.
+ * Warns about two members that can reach this node but not each other. Without this check, only
+ * those two members would show a warning, so no notification would be sent unless one of them is
+ * the manager.
  */
 function ofPairs({ nodes }: StatusDocument): Warning[] {
   // Skip members that have just come online and have not yet reported which nodes they can reach.
@@ -628,7 +629,7 @@ function ofClocks({ nodes }: StatusDocument): Warning[] {
 }
 
 /**
- * Warns about a failed backup. It is not an error if there is no backup yet, because the first one
+ * Warns about a failed backup. There is no warning if no backup exists yet, because the first one
  * is created within a day.
  */
 function ofBackup({ backup }: StatusDocument): Warning[] {
@@ -687,7 +688,7 @@ function ofLoss({ node, lossy_paths = [] }: StatusDocument): Warning[] {
   }));
 }
 
-/** Warns that two hosts use the same identity, which another node has noticed. */
+/** Warns if two hosts have been found to claim the same node identity. */
 function ofTwins({ streams }: StatusDocument): Warning[] {
   const now = streams.find(({ name }) => name === "heartbeat")?.now ?? "";
   const { title, remedy } = PROBLEMS["node.twin"];

@@ -44,7 +44,10 @@ export class HaContext {
     return this.#spec;
   }
 
-  /** Records a new cluster spec, or whether a majority uses the current one. */
+  /**
+   * Handles two notifications: that the cluster spec has changed, and whether a majority of the
+   * nodes uses the current cluster spec.
+   */
   note(fact: Extract<Fact, { fact: "config.spec" | "heartbeat.agreed" }>): void {
     if (fact.fact === "heartbeat.agreed") {
       this.#agreedAt = fact.agreed ? this.now : NEVER;
@@ -58,9 +61,9 @@ export class HaContext {
   }
 
   /**
-   * Returns how long both this node and a majority have known that a node was removed. Before
-   * that, members that were unaware of the removal may have renewed the node's lease. If the node
-   * was removed before this incarnation began, the time counts from the beginning of the
+   * Returns how long both this node and a majority have known that a node was removed. Until a
+   * majority knew, members that were unaware of the removal could still renew the node's lease. If
+   * the node was removed before this incarnation began, the time counts from the beginning of the
    * incarnation.
    */
   goneFor(node: NodeId): Millis {

@@ -97,7 +97,10 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   /** True if the nodes that hear from this node have more than half of the votes. */
   #heardByMajority = false;
   #roundAt: Instant;
-  /** Earliest time of the next review of all resources; see {@link HaCore.#review}. */
+  /**
+   * Earliest time at which the actual state of every resource is next compared with its wanted
+   * state; see {@link HaCore.#review}.
+   */
   #reviewAt: Instant;
   #reviewedAt: Instant = EPOCH;
   /**
@@ -109,8 +112,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #sampling = false;
   #killTag: number | null = null;
   /**
-   * The last lease tenure in which a read barrier confirmed that this node had applied all of the
-   * manager's decisions; 0 before the first tenure, null if there was no such barrier.
+   * Number of the last lease tenure (an uninterrupted period of holding the lease) in which a Raft
+   * read barrier confirmed that this node had applied all of the manager's decisions. It is 0 if
+   * that happened before the first tenure, and null if it has not happened yet.
    */
   #barrierTenure: number | null = null;
   #barrierTag: string | null = null;
@@ -148,7 +152,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#board = new ResourceBoard(this.#context);
     let ids = 0;
     this.#clerk = {
-      // The incarnation's random number plus a counter: no other incarnation generates the same ID.
+      // A request ID is the incarnation's random ID plus a counter, so it is unique across
+      // restarts.
       nextId: () => {
         const low = (Number.parseInt(boot.slice(8), 16) + ++ids) % 2 ** 32;
         return requestId(boot.slice(0, 8) + low.toString(16).padStart(8, "0"));
@@ -204,9 +209,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (now >= this.#roundAt) this.#round();
     if (event.kind === "tick") this.#manager.proceed(this.#manages);
     this.#review(event.kind === "tick");
-    // Do not advance power fencing on `config.applied`. The manager logs its decisions only when
-    // the transaction's outcome arrives, just afterwards, and the log must show that a node is dead
-    // before it shows that the node is being powered on again.
+    // Do not advance power fencing when a transaction is applied (`config.applied`). The manager
+    // logs its decisions only when the transaction's outcome arrives, just afterwards, and the log
+    // must show that a node is dead before it shows that the node is being powered on again.
     if (event.kind !== "fact" || event.fact.fact !== "config.applied") this.#fencing.tend();
     this.#arming.pet(this.#lease.held);
     return this.#context.take();
@@ -340,8 +345,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   /**
-   * Discards a report that is based on a deleted `ha/manager_status`: its sender may still start
-   * resources that the report does not list.
+   * Discards a node's report of its resources if the report is based on a version of
+   * `ha/manager_status` that has since been deleted. That node may still be acting on the deleted
+   * decisions, and start resources that the report does not list.
    */
   #valid(report: Report | null): Report | null {
     return report !== null && this.#files.wasRemoved(report.status) ? null : report;
@@ -422,7 +428,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #tellFaults(): void {
     if (!this.#isUpToDate) return;
     const { faults } = this.#files;
-    // Leave out the line number, which changes when the lines above are edited.
+    // Identify an error without its line number, which changes when the lines above it are edited.
     const known = (each: FileFault) => `${each.file}: ${each.why}`;
     const isNew = faults.filter((each) => !this.#faults.has(known(each)));
     for (const { file, line, why } of isNew.slice(0, FAULTS_TOLD_MAX)) {
@@ -454,8 +460,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #onRequest(request: Request): void {
     if (request.request === "ha.shutdown") {
       this.#departure.begin(request.how ?? "stop");
-      // If a later stage of the shutdown fails after `ha.empty` was published, the daemon sends
-      // `ha.shutdown` again, so publish `ha.empty` again.
+      // The daemon repeats its shutdown request if a later stage of the shutdown fails. If this
+      // node has already announced that it runs no resources (`ha.empty`), announce it again.
       if (this.#reports.leaving) this.#context.tell({ fact: "ha.empty", boot: this.#context.boot });
     } else if (request.request === "ha.confirm-dead") {
       const { node, tag, author = this.#clerk.author() } = request;
@@ -484,7 +490,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (turn === "began") return this.#onHeld();
     if (turn !== "advanced") return;
     const because = this.#tellHeld();
-    // Users expect a node without quorum to stop its resources: log why this one does not.
+    // Users expect a node that loses its majority to stop its resources, so log why this node still
+    // holds its lease.
     if (wasHeard && !majority) this.#context.say("lease held", because);
   }
 
@@ -499,9 +506,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
 
   /**
    * Called when the timing profile has changed, which happens only while HA is disarmed. Applies
-   * the new timeouts to the lease and the watchdog. If this node was lagging behind, it may have
-   * missed the disarming and still hold a lease with the old timeout, whereas the manager will
-   * assume the new one.
+   * the new timeouts to the watchdog and to any lease that this node holds. A node that was lagging
+   * behind may have missed the disarming and still hold a lease with the old timeout; that lease
+   * must not outlast the new timeout, which the manager relies on.
    */
   #onProfile(): void {
     this.#lease.limit(this.#context.timing.leaseMs);
@@ -509,7 +516,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#arming.reopen();
   }
 
-  /** Called when a new lease tenure begins. */
+  /** Called when this node acquires its lease, for the first time or after it had expired. */
   #onHeld(): void {
     this.#context.say("lease held", this.#tellHeld());
     if (!this.#departure.draining) this.#arming.open();
@@ -546,8 +553,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #onKilled(failure: string | null): void {
     this.#killTag = null;
     if (failure !== null) {
-      // The kill is retried every round. Until it succeeds, the watchdog gets no keepalive, and
-      // this node may run nothing.
+      // Killing the resources failed, and is retried periodically. Until it succeeds, the watchdog
+      // gets no keepalive, and this node may run nothing.
       if (!isTold(this.#lease.failed(failure))) return;
       return this.#context.say(
         `some killed resources are still running: ${failure}`,
@@ -573,14 +580,16 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   // ------------------------------------------------------------------------------- the agent
 
   /**
-   * True if this node holds its lease, and has applied everything that was committed before this
-   * lease tenure.
+   * True if this node holds its lease, and has applied everything that was committed before it
+   * acquired the lease.
    */
   get #isFresh(): boolean {
     return this.#lease.held && this.#isCurrent;
   }
 
-  /** True if this node has applied everything that was committed before this lease tenure. */
+  /**
+   * True if this node has applied everything that was committed before it last acquired its lease.
+   */
   get #isCurrent(): boolean {
     return this.#agent.ready && !this.#files.damaged && this.#barrierTenure === this.#lease.tenure;
   }
@@ -660,8 +669,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   /**
-   * Publishes which node is the manager, if that has changed. `old`: the change comes from loading
-   * the full state, and not from a new transaction, so it is not logged.
+   * Publishes which node is the manager, if that has changed. `old` is true if the change comes
+   * from loading the full configuration rather than from a new transaction; it is then not logged.
    */
   #tellDc(old: boolean): void {
     const { lock } = this.#files;

@@ -30,8 +30,8 @@ export type HaEvent =
     readonly failure: string | null;
     readonly scope?: FailureScope;
     /**
-     * Where the new virtual machine listens for the incoming migration; set only after a
-     * `receive`.
+     * Where a new virtual machine listens for an incoming live migration; set only in the result of
+     * a `receive` effect, which creates that virtual machine.
      */
     readonly arrival?: Arrival;
   }
@@ -40,7 +40,8 @@ export type HaEvent =
     readonly kind: "listed";
     readonly running: readonly ResourceId[];
     /**
-     * Checksums of the definitions that these resources were started with (`startSum`), if known.
+     * For each running resource, the checksum of the definition that it was started with
+     * (`startSum`), if known.
      */
     readonly sums?: ReadonlyMap<ResourceId, string>;
   }
@@ -79,8 +80,8 @@ export type HaEffect =
     readonly on: MigrationGround;
   }
   /**
-   * Sends the memory of a migrating virtual machine to the target node. `done` without a failure
-   * means that the virtual machine on this node has halted permanently.
+   * Sends the memory of a migrating virtual machine to the target node. A subsequent `done` event
+   * without a failure means that the virtual machine on this node has halted permanently.
    */
   | {
     readonly kind: "hand-over";
@@ -90,19 +91,23 @@ export type HaEffect =
     readonly to: MigrationTarget;
   }
   /**
-   * Cancels the `hand-over` of this resource; the `done` event of the `hand-over` still follows.
+   * Cancels a resource's outgoing live migration (the `hand-over` effect). The migration still
+   * reports its outcome in a `done` event.
    */
   | { readonly kind: "call-off"; readonly id: ResourceId }
   /** Resumes a virtual machine that this node has received by live migration. */
   | { readonly kind: "resume"; readonly tag: number; readonly spec: StartSpec }
   | { readonly kind: "monitor"; readonly tag: number; readonly spec: MonitorSpec }
   /**
-   * Probes for a resource that was started on this node outside of pentad; if it is running, `done`
-   * reports no failure.
+   * Probes for a resource that was started on this node outside of pentad; the resulting `done`
+   * event reports success if it is running.
    */
   | { readonly kind: "look"; readonly tag: number; readonly spec: StartSpec }
   | { readonly kind: "list" }
-  /** Kills all resources on this node with SIGKILL; answered by `done` with this tag. */
+  /**
+   * Kills all resources on this node with SIGKILL. The result arrives as a `done` event with the
+   * same `tag`.
+   */
   | { readonly kind: "kill-all"; readonly tag: number }
   /**
    * Tells the keeper process to kill all resources at `until`, unless it is given a later time
@@ -112,7 +117,7 @@ export type HaEffect =
   | { readonly kind: "watchdog-open"; readonly timeoutMs: Millis }
   | { readonly kind: "watchdog-pet" }
   | { readonly kind: "watchdog-disarm" }
-  /** Runs a fence agent; answered by a `fence-device` event with this tag. */
+  /** Runs a fence agent. The result arrives as a `fence-device` event with the same `tag`. */
   | { readonly kind: "fence-device"; readonly tag: number; readonly call: FenceCall };
 
 /** Options for creating the HA core. */

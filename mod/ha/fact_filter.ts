@@ -7,14 +7,17 @@
 import type { Fact, Position } from "../streams.ts";
 import { isHaPath } from "./files/ha_files.ts";
 
-/** What the HA core knew before the fact arrived. */
+/** The HA core's state that determines whether a notification from another core is relevant. */
 export interface Known {
   readonly position: Position | null;
-  /** True if the HA core is waiting for the outcome of the transaction with this tag. */
+  /** True if the HA core is waiting for the outcome of the transaction identified by `tag`. */
   readonly awaits: (tag: string) => boolean;
 }
 
-/** False if the fact changes nothing that the HA core must re-evaluate. */
+/**
+ * True if a notification from another core (`fact`) may change something that the HA core must
+ * re-evaluate.
+ */
 export function isOfConcern(fact: Fact, { position, awaits }: Known): boolean {
   switch (fact.fact) {
     case "config.applied":

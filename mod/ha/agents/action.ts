@@ -24,7 +24,10 @@ export type Action =
   | ContainerAction
   | CtAction;
 
-/** A guest of Proxmox VE: the node whose directory contains its definition owns it. */
+/**
+ * A Proxmox VE guest (virtual machine or container). It belongs to the node whose directory
+ * contains the guest's definition file.
+ */
 export type GuestAction = VmAction | CtAction;
 
 /** A command that runs as a resource, in its own session (setsid(2)). */
@@ -39,8 +42,8 @@ export interface ExecAction {
   /**
    * A command that stops everything that another service (such as dockerd) started for `command`,
    * and exits with 0 once all of it has stopped. pentad saves this value when it starts the
-   * resource. There, an empty array means that another service does the work, but no command is
-   * known that stops it.
+   * resource. In the saved value, an empty array means that `command` delegates its work to another
+   * service, and that pentad knows no command to stop that work.
    */
   readonly cleanup?: readonly string[];
 }
@@ -94,12 +97,12 @@ export interface VmAction {
   readonly remarks: readonly string[];
   /**
    * Checksum of the virtual machine's command line and of its host's processor type, set when the
-   * virtual machine is started; see `Arrival.build`.
+   * virtual machine is started. A live migration requires the same checksum on both nodes.
    */
   readonly build?: number;
   /**
-   * The version of pentad that calculated `build`; another version may build a different command
-   * line.
+   * The version of pentad that calculated the command line checksum (`build`); another version may
+   * build a different command line.
    */
   readonly version?: string;
   /**
@@ -115,7 +118,10 @@ export interface VmAction {
 export interface CtAction {
   readonly kind: "ct";
   readonly vmid: number;
-  /** The container's definition, as in {@link VmAction}. */
+  /**
+   * The container's definition, and the name of the node whose directory contains it; null if there
+   * is no definition.
+   */
   readonly file: VmAction["file"];
 }
 
@@ -202,11 +208,11 @@ export const KIND_TIMEOUTS: Readonly<
   exec: { start: 20_000, stop: 10_000, monitor: 20_000 },
   ip: { start: 10_000, stop: 10_000, monitor: 20_000 },
   ocf: { start: null, stop: null, monitor: null },
-  // Longer than systemd's own DefaultTimeoutStartSec and DefaultTimeoutStopSec, which are 90 s.
+  // The start and stop timeouts exceed systemd's own defaults of 90 s.
   systemd: { start: 100_000, stop: 100_000, monitor: 20_000 },
-  // A guest needs time to shut down and to write its data to disk.
+  // The stop timeout is long, because a guest needs time to shut down and flush its data to disk.
   vm: { start: 60_000, stop: 120_000, monitor: 20_000 },
-  // Before DRBD lets this node write, it may have to wait for a majority of the cluster to agree.
+  // Starting a replicated disk can be slow: a majority may have to agree that this node may write.
   disk: { start: 60_000, stop: 30_000, monitor: 20_000 },
   // The stop timeout matches the default grace period of docker and podman, 10 s.
   container: { start: 60_000, stop: 10_000, monitor: 20_000 },
@@ -306,7 +312,7 @@ function readOcf(properties: ReadonlyMap<string, string>): OcfAction | string {
   const parameters: Record<string, string> = {};
   for (const [at, word] of words.entries()) {
     const [, name, value = ""] = /^((?!__)[A-Za-z_]\w{0,63})=([^]*)$/.exec(word) ?? [];
-    // Do not repeat the word in the message: it may be the second half of a password.
+    // Do not quote the invalid word in the error: it may be part of a password with a space in it.
     if (name === undefined) {
       return `word ${at + 1} of params is not NAME=VALUE; a value with spaces needs quotes`;
     }

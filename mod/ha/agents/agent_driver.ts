@@ -29,8 +29,8 @@ export interface StartSpec<Of extends Action = Action> {
 /** A start that was requested, and may still be cancelled. */
 export interface Starting<Of extends Action = Action> extends StartSpec<Of> {
   /**
-   * True if all resources of this node were killed after the request. The start must then not take
-   * place, because the HA core no longer knows about it.
+   * True if all resources of this node were killed after the start was requested. The resource must
+   * then not be started, because the HA core no longer tracks it and would never stop it.
    */
   readonly calledOff: () => boolean;
 }
@@ -60,7 +60,8 @@ export interface KindDriver<Of extends Action = Action> {
    * Takes over a resource that was started outside pentad on this node. Fails with
    * {@link NOT_FOUND} only if the resource is known not to be running. After any other failure it
    * may be running here, so it is not started on any other node. A running virtual machine is
-   * reported but not taken over. Only the kinds that `unmanaged.ts` checks have this method.
+   * reported but not taken over. This method exists only for the resource kinds that pentad probes
+   * before it starts them.
    */
   find?(spec: Starting<Of>, done: Done): void;
 }
@@ -154,8 +155,8 @@ export function endHeld(processes: ProcessPort, id: ResourceId, done: Done): voi
 }
 
 /**
- * Returns the health of a resource whose check gave no result. That says nothing about the
- * resource, which still counts as running.
+ * Returns the health of a resource whose check gave no result. A missing result does not show that
+ * the resource has failed, so it still counts as running.
  */
 export function unchecked(why: string): ProcessHealth {
   return { state: "running", why: `${UNCHECKED} ${why}` };

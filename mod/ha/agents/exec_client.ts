@@ -25,8 +25,8 @@ export interface Supervised {
 /** Container engines with docker's command line. */
 const ENGINES: ReadonlySet<string> = new Set(["docker", "podman", "nerdctl"]);
 /**
- * Client programs that make their service start something only if one of {@link VERBS} is among
- * their arguments.
+ * Client programs that ask another service to start something only when they are run with certain
+ * subcommands ({@link VERBS}).
  */
 const WITH_VERBS: ReadonlySet<string> = new Set([
   ...ENGINES,
@@ -64,8 +64,8 @@ export function clientIn(command: readonly string[], depth = 0): string | null {
   }
   if (!WRAPPERS.has(name) && !isAssignment(program)) return null;
   for (const [at, word] of args.entries()) {
-    // The word after an option may be the option's value, or the command to run. If it is a known
-    // program, it is the command.
+    // In the arguments of a wrapper program, the word after an option may be the option's value or
+    // the command to run. Treat it as the command if it names a shell or a client such as docker.
     const isKnown = isClient(baseName(word)) || SHELLS.has(baseName(word));
     const isOption = /^[-\d]/.test(word) || /^-/.test(args[at - 1] ?? "") || isAssignment(word);
     if (isKnown || !isOption) return clientIn(args.slice(at), depth + 1);
@@ -105,9 +105,10 @@ export function clientFault(command: readonly string[]): string | null {
 }
 
 /**
- * Returns why a new definition of a resource is rejected; null if it is valid. A definition that is
- * already in force stays in force, but if a node has to kill a client whose work pentad cannot
- * stop, the node's watchdog resets the node.
+ * Returns why a new definition of a resource is rejected; null if it is valid. For example, a
+ * command that delegates its work to another service is rejected if pentad has no way to stop that
+ * work. Such a definition is not revoked if it is already in force, but the watchdog resets any
+ * node that has to kill the command.
  */
 export function definitionFault(action: Action): string | null {
   if (action.kind === "ocf") return agentFault(action);
@@ -121,15 +122,18 @@ export function definitionFault(action: Action): string | null {
 }
 
 /**
- * Returns why an OCF agent that runs containers must not be used with these parameters; null if it
- * may be used.
+ * Returns why an OCF agent that runs containers must not be used with the given parameters; null if
+ * it may be used.
  */
 export function agentFault({ type, parameters }: OcfAction): string | null {
   if (!ENGINES.has(type)) return null;
   return restartFault(splitWords(parameters.run_opts ?? "") ?? []);
 }
 
-/** Describes the problem with a client whose work pentad cannot stop, and the remedy. */
+/**
+ * Returns the warning, with its remedy, for a command that delegates its work to another service
+ * (such as dockerd) when pentad has no way to stop that work.
+ */
 export function unproven(id: ResourceId, command: readonly string[]): string {
   const remedy = isUnknown(command)
     ? NAME_IT
@@ -173,8 +177,8 @@ function outlives(command: readonly string[]): string {
 }
 
 /**
- * True if the command contains a client whose work pentad cannot stop automatically, which is any
- * client except a plain `docker run …`.
+ * True if the command delegates its work to another service, and pentad cannot stop that work
+ * automatically. pentad can do so only for a plain `docker run …`.
  */
 function isUnknown([engine = "", ...args]: readonly string[]): boolean {
   const isRun = ENGINES.has(baseName(engine)) && args[verbAt(args)] === "run";
@@ -196,7 +200,7 @@ function isClient(name: string): boolean {
 function startsWork(name: string, args: readonly string[]): boolean {
   // With -N, ssh only opens a tunnel, and runs nothing on the other host.
   if (name === "ssh") return !args.some((arg) => /^-[A-Za-z]*N/.test(arg));
-  // With --scope, the command stays a child of the resource, and is marked as part of it.
+  // `systemd-run --scope` delegates nothing: its command stays one of the resource's own processes.
   if (name === "systemd-run") return !args.includes("--scope");
   return ALWAYS.has(name) || args.some((arg) => VERBS.has(arg));
 }

@@ -54,8 +54,8 @@ export class ExecDriver implements KindDriver<ExecAction> {
     const why = clientFault(action.command);
     if (why !== null) return done({ why, scope: "everywhere" });
     if (action.cleanup === undefined) return this.#begin(spec, done);
-    // Check now that the cleanup command can run. If it could not when the resource stops, this
-    // node would have to be reset and would lose all its resources.
+    // Check that the cleanup command can run before starting the resource. If it turned out to be
+    // unusable during a stop, this node would have to be reset and would lose all its resources.
     this.#processes.fault(action.cleanup, (why) => {
       if (why === null) return this.#begin(spec, done);
       done({ why: `its cleanup command cannot run here: ${why}`, scope: "node" });

@@ -10,7 +10,7 @@ export interface Arrival {
   readonly port: number;
   /**
    * Checksum of the virtual machine's command line and of the target's processor type. The source
-   * sends nothing if its own checksum differs.
+   * node refuses the live migration if its own checksum differs.
    */
   readonly build: number;
 }

@@ -51,8 +51,8 @@ export class Fencing {
   }
 
   /**
-   * Returns the time of the query that showed that the node has no power; null if no query showed
-   * that. See `Situation.offAt`.
+   * Returns when the node's fence devices were queried and reported that it has no power; null if
+   * they have not reported that.
    */
   offAt(node: NodeId): Instant | null {
     return this.#shots.get(node)?.offAt ?? null;
@@ -96,7 +96,8 @@ export class Fencing {
   onMember({ node, state, boot }: MemberHealth): void {
     const ended = this.#ended.get(node);
     if (ended === undefined || state !== "online") return;
-    // Heartbeats that were sent just before the power went off may arrive late.
+    // Do not distrust the fence devices yet: heartbeats sent just before the power went off may
+    // arrive late.
     if (boot === ended.boot && this.#context.now - ended.at < DECEIVED_MS) return;
     this.#ended.delete(node);
     if (boot === ended.boot) { for (const device of ended.by) this.#switches.disbelieve(device); }

@@ -64,7 +64,9 @@ export interface Target {
  */
 export class Shot {
   readonly member: Member;
-  /** True once the attempt is over and nothing is left to switch on. */
+  /**
+   * True once the attempt to fence the node is over, and its power does not need to be restored.
+   */
   done = false;
   /**
    * Start time of the query that found the node powered off, so nothing that the node started
@@ -84,11 +86,17 @@ export class Shot {
   #firstOff: Instant | null = null;
   /** Devices that have switched the node's power on again. */
   readonly #isOn = new Set<FenceDevice>();
-  /** Tag of the read barrier in progress. */
+  /**
+   * Tag of the pending Raft read barrier, which confirms that this node is still the manager before
+   * a node is switched off.
+   */
   #barrier: string | null = null;
   #running = 0;
   #level = 0;
-  /** The last level whose devices were queried before an attempt to switch the node off. */
+  /**
+   * The most recent fencing level whose devices were asked for their status before being told to
+   * switch the node off; -1 if there is none.
+   */
   #asked = -1;
   #ons = 0;
   #restUntil: Instant = EPOCH;
@@ -158,8 +166,8 @@ export class Shot {
   }
 
   /**
-   * Stops trusting the devices, which have switched another host off, and switches that host on
-   * again.
+   * Called when a node keeps running although its fence devices reported "off", which means that
+   * they switched off some other host. Stops trusting the devices, and switches that host on again.
    */
   #disbelieve(): void {
     for (const device of this.by) this.#switches.disbelieve(device);
@@ -264,7 +272,7 @@ export class Shot {
     this.#restUntil = after(this.#context.now, ms);
   }
 
-  /** Runs the fence agents of all these devices in parallel. */
+  /** Runs the fence agents of the given devices in parallel. */
   #all(
     devices: readonly FenceDevice[],
     action: FenceAction,

@@ -23,7 +23,7 @@ const FAILED_LOOK_MS: Millis = 60_000;
  * management board to recover.
  */
 const AGAIN_MS: Millis = 10_000;
-/** Delay between the first query by one node and the first query by the next node. */
+/** The nodes stagger their first queries of the fence devices by this interval. */
 const TURN_MS: Millis = 1000;
 /**
  * Maximum number of nodes that query a fence device per {@link LOOK_MS}, because a management board
@@ -64,7 +64,9 @@ export class Switches {
    * report.
    */
   readonly #offSince = new Map<string, Instant>();
-  /** Devices that were found to switch the power of another host. */
+  /**
+   * Fence devices that were found to control a different host from the one they are configured for.
+   */
   readonly #deceived = new Set<string>();
   /**
    * Devices that have failed to respond once; a device counts as failed only after two such
@@ -91,7 +93,7 @@ export class Switches {
     this.#runs.set(tag, (result) => {
       const answer = answerOf(device, action, result);
       if (action === "status") this.#note(device, answer, this.#context.now - began);
-      // The state that the device last reported is now out of date.
+      // After switching the power on, query the device again soon: its last known state is stale.
       else if (action === "on") this.#lookSoon(device);
       done(answer);
     });
@@ -190,8 +192,8 @@ export class Switches {
     const offFor = now - (this.#offSince.get(name) ?? now);
     const contradicts = offFor >= 2 * timing.deadMs;
     const shownOn = seen === "on" || (before.shownOn && !contradicts);
-    // A device that contradicted its node's heartbeats stays untrusted if it reports "off" again
-    // after the node has fallen silent.
+    // A device that reported "off" while its node was still sending heartbeats stays untrusted,
+    // even if it reports "off" again after the node has fallen silent.
     const isStrange = contradicts || (seen === "off" && !shownOn && before.why === NOT_ITS);
     const what = isStrange ? { state: "failed", why: NOT_ITS } as const : { state: seen, why };
     this.#known.set(name, { ...what, at: now, tookMs, shownOn });

@@ -13,8 +13,8 @@ export type Command =
     readonly node: NodeId;
     readonly cold?: true;
     /**
-     * The expected change in both nodes' loads, as text for the log. Set only on the manager's own
-     * rebalancing moves.
+     * The expected change in the loads of the source and target nodes, as text for the log. Set
+     * only on the manager's own rebalancing moves.
      */
     readonly gain?: string;
   }

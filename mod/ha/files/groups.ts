@@ -74,7 +74,8 @@ const FORMAT: Format<Group> = {
 };
 
 /**
- * Reads `ha/groups.cfg`. `record` contains the groups that were in force before; see `holdingOf`.
+ * Reads `ha/groups.cfg`. `record` contains the groups that were in force before, which are used for
+ * sections that now have errors.
  */
 export function readGroups(file: string | FileText, record: string | null = null): Groups {
   return holdingOf(

@@ -148,7 +148,7 @@ export class HaFiles {
   }
 
   /**
-   * True if `ha/manager_status` has been deleted since it had this version, even if it was
+   * True if `ha/manager_status` has been deleted since it had the given `version`, even if it was
    * recreated later.
    */
   wasRemoved(version: number): boolean {

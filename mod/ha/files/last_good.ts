@@ -80,8 +80,8 @@ export interface Holding<Value> {
    */
   readonly missing: ReadonlySet<string>;
   /**
-   * True if an unreadable line of the file may have defined a section. Then a section that is
-   * neither in `values` nor in `unreadable` was not necessarily removed.
+   * True if an unreadable line of the file may have defined a section. In that case, a section that
+   * seems to be absent from the file was not necessarily removed.
    */
   readonly hides: boolean;
   /** Why the file is too large for any of it to be in force; null if it is not. */
@@ -197,7 +197,7 @@ class Reader<Value> {
   readonly #missing = new Set<string>();
   readonly #faults: FileFault[] = [];
   /**
-   * The first section that was good before and has an error now. Whatever damaged it, such as an
+   * The first section that used to be valid and now has an error. Whatever damaged it, such as an
    * interrupted save, may also have removed other sections.
    */
   #spoilt: SectionFault | null = null;
@@ -216,10 +216,10 @@ class Reader<Value> {
     const called = this.#format.called(name);
     if (this.#sections.has(name) || this.#unreadable.has(name)) {
       this.#mistype(section);
-      // A duplicate header is not reported again here: the error for the first section already
-      // gives both line numbers.
+      // If the parser has already marked this section as a duplicate, do not report it again: the
+      // error for the first section with that name gives both line numbers.
       if (section.fault !== undefined) return;
-      // A copied or renamed header must not replace a definition that was in force.
+      // Two sections have the same name, so use neither, and keep the last good definition if any.
       const good = this.#known().get(name);
       if (good !== undefined) this.#again(name, good, section.at);
       const follows = good === undefined ? "is not in force" : "keeps its last good definition";
@@ -313,8 +313,8 @@ class Reader<Value> {
 
   /**
    * Reports an error if the file was cut off in the middle of its last line, although no section is
-   * missing. The last section keeps its last good definition: without its last property, a resource
-   * that is disabled would start.
+   * missing. The last section keeps its last good definition, because losing even one property can
+   * do harm: without `state disabled`, for example, the resource would start.
    */
   #cutInLine({ sections, isOpen }: SectionFile): void {
     const last = sections.at(-1);
@@ -323,8 +323,8 @@ class Reader<Value> {
     const before = this.#known().get(name);
     if (before === undefined || this.#sections.get(name) !== last) return;
     const [text, whole] = [printRecord([last]).trimEnd(), printRecord([before]).trimEnd()];
-    // If the text ends at a line boundary, assume that the user removed the last properties on
-    // purpose.
+    // If the last section lacks only whole lines at its end, assume that the user removed those
+    // properties on purpose.
     if (text === whole || !whole.startsWith(text) || whole[text.length] === "\n") return;
     this.#again(name, before, last.at);
     const what = `${this.#format.called(name)} keeps its last good definition`;

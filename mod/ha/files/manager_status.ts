@@ -24,8 +24,8 @@ export const STATUS_FILE = "ha/manager_status";
 /** Format version of `ha/manager_status`; a file with any other version is invalid. */
 const FORM = 1;
 /**
- * Size of `ha/manager_status` in bytes above which the explanatory reasons in it are shortened or
- * omitted; files in the replicated tree are limited to 1 MiB.
+ * If `ha/manager_status` would exceed this many bytes, the explanatory reasons in it are shortened
+ * or omitted, because files in the replicated tree are limited to 1 MiB.
  */
 const REASONS_BYTES_MAX = 768 * 1024;
 /**
@@ -94,16 +94,17 @@ export interface ServiceEntry {
   readonly home: NodeId | null;
   /**
    * Number of the live migration that is moving the resource, or has just moved it. If absent, the
-   * resource is moved by stopping and restarting it. Older versions of pentad ignore this field and
-   * always do that.
+   * resource is moved by stopping and restarting it. Older versions of pentad ignore this field,
+   * and always stop and restart the resource.
    */
   readonly live?: number;
   /** Nodes on which the resource failed since it last ran successfully. */
   readonly tried: readonly NodeId[];
   /**
-   * Nodes to which a rule or `home` would move the resource back, although it failed there. The
-   * resource is not stopped to move to such a node until the node restarts or leaves maintenance,
-   * or a user requests the move.
+   * Nodes on which the resource has failed, but to which it would otherwise move back, because a
+   * rule prefers them or because it ran there before maintenance or a shutdown. The resource is not
+   * stopped to move to such a node until the node restarts or leaves maintenance, or a user
+   * requests the move.
    */
   readonly barred?: readonly NodeId[];
   /** The reason for the resource's state; null if none was given yet. */
@@ -187,8 +188,8 @@ function* printWith(
       if (count > 0 && count % SLICE_ITEMS === 0) yield;
       const before = count++ === 0 ? "" : ",\n";
       text += `${before}  ${JSON.stringify(String(key))}: ${printEntry(entry, words)}`;
-      // Each character takes at least one byte, so a text with more than `most` characters is
-      // already too large.
+      // Each character takes at least one byte, so a text with more characters than the byte limit
+      // (`most`) is already too large.
       if (text.length > most) return null;
     }
     text += `\n }${end}\n`;

@@ -24,8 +24,9 @@ const WRITTEN: ReadonlyMap<string, string> = new Map(
 );
 
 /**
- * Matches a possible misspelling of one of these file names, with or without an extension. Editor
- * backups and temporary files do not match: `resources.cfg.bak`, `resources.cfg~`, `rules2.cfg`.
+ * Matches any file name, with or without an extension, that could be a misspelling of an HA
+ * configuration file such as `resources.cfg`. Editor backups and temporary files do not match:
+ * `resources.cfg.bak`, `resources.cfg~`, `rules2.cfg`.
  */
 const TYPED = /^([a-z_-]+)(\.(?:cfg|cgf|gfc|cfgs|conf|config|cnf|ini|txt|cfg\.txt))?$/;
 

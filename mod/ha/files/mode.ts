@@ -4,8 +4,8 @@
  * lease again. Without the file, the stack is armed.
  *
  * Each node's entry in `ha/manager_status` records whether it may run resources without a lease.
- * The mode is kept in a separate file, so that removing one of the two files cannot make a node
- * look as if it held its lease.
+ * Disarming is thus recorded in two files, so that if one of them is removed, the other still shows
+ * that a node may be running resources without a lease.
  *
  * @module
  */

@@ -23,7 +23,7 @@ export interface BatteryNote {
   readonly boot: string;
 }
 
-/** Parses the file; invalid lines are skipped. */
+/** Parses `ha/power`, the list of nodes that are on battery; invalid lines are skipped. */
 export function parsePower(text: string): ReadonlyMap<string, BatteryNote> {
   return new Map(
     text.split("\n").flatMap((line) => {
@@ -39,7 +39,7 @@ export interface PoweredMember {
   readonly id: NodeId;
   readonly name: string;
   readonly isOnline: boolean;
-  /** Null if the member was never heard from. */
+  /** The member's incarnation; null if the member was never heard from. */
   readonly boot: string | null;
 }
 

@@ -40,7 +40,8 @@ export class RecordTurns {
     if (now < this.#pausedUntil) return [];
     let left = WRITTEN_BYTES_MAX - decided;
     const fit = due.filter(({ text }) => {
-      // A UTF-16 code unit takes at most three bytes in UTF-8.
+      // Skip the exact byte count if the text fits even at the maximum of three bytes per code
+      // unit.
       const bytes = 3 * text.length <= left ? 3 * text.length : textLength(text);
       if (bytes > left) return false;
       left -= bytes;

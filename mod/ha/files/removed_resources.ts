@@ -32,7 +32,7 @@ export class RemovedResources {
     for (const [id, { action }] of before.resources) {
       if (now.resources.has(id)) continue;
       // The removed resource may itself have been renamed earlier. A new resource that runs the
-      // same thing must wait until nothing is running under any of these names.
+      // same thing must wait until nothing is running under any of the removed resource's names.
       for (const each of [id, ...this.formerIds(id)]) {
         this.#actions.set(each, (this.#actions.get(each) ?? new Set()).add(textOf(action)));
       }

@@ -124,8 +124,8 @@ export interface Resource {
 export interface Definitions {
   readonly resources: ReadonlyMap<ResourceId, Resource>;
   /**
-   * Resources whose sections cannot be read and that have no last good definition. For this field
-   * and the following ones, see `Holding`.
+   * Resources whose sections cannot be read and that have no last good definition. The remaining
+   * fields are documented in the `Holding` interface in `last_good.ts`.
    */
   readonly unreadable: ReadonlySet<string>;
   readonly missing: ReadonlySet<string>;
@@ -169,8 +169,8 @@ const FORMAT: Format<Resource> = {
 };
 
 /**
- * Reads `ha/resources.cfg`. `record` contains the definitions that were in force before; see
- * `holdingOf`.
+ * Reads `ha/resources.cfg`. `record` contains the definitions that were in force before, which are
+ * used for sections that now have errors.
  */
 export function readResources(file: string | FileText, record: string | null = null): Definitions {
   const text = typeof file === "string" ? { text: file, lossy: false } : file;
@@ -240,7 +240,7 @@ function readOne(section: Section, doubt: (why: string) => void): Resource | str
   for (const [key, value] of properties) {
     if (KEYS.has(key)) continue;
     const own = ownKeys(kind);
-    // An interrupted save may leave a truncated property name without a value.
+    // An unknown key without a value may be a known property name that an interrupted save cut off.
     const begun = value === "" ? own.find((each) => each.startsWith(key)) : undefined;
     const meant = begun ?? nearest(key, own);
     if (meant !== null) doubt(`"${key}" is unknown; did you mean "${meant}"?`);

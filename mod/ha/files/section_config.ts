@@ -64,8 +64,8 @@ export interface SectionFile {
    */
   readonly hides: SectionFault | null;
   /**
-   * True if the last line does not end with a newline. Many editors write files this way, and so
-   * does a save that was cut off.
+   * True if the last line does not end with a newline. Many editors write files this way, but it
+   * can also mean that a save was interrupted.
    */
   readonly isOpen: boolean;
 }
@@ -221,7 +221,7 @@ class SectionReader {
   readonly #strays: SectionFault[] = [];
   #strayCount = 0;
   #hides: SectionFault | null = null;
-  /** True while the lines belong to a header that could not be read. */
+  /** True while the parser is reading the lines below an invalid section header. */
   #lost = false;
   /** True if a blank line separates the current line from the last section. */
   #apart = true;
@@ -247,7 +247,7 @@ class SectionReader {
   }
 
   line(whole: string, at: number): void {
-    // Concatenated files may have a byte order mark in the middle.
+    // Strip a byte order mark from every line: concatenated files may have one in the middle.
     const line = whole.startsWith(BOM) ? whole.slice(BOM.length) : whole;
     const text = line.trim();
     if (text === "" || text.startsWith("#")) {
@@ -266,7 +266,7 @@ class SectionReader {
   /** Returns an error message if a line contains invalid characters; otherwise null. */
   #oddity(text: string): string | null {
     if (text.includes("\0")) return "the file contains NUL characters";
-    // Comments are not interpreted, so invalid characters in them are harmless.
+    // The `comment` property is never interpreted, so invalid characters in it are harmless.
     const isSaid = this.#hints.lossy !== true || /^comment\s/i.test(text);
     return !isSaid && text.includes("\ufffd") ? "the file is not UTF-8" : null;
   }
@@ -280,7 +280,7 @@ class SectionReader {
       return this.#begin(type.toLowerCase(), id, at);
     }
     const last = this.#sections.at(-1);
-    // The line may have been meant as a property of the section above.
+    // An invalid header directly below a section may have been meant as a property of that section.
     const belongs = last !== undefined && !this.#apart && !this.#lost;
     this.#keep(line);
     this.#lost = true;

@@ -26,7 +26,10 @@ export interface DueRecord {
 
 const FILES: readonly string[] = [RESOURCES_FILE, RULES_FILE, GROUPS_FILE];
 const RECORDS: ReadonlyMap<string, string> = new Map(FILES.map((path) => [recordOf(path), path]));
-/** All paths that {@link SectionFiles.note} accepts. */
+/**
+ * The paths of all section files that users edit, and of their `.good` files, which hold the last
+ * good definitions.
+ */
 export const SECTION_PATHS: readonly string[] = [...FILES, ...RECORDS.keys()];
 
 /**
@@ -90,7 +93,10 @@ export class SectionFiles {
     return this.#known.get(path)?.record ?? null;
   }
 
-  /** Names of rules that are in force although `ha/rules.cfg` lacks them: see `Holding.missing`. */
+  /**
+   * Names of rules that are in force although `ha/rules.cfg` lacks them, because the file is
+   * damaged and they may have been lost by accident.
+   */
   get missingRules(): ReadonlySet<string> {
     return this.#ruleFile.missing;
   }

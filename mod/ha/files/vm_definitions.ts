@@ -69,7 +69,7 @@ export class Machines {
     const [, node = "", folder, vmid = ""] = FILE.exec(path) ?? [];
     const id = `${folder === "lxc" ? "ct" : "vm"}:${vmid}`;
     if (kind === "file" && data !== null) this.#files.set(id, { path, node, version, data });
-    // If the file was moved, its new path may already be recorded, and must stay.
+    // Forget a removed definition file only if it has not already been recorded under a new path.
     else if (this.#files.get(id)?.path === path) this.#files.delete(id);
   }
 
@@ -112,7 +112,8 @@ export class Machines {
       if (guest === null || file === null || entry.node === null) continue;
       const { node: from = null, target = null, state } = before.services.get(id) ?? {};
       const node = nameOf(spec, entry.node);
-      // True if the node that owns the definition was asked whether the virtual machine runs there.
+      // True if a stopped virtual machine was waiting to move, which requires the node that owns
+      // its definition to confirm that it is not running there.
       const isGiven = state === "stopped" && target !== null;
       const isStarted = entry.state === "started" && from !== null && from !== entry.node;
       if (!(isGiven ? entry.target === null : isStarted) || file.node === node) continue;

@@ -31,7 +31,10 @@ import type { Usages } from "./usages.ts";
  * manager.
  */
 const ROUND_MS = 10_000;
-/** How long a new manager watches before its first move: it does not know the past load. */
+/**
+ * How long a new manager measures the load before its first rebalancing move, because it has no
+ * earlier measurements.
+ */
 const WATCH_MS = 5 * 60_000;
 const HOUR_MS = 60 * 60_000;
 /** Fraction of all resources that may move within an hour, in addition to the first move. */
@@ -93,7 +96,7 @@ export class Balancer {
 
   #choose(situation: Situation, { margin }: Rebalancing): BalancingMove | null {
     const { services } = situation.status;
-    // While other changes are in progress, the loads are about to change too.
+    // Do not rebalance while resources are starting, stopping or moving: the loads will change.
     const isCalm = [...services].every(([id, { state, node }]) =>
       ["stopped", "error"].includes(state) ||
       (state === "started" && node !== null && localOf(situation, id, node).state === "running")
@@ -145,7 +148,8 @@ export class Balancer {
     if (entry.tried.length > 0 || this.#moved.has(id) || !steady(id)) return false;
     const machine = news(entry.node)?.machines.find((each) => each.id === id);
     const isLive = machine !== undefined && !machine.stayed;
-    // This resource's dependents would have to stop with it, which the user has not allowed.
+    // A resource that cannot migrate live moves only if the user allows it, and if no other
+    // resource depends on it and would have to stop as well.
     return isLive || (resource.autoRebalance === true && rules.after(id).length === 0);
   }
 }

@@ -4,7 +4,7 @@
  * There is one exception: if no node has enough, a resource that is not running is started anyway,
  * on the node with the most free memory. Sizes are upper limits, which most programs never reach,
  * so waiting would turn a possible shortage into a certain outage. A running resource is never
- * moved to such a node.
+ * moved to a node that lacks the memory for it.
  *
  * @module
  */

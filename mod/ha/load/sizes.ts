@@ -16,7 +16,7 @@ import { type MachineFile, type Machines } from "../files/vm_definitions.ts";
 
 /** The memory and processor cores that a resource needs; zero means unknown. */
 export interface Size {
-  /** In bytes. */
+  /** Memory in bytes. */
   readonly memory: number;
   readonly cores: number;
 }
@@ -118,7 +118,8 @@ function nodeSize(
   const sizes = host(node);
   if (sizes === null) return null;
   const measured = new Map(sizes.resources.map(({ id, memory }) => [id, memory]));
-  // Systemd units and Proxmox VE guests run outside pentad's control groups and are not measured.
+  // Use the configured size of any resource that is not measured: systemd units and Proxmox VE
+  // guests run outside pentad's control groups.
   const own = running(node).reduce(
     (sum, id) => sum + (measured.get(id) ?? resource(id).memory),
     0,

@@ -18,12 +18,15 @@ import {
 import type { HostSizes } from "../../host/ports.ts";
 import { RESOURCES_MAX } from "../files/resources.ts";
 
-/** First byte of this frame, which distinguishes it from the other frames of the HA core. */
+/**
+ * First byte of the frame that reports a node's usage, which distinguishes it from the other frames
+ * of the HA core.
+ */
 const VERSION = 9;
 const MIB = 1024 ** 2;
 const U32_MAX = 0xffffffff;
 
-/** Memory is in MiB, processors are in thousandths of a core. */
+/** Wire format of a node's usage report: memory is in MiB, and CPU in thousandths of a core. */
 export const USAGE = struct({
   version: u8,
   memory: u32,

@@ -63,7 +63,7 @@ export function isLost(health: MemberHealth | null): boolean {
  */
 export function proofOf(evidence: Evidence, timing: Timing): DeathProof | null {
   const { health, fencedSince, armed, unguarded, words, confirmed, offAt } = evidence;
-  // If the node has been heard from again, older evidence no longer counts.
+  // If the node has been heard from again, earlier evidence of its death no longer counts.
   if (!isLost(health)) return null;
   // A node without power runs nothing, whatever lease or watchdog it had. If it boots again, the
   // decision to fence it forbids it to start resources. So there is no need to wait for a period of
@@ -72,9 +72,10 @@ export function proofOf(evidence: Evidence, timing: Timing): DeathProof | null {
   if (offAt !== null && offAt >= fencedSince && offAt >= health.lastHeard) return "fence-agent";
   // How long a majority of the voters is known to have heard nothing from the node.
   const silence = health.silentMs;
-  // All other proofs require silence for the length of a lease: some member may have heard from the
-  // node, perhaps in an incarnation that is unknown here, and that heartbeat lets the node run
-  // resources until its lease ends. Once the lease has expired, the node has stopped them itself.
+  // Every proof except a power-off requires silence for a full lease: some member may have heard
+  // from the node, perhaps in an incarnation that is unknown here, and that heartbeat lets the node
+  // run resources until its lease ends. Once the lease has expired, the node has stopped them
+  // itself.
   if (silence < timing.leaseMs + timing.slackMs) return null;
   // A majority must have confirmed the silence after the fence decision. Otherwise the node may
   // have regained its majority in the meantime, and started resources under older decisions.
@@ -91,8 +92,8 @@ export function proofOf(evidence: Evidence, timing: Timing): DeathProof | null {
   // of date.
   if (words !== null && !lives && words.boot === health.boot) {
     if (words.words === "clean-stop") return "clean-stop";
-    // A node that fenced itself may start resources again in the same incarnation; a heartbeat
-    // after the marker means that it may have done so.
+    // A node that fenced itself may start resources again in the same incarnation, so its shutdown
+    // marker counts only if no heartbeat has arrived since.
     if (words.words === "self-fenced" && words.at >= health.lastHeard) return "self-fenced";
   }
   if (armed && silence >= timing.deadMs + timing.fenceWaitMs) return "wait";

@@ -74,8 +74,9 @@ export const UNKNOWN: NodeEntry = {
 
 /**
  * True if the node reports that it is running resources under its lease again after HA was
- * disarmed. The report must be based on the current `ha/manager_status`, so that no older version
- * can make the node suspend its lease again.
+ * disarmed. The report must be based on the current `ha/manager_status`: a node that lags behind
+ * could still apply an older version in which HA is disarmed, and run resources without a lease
+ * again.
  */
 export function isGuardedAgain(situation: Situation, node: NodeId): boolean {
   if (situation.mode === "disarmed") return false;

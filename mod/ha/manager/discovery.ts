@@ -76,8 +76,9 @@ export function found(situation: Situation, draft: Draft, id: ResourceId): Servi
  */
 export const LOOK_WAIT_MS: Millis = 120_000;
 /**
- * Like {@link LOOK_WAIT_MS}, for a resource that is being adopted from another cluster manager;
- * shorter, because an administrator is waiting.
+ * For a resource that is being adopted from another cluster manager, how long the manager waits for
+ * all nodes to report on it before it shows users which node has not answered. The time is short,
+ * because an administrator is waiting.
  */
 const FORMER_WAIT_MS: Millis = 5000;
 
@@ -101,7 +102,8 @@ export function strayOf(
   for (const { id: node, name, role } of spec.members) {
     const report = present(node);
     const told = report === null ? undefined : toldIn(report, id);
-    // A resource that is stopping still runs, and its stop may fail.
+    // Count a resource that is stopping on a node as still running there, because the stop may
+    // fail.
     if (told !== undefined && !DOWN.has(told.state) && draft.isOnline(node)) {
       there ??= { node, because: reason("ha.adopted", { id, node: name }) };
       if (former === undefined) return there;

@@ -27,8 +27,8 @@ export function unfit(
   const entry = draft.nodes.get(node);
   const report = situation.present(node);
   if (entry?.state !== "online" || report === null) return "is not online";
-  // A node gets its lease from a majority that includes the node itself, so it starts nothing until
-  // it has a vote, however long that takes.
+  // A node without a vote cannot start resources: it needs a lease for that, and a lease requires a
+  // majority of votes that includes the node's own.
   if (memberOf(situation.spec, node)?.role !== "voter") return "has no vote yet";
   if (isLeaseless(situation, node)) return "does not hold its lease";
   if (entry.maintenance && !kept) return "is in maintenance";
@@ -52,7 +52,10 @@ export function unable(
   return isUnable ? `cannot run it: ${told.why.slice(UNABLE.length)}` : null;
 }
 
-/** Like {@link unable}, but for problems that might prevent a start and do not exclude the node. */
+/**
+ * Returns why a node might be unable to start a resource, as a phrase that follows the node's name;
+ * null if no such problem is known. Unlike with {@link unable}, the node remains eligible.
+ */
 export function doubt(
   { present }: Pick<Situation, "present">,
   id: ResourceId,

@@ -47,9 +47,9 @@ export function afterFailure(
   if (tried.length <= resource.maxRelocate) {
     const choice = choose(situation, draft, { id, except: tried, idle: true });
     if (choice.node !== null) {
-      // A node's report that the resource failed there is not final: if its daemon restarts, it
-      // reads that the resource should run there, and starts it. In state `relocate` the node does
-      // not start the resource, so only what the node reports then is final.
+      // Go through the state `relocate` instead of starting the resource elsewhere right away.
+      // While the resource is still assigned to the node where it failed, a daemon restart there
+      // would start it again. In `relocate` it would not, so that node's report can be trusted.
       const to = nameOf(situation.spec, choice.node);
       const failure = `it failed there: ${why}`;
       const because = reason("ha.migrated", { id, from: node, node: to, why: failure });
@@ -88,7 +88,7 @@ export function sinceMended(
   old: ServiceEntry | undefined,
 ): ServiceEntry | undefined {
   const { state, tried = [], barred = [] } = old ?? {};
-  // Resources in `error` are retried by {@link triedAgain}.
+  // Leave resources in state `error` unchanged: {@link triedAgain} decides when to retry them.
   if (old === undefined || state === "error" || tried.length + barred.length === 0) return old;
   const counts = (node: NodeId) => {
     const [before, now] = [situation.status.nodes.get(node), draft.nodes.get(node)];
@@ -126,13 +126,14 @@ export function triedAgain(
   const { node, tried } = old;
   const asked = situation.commands.some((each) => each.order === "retry" && each.id === id);
   if (node !== null) {
-    // Only a current report counts: a restarted daemon may have started the resource since it
-    // failed.
+    // Require a current report that the failed resource is not running on its node: if that node's
+    // daemon has restarted, it may have started the resource again.
     const gone = draft.isOnline(node) && isGone(situation, id, node);
     if (!gone && draft.nodes.get(node)?.state !== "dead") return asked ? ending(old, node) : null;
     if (!asked) return { ...old, node: null };
   }
-  // An administrator may have started the resource by hand on the node where it failed last.
+  // Do not retry while the resource may be running on the node where it last failed: an
+  // administrator may have started it there by hand.
   const last = tried.at(-1) ?? null;
   if (last !== null && draft.isOnline(last) && !isGone(situation, id, last)) {
     return asked ? ending(old, last) : null;

@@ -14,7 +14,10 @@ import type { ManagerStatus } from "../files/manager_status.ts";
 /** Records when each node was barred from starting resources. */
 export class FenceTimes {
   #status: ManagerStatus | null = null;
-  /** When the nodes that are not in `#since` were barred from starting resources. */
+  /**
+   * The time from which a node counts as barred from starting resources if no individual time is
+   * recorded for it in `#since`.
+   */
   #others: Instant = EPOCH;
   readonly #since = new Map<NodeId, Instant>();
 
@@ -38,8 +41,8 @@ export class FenceTimes {
   }
 
   /**
-   * Returns when a node was forbidden to start resources in a new lease tenure, according to the
-   * manager's decisions; `NEVER` if it may start them.
+   * Returns the time since which the manager's decisions have forbidden a node to start resources,
+   * even if it regains its lease; `NEVER` if it may start them.
    */
   since(node: NodeId): Instant {
     return this.#since.get(node) ?? this.#others;

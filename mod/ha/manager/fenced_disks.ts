@@ -43,11 +43,13 @@ export class Ejections {
   }
 
   /**
-   * True if the node can no longer write to any of these disks; an empty list stands for all disks.
+   * True if the node can no longer write to any of the shared disks in `luns`; an empty list stands
+   * for all disks.
    */
   covers(node: NodeId, luns: readonly string[]): boolean {
-    // Check the listed disks individually. `#all` only means that some member removed the node from
-    // every disk that this member can access, which may not include all of these.
+    // Check each disk in `luns` individually. It is not enough that some member has removed the
+    // node from all the disks that it can access, because it may not have access to every listed
+    // disk.
     if (luns.length > 0) return luns.every((uuid) => this.#disks.get(node)?.has(uuid) === true);
     return this.#all.has(node);
   }

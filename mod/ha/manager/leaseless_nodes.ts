@@ -9,7 +9,10 @@ import type { NodeId } from "../../base/id.ts";
 import type { Instant, Millis } from "../../base/time.ts";
 import type { MemberHealth } from "../../streams.ts";
 
-/** A node that has lost its lease this often within this time will probably lose it again. */
+/**
+ * A node that has lost its lease three times within ten minutes counts as unstable, because it will
+ * probably lose it again.
+ */
 const UNSTEADY = { times: 3, withinMs: 10 * 60_000 };
 
 /** Tracks how long online members have held no lease, and how often they lost it. */

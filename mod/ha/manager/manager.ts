@@ -85,9 +85,15 @@ interface Claim extends Takeover {
 
 /** Decides for the whole cluster while this node holds the manager lock. */
 export class Manager {
-  /** A node that reaches more members than this node does; null if there is none. */
+  /**
+   * A node that reaches more members than this node does, and so would make a better manager; null
+   * if there is none.
+   */
   wider: NodeId | null = null;
-  /** Silent nodes that must be proven dead, according to the newest plan; see `Plan.awaited`. */
+  /**
+   * Silent nodes that must be proven dead before some resource can start elsewhere, according to
+   * the manager's newest plan.
+   */
   awaited: ReadonlySet<NodeId> = new Set();
   readonly #context: HaContext;
   readonly #files: HaFiles;
@@ -203,7 +209,7 @@ export class Manager {
     this.#context.ask({ request: "config.propose", tag: "ha:unlock", transaction });
   }
 
-  /** True if the transaction in flight has this tag. */
+  /** True if `tag` identifies the manager's transaction that is in flight. */
   awaits(tag: string): boolean {
     return this.#pending?.tag === tag;
   }
@@ -312,8 +318,8 @@ export class Manager {
     const print = this.#isTreeFull ? printBare : printInSlices;
     const situation = this.#situation(knowledge, asked, unseen);
     const next = yield* planInSlices(this.#balanced(situation, knowledge));
-    // Most plans change nothing. Compare the encoded decisions, so that the status is not rewritten
-    // only because its reasons were shortened when it was encoded.
+    // Write `ha/manager_status` only if it changes. Compare the old and new versions in encoded
+    // form too: encoding may shorten explanatory reasons, which must not count as a change.
     let bytes = isSameStatus(next.status, status) ? null : yield* print(next.status);
     const isSame = bytes === null || equalBytes(bytes, yield* print(status));
     // Always rewrite `ha/manager_status` when HA is armed or disarmed, so that any node that
@@ -431,8 +437,8 @@ export class Manager {
     for (const { text, because } of said) this.#context.say(text, because);
     for (const takeover of takeovers) {
       const health = knowledge.health(takeover.from);
-      // If some member still hears from the node, the outage began when a majority last heard from
-      // it.
+      // If a minority of members still hears from the failed node, date the start of its outage to
+      // when a majority last heard from it.
       const lastHeard = health?.state === "unheard"
         ? after(health.silentUntil, -health.silentMs)
         : health?.lastHeard ?? since;
@@ -440,13 +446,13 @@ export class Manager {
       const isOld = status.nodes.get(takeover.from)?.proof === takeover.proof;
       this.#claims.set(takeover.id, {
         ...takeover,
-        // If the node could still send but no longer receive, it was cut off before its last
-        // heartbeat arrived.
+        // Use the earlier time as the start of the outage: a node that could send but no longer
+        // receive was cut off before its last heartbeat arrived.
         lastHeard: earliest(lastHeard, downAt),
         downAt,
-        // If an earlier plan already proved the node dead, use the time of that plan. The resource
-        // has since been waiting for a node that could take it, which does not count as fencing
-        // time.
+        // If an earlier plan already proved the node dead, fencing ended at the time of that plan.
+        // Since then, the resource has only been waiting for a node that could take it, which must
+        // not be reported as fencing time.
         provenAt: isOld ? this.#provenAt.get(takeover.from) ?? since : since,
         claimedAt: now,
       });

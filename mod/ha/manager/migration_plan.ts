@@ -39,7 +39,7 @@ export function sentOff(
   // The version of `ha/manager_status` serves as the migration number. Version 0 means that the
   // file does not exist, so it would not be a unique number.
   const live = may && runs && asked !== "cold" && statusVersion > 0;
-  // Nodes on which the resource failed stay barred, except the target of this move.
+  // Keep the resource from returning to nodes on which it failed, except the target of this move.
   const entry = barring(cold(old), (each) => each !== target);
   const next = { ...entry, state: "relocate", target, home } as const;
   return live ? { ...next, live: statusVersion } : next;
@@ -91,8 +91,8 @@ export function turnOf(
     const has = about(news(target)?.arrivals, migration) !== undefined;
     const owner = ownerOf(situation, id);
     const mine = owner !== null && "node" in owner && owner.node === node;
-    // A target node in maintenance may take the virtual machine, which will be moved again once it
-    // is running. A target node that is shutting down would stop it.
+    // Complete the migration even if the target node is in maintenance: the virtual machine will be
+    // moved again later. Do not complete it if the target is shutting down, which would stop it.
     const there = why === null || draft.nodes.get(target)?.maintenance === true;
     if (!handed || !has || !mine || !there) return null;
     if (!room()) return { next: entry, because: null };

@@ -67,7 +67,7 @@ export function orderedMove(
   const refuse = (why: string) => ({ refused: reason("ha.order-refused", { id, node: to, why }) });
   const fault = unfit(situation, draft, order.node) ?? unable(situation, id, order.node);
   if (fault !== null) return refuse(`${to} ${fault}`);
-  // Placement would send the resource back, but only after it has been stopped.
+  // Refuse a move to a node without a current copy: the resource would be stopped and sent back.
   if (situation.currentCopies?.get(id)?.includes(to) === false) {
     return refuse(`the copy on ${to} is not current`);
   }
@@ -137,8 +137,9 @@ export function stayed(
 
 /**
  * Clears the failures of a resource that has been healthy for a while, so that it may be placed
- * again on the nodes where it failed. Nodes that a rule or `home` would move it back to stay
- * barred: otherwise it would be stopped over and over, only to fail there again.
+ * again on the nodes where it failed. However, it is still not moved back automatically to such a
+ * node, even if a rule prefers the node or it ran there before maintenance: it would be stopped
+ * over and over, only to fail there again.
  */
 function forgiven(
   { rules, spec }: Situation,
@@ -155,8 +156,8 @@ function forgiven(
   const beside = (each: NodeId) => group === null ? 0 : draft.gathered(group, each, id);
   const draws = (each: NodeId) =>
     each === old.home || rank(each) > rank(node) || beside(each) > beside(node) ||
-    // If a member of the resource's group has failed on this node, the whole group would move to
-    // any node on which no member has failed.
+    // If a member of the resource's group has failed on the resource's current node, every other
+    // node is a possible target, because the whole group tries to move away.
     (group !== null && draft.wasTried(id, node));
   const next = barring(old, (each) => each !== node && draws(each));
   const { barred = [] } = next;
@@ -267,8 +268,8 @@ export function wantedMove(situation: Situation, draft: Draft, placed: Placed): 
   const group = rules.group(id);
   if (group === null) return null;
   const { rows } = candidates(situation, draft, { id, except: tried });
-  // If one member of the group has failed on this node, it cannot return here, so the other members
-  // leave as well if they can.
+  // A group's resources must share a node. If one of them has failed on their current node, it
+  // cannot return there, so the others leave as well if they can.
   const spoilt = draft.wasTried(id, node) && rows.some((row) => !draft.wasTried(id, row.node));
   const here = spoilt ? -1 : draft.gathered(group, node, id);
   const beside = preferredOf(situation, draft, { id, rows });
@@ -294,7 +295,7 @@ function othersGiveWay(situation: Situation, draft: Draft, placed: Placed): bool
   const here = nameOf(spec, node);
   const isClosed = (each: ResourceId) =>
     rules.bound(each).nodeRules.some(({ nodes }) => !nodes.has(here));
-  // A node rule forbids this resource on this node, whatever else runs here.
+  // If a node rule excludes the resource's current node, the resource itself must move in any case.
   if (isClosed(id)) return false;
   const claim = (each: Placed): readonly number[] => {
     const isDrawn = isClosed(each.id) || homeTarget(situation, draft, each) !== null ||

@@ -1,8 +1,9 @@
 /**
  * The manager's decisions about nodes, whose states are `online`, `fence` (silent) and `dead`.
  *
- * `fence` and `dead` are never decided in one transaction: a node that comes back in between reads
- * in the log that it is in `fence`, and starts nothing.
+ * A node never goes from `online` to `dead` in one transaction. `fence` is committed first, so that
+ * a node that comes back before it is declared dead finds that state in the Raft log, and starts
+ * nothing.
  *
  * @module
  */
@@ -46,8 +47,8 @@ export function planNodes(
  */
 function formerEntry(situation: Situation, id: NodeId, old: NodeEntry): NodeEntry {
   const vouched = isVouchedFor(situation, id);
-  // A former member can never report that it holds its lease again, so only a confirmation of its
-  // death shows that it is not running resources without one.
+  // While HA is disarmed, nodes run resources without a lease. A former member can never report
+  // that it holds a lease again, so it counts as running them until its death is confirmed.
   const unguarded = old.unguarded && !vouched;
   if (old.state === "dead") return { ...old, unguarded, confirmed: old.confirmed || vouched };
   const confirmed = old.confirmed || vouched;
@@ -103,7 +104,8 @@ function nextEntry(
   const state = id === situation.self ? "online" : situation.health(id)?.state ?? "unknown";
   const report = situation.present(id);
   if (old === undefined) {
-    // HA was disarmed, and this member has not reported since then that it holds its lease.
+    // Unless HA is fully armed, assume that a member without an entry in `ha/manager_status` may be
+    // running resources without a lease.
     if (situation.mode !== "armed") return UNKNOWN;
     if (state !== "online" || report === null) return null;
     const armed = report.watchdog === "armed";
@@ -126,10 +128,11 @@ function nextEntry(
     (entry.confirmed || (!isHeard(state) && isVouchedFor(situation, id)));
   if (old.state === "online") {
     if (isLost(situation.health(id))) return { ...entry, state: "fence", confirmed };
-    // A manager that has just started cannot tell yet whether the node is silent.
+    // Keep the node online until it is known to be silent, which a new manager cannot tell yet.
     return { ...entry, confirmed: confirmed && !isHeard(state) };
   }
-  // A user's confirmation also frees resources that wait for a node that shut down cleanly.
+  // Record `confirm-dead` even for a node that already counts as dead: after a clean shutdown, its
+  // resources may be waiting for it to return, and the confirmation lets them start elsewhere.
   if (old.state === "dead") return { ...entry, confirmed };
   const evidence = evidenceOf(situation, id, old);
   const proof = evidence && proofOf(evidence, situation.timing);

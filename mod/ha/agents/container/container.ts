@@ -128,7 +128,7 @@ function readSingle(
     ports.push(...published);
   }
   const env = list("env");
-  // Do not repeat the word in the message: it may be the second half of a password.
+  // Do not quote an invalid word in the error: it may be part of a password with a space in it.
   const bad = env.findIndex((each) => !/^[A-Za-z_][\w.-]*=/.test(each));
   if (bad >= 0) return `word ${bad + 1} of env is not NAME=VALUE; a value with spaces needs quotes`;
   const options = [

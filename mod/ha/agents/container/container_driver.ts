@@ -29,7 +29,7 @@ import { readContainers, restartFault } from "./engine.ts";
 import { Images } from "./images.ts";
 
 const LOOK_MS: Millis = 20_000;
-/** How much longer than a container's grace period a stop may take. */
+/** Extra time that stopping a container may take beyond the container's grace period. */
 const MARGIN_MS: Millis = 15_000;
 
 type Spec = StartSpec<ContainerAction>;
@@ -75,8 +75,8 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
 
   /**
    * Starts a compose project in steps: its old containers are removed, because they may come from
-   * an older version of the file, and the new ones start once the engine has confirmed that none
-   * has a restart policy.
+   * an older version of the compose file, and the new ones start once the engine has confirmed that
+   * none has a restart policy.
    */
   #startProject(spec: Spec, done: Done): void {
     const up = projectWords(spec.action, "up");

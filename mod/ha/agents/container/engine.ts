@@ -177,7 +177,7 @@ export interface Container {
 export function readContainers(
   { status, failure, output }: OperationResult,
 ): readonly Container[] | Failure {
-  // Without an engine, no container can start here, but none can be running either.
+  // If neither docker nor podman is installed, no container can be running here.
   if (status === STATUS.absent) return [];
   if (status !== 0) {
     const why = failure?.why ?? `it exited with ${status}`;
@@ -228,7 +228,10 @@ export function healthOf(containers: readonly Container[]): ProcessHealth {
   return { state: "running" };
 }
 
-/** Returns why pentad must not manage these containers; null if it may. */
+/**
+ * Returns an error message if any of the containers has a restart policy, which would make the
+ * engine start it at boot; otherwise null.
+ */
 export function restartFault(containers: readonly Container[]): string | null {
   const found = containers.find(({ restart }) => restart !== "" && restart !== "no");
   if (found === undefined) return null;

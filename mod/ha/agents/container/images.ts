@@ -17,9 +17,12 @@ const LOOK_MS: Millis = 20_000;
  * reached, the engine keeps what it has already downloaded.
  */
 const FETCH_MS: Millis = 3_600_000;
-/** Number of times that a failed download is reported before it is retried. */
+/** A failed image download is retried only after this many checks of the resource. */
 const LOOKS_BETWEEN = 6;
-/** Images that podman has built or imported itself are not in any registry. */
+/**
+ * Matches the names of images that podman has built or imported itself, which are not in any
+ * registry.
+ */
 const LOCAL = /^localhost\//;
 
 /**
@@ -49,8 +52,8 @@ export class Images {
   }
 
   /**
-   * Reports why the resource could not start on this node, and fetches what is missing; null if
-   * nothing is missing.
+   * Reports which image or path the resource would need to start on this node, or null if nothing
+   * is missing. Also starts downloading any missing image.
    */
   lacking(spec: StartSpec<ContainerAction>, done: (why: string | null) => void): void {
     const { id, action: { name, runs } } = spec;

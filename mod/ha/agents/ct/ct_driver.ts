@@ -88,8 +88,8 @@ export class CtDriver implements KindDriver<CtAction> {
       if (result.status !== 0) return done(once(wordsOf(command, result)));
       this.#look(spec, (now) => {
         if ("why" in now) return done(once(now.why));
-        // If ha/resources.cfg in /etc/pve names the container, `pct` only passes the request on to
-        // pve-ha-manager.
+        // `pct start` can succeed without starting the container: if /etc/pve/ha/resources.cfg
+        // names the container, `pct` only passes the request on to pve-ha-manager.
         const why =
           "pct start succeeded, but the container is not running: pve-ha-manager also manages it";
         done(now.runs ? null : once(why));
@@ -116,7 +116,7 @@ export class CtDriver implements KindDriver<CtAction> {
     ], done);
   }
 
-  /** Tries these commands one after the other until the container is down. */
+  /** Tries the given stop commands one after the other until the container is down. */
   #stopBy(
     spec: Spec,
     [way, ...others]: readonly {
@@ -128,8 +128,8 @@ export class CtDriver implements KindDriver<CtAction> {
     if (way === undefined) return done(once("the container cannot be stopped"));
     this.#run(spec, { ...way, role: "undo" }, (result) => {
       this.#look(spec, (now) => {
-        // The last of the stop commands exits with 0 only once the container is down, so its
-        // success is proof.
+        // The last stop command in the list exits with 0 only once the container is down, so its
+        // success proves that the container has stopped.
         const isProven = others.length === 0 && result.status === 0;
         if (isProven || ("runs" in now && !now.runs)) endHeld(this.#processes, spec.id, done);
         else if (others.length === 0) done(once(wordsOf(way.command, result)));

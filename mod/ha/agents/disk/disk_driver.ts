@@ -36,8 +36,9 @@ export class DiskDriver implements KindDriver<DiskAction> {
     this.#drbd.ask(spec, disk, (failure, isAlreadyWriter) => {
       if (failure !== null) return done(failure);
       if (!isAlreadyWriter) return this.#take(spec, done);
-      // An interrupted start may have left this node the writer. But a disk that is in use stays with its
-      // user: stopping this resource would fail, and that would fence the whole node.
+      // This node is already the writer, perhaps after an interrupted start. Demote the disk to
+      // check that nothing else is using it: if something is, stopping the resource would fail
+      // later, and a failed stop fences the whole node.
       const timeoutMs = KIND_TIMEOUTS.disk.stop ?? GRACE_MS;
       const command = changeOf("secondary", disk);
       this.#drbd.run({ id, command, timeoutMs, role: "undo" }, ({ status }) => {
@@ -48,7 +49,10 @@ export class DiskDriver implements KindDriver<DiskAction> {
     });
   }
 
-  /** Only for `pentad disk adopt`: any other writer may belong to a virtual machine. */
+  /**
+   * Takes over a disk of which this node is already the writer. Used only for `pentad disk adopt`,
+   * because in any other case a virtual machine may be using the disk.
+   */
   find(spec: Starting<DiskAction>, done: Done): void {
     this.#look(spec, (result) => {
       if (result.status !== 0 && !isAbsent(result)) return done(once(wordsOf("role", result)));

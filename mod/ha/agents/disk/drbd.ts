@@ -16,16 +16,16 @@ export const LOOK_MS: Millis = 20_000;
 const STATUS = {
   /** DRBD's files on this host do not mention the disk. */
   undefined: 1,
-  /** The copy is not set up: the daemon does that when it starts. */
+  /** This node's copy of the disk is not set up in DRBD yet; the daemon sets it up at startup. */
   notReady: 10,
   /**
-   * The role cannot change now: the device is in use, which may last for a moment after its user has
-   * exited, or DRBD still regards the other node as primary.
+   * The disk's DRBD role cannot change now: the device is in use, which may last for a moment after
+   * its user has exited, or DRBD still regards the other node as primary.
    */
   busy: 11,
   /**
-   * The state of the copy does not allow the change. pentad promotes only a copy that may be used, so
-   * this is transient: the two hosts are still connecting.
+   * The state of this node's copy of the disk does not allow a change of role. pentad promotes only
+   * a copy that may be used, so this is transient: the two hosts are still connecting.
    */
   unusable: 17,
 } as const;
@@ -64,8 +64,8 @@ export class Drbd {
 
   /**
    * Fails unless the daemon confirms that this node's copy may be used. For a scheduled copy, the daemon
-   * first fetches the latest changes. `done` also learns whether this node is already the writer, which
-   * saves a takeover the time for one more program.
+   * first fetches the latest changes. `done` is also told whether this node is already the writer,
+   * so that a takeover does not lose time running a separate command to find out.
    */
   ask(
     { id }: Pick<StartSpec, "id">,
@@ -84,7 +84,10 @@ export class Drbd {
     });
   }
 
-  /** Makes this node the writer. The caller has recorded {@link demotion} with the resource. */
+  /**
+   * Makes this node the writer of a disk. The caller must first record the resource's cleanup step
+   * that demotes the disk again ({@link demotion}).
+   */
   promote(
     { id, timeoutMs }: Pick<StartSpec, "id"> & { readonly timeoutMs: Millis },
     disk: string,
@@ -95,7 +98,7 @@ export class Drbd {
     });
   }
 
-  /** The step that undoes {@link promote}. */
+  /** Returns the cleanup step that demotes a disk, so that this node is no longer its writer. */
   demotion(disk: string): Undo {
     return {
       undo: "command",
@@ -136,7 +139,7 @@ export function failureOf(verb: string, result: OperationResult): Failure {
 
 export function wordsOf(verb: string, { status, failure, output }: OperationResult): string {
   const lines = output.trim().split("\n");
-  // In its last line, drbdadm only names the program that has just printed the cause.
+  // Skip drbdadm's final "Command … terminated" line: the actual error is printed before it.
   const last = (lines.findLast((each) => !ENDED.test(each)) ?? lines.at(-1) ?? "").slice(0, 240);
   return `drbdadm ${verb}: ${failure?.why ?? `it exited with ${status}`}: ${last}`;
 }

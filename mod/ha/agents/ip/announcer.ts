@@ -60,7 +60,7 @@ export class Announcer {
   #round(id: ResourceId): void {
     const course = this.#courses.get(id);
     if (course === undefined) return;
-    // The keeper may have removed the address while the daemon was not running.
+    // Stop announcing an address that this node no longer has: the keeper may have removed it.
     if (this.#addresses.look(course.spec) !== true) return this.end(id);
     const { rounds, spec, timer } = course;
     this.#addresses.announce(spec, rounds === 0 ? FIRST_TIMES : LATER_TIMES);

@@ -49,8 +49,8 @@ export class IpDriver implements KindDriver<IpAction> {
     const seen = address.look(place);
     if (seen !== true && seen.present === null) return done(once(seen.why));
     if ((seen === true || seen.present) && placeIn(processes.note(spec.id) ?? "") === null) {
-      // Do not remove the address automatically: that could cut this node off, if the other nodes
-      // reach it at this address.
+      // The interface has the address, but pentad did not add it. Do not remove it automatically:
+      // the other nodes may be using it to reach this node.
       const why =
         `"${place.interface}" already has ${place.address}, but not from this resource; ` +
         "remove the address there first";
@@ -92,8 +92,9 @@ export class IpDriver implements KindDriver<IpAction> {
   }
 
   /**
-   * If the host cannot check the address, the resource does not count as failed. The host could not
-   * remove the address either, and after a failed stop the node would fence itself.
+   * Checks that the interface still has the address. If the check itself cannot run, the resource
+   * does not count as failed: a failure would trigger a stop, the stop would fail for the same
+   * reason as the check, and a failed stop makes the node fence itself.
    */
   monitor({ id }: Pick<StartSpec, "id">, done: (health: ProcessHealth) => void): void {
     const unknown = (why: string) => done(unchecked(`failed: ${why}`));

@@ -127,8 +127,8 @@ export class DatabaseDriver {
   ): void {
     const command = [DATABASE_COMMAND, event, id.slice(id.indexOf(":") + 1)];
     const environment = { PATH: this.#processes.places.path, LC_ALL: "C" };
-    // A hand-over is part of stopping the resource, so it runs as a cleanup step, which is allowed
-    // even while all resources of this node are being killed.
+    // Handing over the writer role is part of stopping the resource, so it runs as a cleanup step:
+    // such steps are allowed even while all resources of this node are being killed.
     const role = event === "hand-over" ? "undo" : "look";
     this.#processes.operate({ id, command, environment, timeoutMs, role, output: "all" }, done);
   }

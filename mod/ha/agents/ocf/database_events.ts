@@ -8,5 +8,5 @@
 export const DATABASE_EVENTS = ["claim", "hand-over", "find"] as const;
 export type DatabaseEvent = typeof DATABASE_EVENTS[number];
 
-/** The replies to these requests, as exit statuses. */
+/** The exit statuses with which the daemon replies to the database driver's requests. */
 export const DATABASE_ANSWERS = { yes: 0, no: 6, failed: 1, noInstance: 5 } as const;

@@ -9,8 +9,8 @@ import { crc32 } from "../../../base/codec/checksum.ts";
 import type { OcfAction } from "../action.ts";
 
 /**
- * The server is run directly, because `mysqld_safe`, the agent's default, restarts a crashed
- * server, even one that was killed to stop it from writing.
+ * Path of the MariaDB server. It is run directly, because `mysqld_safe`, the agent's default,
+ * restarts a crashed server, even one that was killed to stop it from writing.
  */
 const SERVER = "/usr/sbin/mariadbd";
 
@@ -27,8 +27,8 @@ export const RELAY_LOG = "relay-bin";
 const FOREVER_MS = 31_536_000_000;
 
 /**
- * With these options, a server accepts no writes until it is promoted, and a follower writes each
- * transaction to disk before the writer confirms it.
+ * MariaDB command-line options that ensure that a server accepts no writes until it is promoted,
+ * and that a follower writes each transaction to disk before the writer confirms it.
  */
 const OPTIONS = [
   ...["--read-only", "--log-slave-updates", "--gtid-strict-mode"],
@@ -40,8 +40,8 @@ const OPTIONS = [
 
 /**
  * Makes a former writer discard the transactions that its follower has not received: they are in
- * its log, but were never confirmed. On an instance that is current, this would remove confirmed
- * ones.
+ * its log, but were never confirmed. This option must not be used on an up-to-date instance, where
+ * it would discard confirmed transactions.
  */
 const WITHOUT_UNCONFIRMED = "--init-rpl-role=SLAVE";
 
@@ -68,8 +68,8 @@ export function mariadbParameters(
   ];
   return {
     ...{ binary: SERVER, ...parameters },
-    // The agent would elect a writer from the nodes in this list. pentad has already chosen the
-    // writer, so list only this node.
+    // The MariaDB agent would elect a writer from the nodes in `node_list`. pentad has already
+    // chosen the writer, so list only this node.
     node_list: node,
     additional_parameters: options.join(" ").trim(),
   };

@@ -97,7 +97,8 @@ export function advisedTimeout(
 }
 
 /**
- * Returns an error message for each misspelled parameter, which the agent would silently ignore.
+ * Returns an error message for each misspelled parameter name, which the agent would silently
+ * ignore.
  */
 export function misspelled(
   { parameters }: OcfMetadata,

@@ -20,7 +20,10 @@ const UNIMPLEMENTED = 3;
 const NOT_RUNNING = 7;
 const DEGRADED = 190;
 
-/** The exit statuses that indicate failure, each with its meaning and where a retry makes sense. */
+/**
+ * The exit statuses that indicate failure, each with its meaning and its scope: whether the failure
+ * affects only this attempt, this node, or every node.
+ */
 const FAILURES: ReadonlyMap<number, readonly [string, FailureScope]> = new Map([
   [1, ["failed", "once"]],
   [2, ["a parameter is wrong on this node", "node"]],

@@ -86,8 +86,8 @@ export class OcfDriver implements KindDriver<OcfAction> {
   }
 
   /**
-   * Checks whether systemd mounts the resource's disk at boot. If this node booted while another
-   * node has the disk mounted, the filesystem would be destroyed.
+   * Checks whether systemd mounts the resource's disk at boot. That is unsafe: if this node booted
+   * while another node had the disk mounted, both would write to it and destroy the filesystem.
    */
   #askBoot({ id, action }: Starting<OcfAction>, done: Done): void {
     const unit = exclusiveMount(action);
@@ -115,7 +115,8 @@ export class OcfDriver implements KindDriver<OcfAction> {
         if (isNeverStarted(seen)) return done(once(NOT_FOUND));
         const health = healthOf(seen);
         if (health.state === "failed") return done(once(health.why));
-        // The resource is running, but pentad cannot manage it.
+        // Do not take over a running resource if its agent or its parameters are unusable for
+        // pentad.
         if ("why" in described) return done(described);
         this.#refused.delete(spec.id);
         takeOver(this.#processes, { spec, undo: [this.#undoOf(spec, metadata)] }, done);
@@ -133,9 +134,9 @@ export class OcfDriver implements KindDriver<OcfAction> {
       const failure = failureOf("stop", result);
       if (failure === null) return end();
       if (!isRefusal(result)) return done(failure);
-      // An agent also rejects a stop if its program is not installed. If the agent refused to start
-      // the resource for the same reason, nothing can be running. But if the agent did start the
-      // resource, and has been removed since, a mount may be left behind.
+      // The agent rejected the stop, perhaps because its program is not installed, so check whether
+      // the resource is running. "Not installed" counts as stopped only if the start was refused
+      // too: if the program was removed after a successful start, a mount may be left behind.
       this.#run({ ...spec, operation: "monitor", timeoutMs }, "undo", (seen) => {
         if (isCertainlyDown(seen, this.#refused.has(id))) end();
         else done(failure);
@@ -165,7 +166,7 @@ export class OcfDriver implements KindDriver<OcfAction> {
   }
 
   /**
-   * Reads the agent's metadata, or reports why pentad cannot manage the agent with these
+   * Reads the agent's metadata, or reports why pentad cannot use the agent with the resource's
    * parameters.
    */
   #describe(spec: StartSpec<OcfAction>, tell: (metadata: OcfMetadata | Failure) => void): void {

@@ -152,8 +152,8 @@ export function filesOf(action: OcfAction, engine: Engine): readonly string[] {
  * and, unless `$3` is empty, runs in the directory `$3`. These checks are needed because after a
  * reboot the id may belong to another process. The server is suspended first, so that it cannot
  * start another process for a client while its children are killed: a child could still confirm a
- * transaction. An agent's stop operation would take too long once a lease has expired, and that of
- * the PostgreSQL agent (PAF) does not work after a crash.
+ * transaction. The agent's own stop operation is not used: it would take too long once a lease has
+ * expired, and that of the PostgreSQL agent (PAF) does not work after a crash.
  */
 const KILL = 'read -r pid _ 2>/dev/null <"$1" || exit 0; ' +
   'is() { read -r name 2>/dev/null <"/proc/$pid/comm" && echo "$name" | grep -Eqx "$1" && ' +

@@ -20,7 +20,7 @@ const BOOT = /^(default|graphical|multi-user|basic|sysinit|local-fs)\.target$|\.
 /** Maximum number of units that the search visits; a host has a few hundred. */
 const UNITS_MAX = 2000;
 
-/** Asks systemd for the state of these units. */
+/** Asks systemd for the state of the given units. */
 export type ShowUnits = (
   units: readonly string[],
   done: (states: readonly UnitState[] | Failure) => void,
@@ -69,7 +69,7 @@ export function exclusiveMount({ type, parameters }: OcfAction): string | null {
 
 function startersOf(state: UnitState): readonly string[] {
   if (state.get("LoadState") !== "loaded") return [];
-  // systemd quotes names that contain a backslash.
+  // Remove the quotes that systemd puts around unit names that contain a backslash.
   return STARTERS.flatMap((each) => splitWords(state.get(each) ?? "") ?? []);
 }
 

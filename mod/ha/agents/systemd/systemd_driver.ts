@@ -94,7 +94,7 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
     });
   }
 
-  /** Reports why pentad must not start this unit; null if it may. */
+  /** Reports why pentad must not start the resource's unit; null if it may. */
   #judge(spec: StartSpec<SystemdAction>, state: UnitState, done: Done): void {
     const fault = unitFault(spec.action.unit, state);
     if (fault !== null) return done(fault);

@@ -74,7 +74,10 @@ export function isWithoutSystemd({ failure, output }: OperationResult): boolean 
   return failure?.absent === true || output.includes("has not been booted with systemd");
 }
 
-/** Returns why pentad must not start this unit; null if it may. */
+/**
+ * Returns why pentad must not start a unit, for example because systemd would also start it at
+ * boot; null if it may.
+ */
 export function unitFault(unit: string, state: UnitState): Failure | null {
   const load = state.get("LoadState") ?? "";
   if (load !== "loaded") return { why: `the unit "${unit}" is ${load}`, scope: "node" };
@@ -97,7 +100,7 @@ export function unitHealth(state: UnitState): ProcessHealth {
     return { state: "running" };
   }
   if (active === "inactive") return { state: "stopped" };
-  // The state is "auto-restart"; newer versions of systemd also have "auto-restart-queued".
+  // A unit awaiting a restart has the substate "auto-restart" or (newer) "auto-restart-queued".
   if (active === "activating" && !sub.startsWith("auto-restart")) return { state: "running" };
   const result = state.get("Result") ?? "";
   const more = result === "" || result === "success" ? "" : `: ${result}`;

@@ -9,7 +9,10 @@ import { encodeText } from "../../../base/codec/bytes.ts";
 /** Maximum length of a unit name: systemd's UNIT_NAME_MAX, less the terminating NUL. */
 const NAME_MAX = 255;
 const TYPES = "service|socket|target|mount|automount|timer|path";
-/** All systemd unit types; those that are not in `TYPES` cannot be a resource. */
+/**
+ * Matches the suffix of any systemd unit type, including the types that cannot be a resource
+ * (device, scope, slice and swap).
+ */
 const TYPED = new RegExp(`\\.(${TYPES}|device|scope|slice|swap)$`);
 const UNIT = new RegExp(`^[A-Za-z0-9:_.@\\\\-]+\\.(${TYPES})$`);
 const PLAIN = /[A-Za-z0-9:_.]/;

@@ -70,7 +70,7 @@ export interface VmConfig {
 export interface Remark {
   readonly line: number;
   readonly why: string;
-  /** Set if the guest lacks a device that it may need. */
+  /** Set if pentad ignores the line, and the guest therefore lacks a device that it may need. */
   readonly lacks?: true;
 }
 
@@ -112,9 +112,9 @@ const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 /** Proxmox VE's names for versions of Windows. */
 const WINDOWS = /^(wxp|w2k|w2k3|w2k8|wvista|win\d+)$/;
 /**
- * Locks in a definition that do not prevent a start: the program that held such a lock is dead,
- * because otherwise the virtual machine would not be started here. The lock `clone` is not among
- * them: even if its holder is dead, the disks are only partly copied.
+ * Values of a definition's `lock` key that do not prevent a start. Such a lock is stale: by the
+ * time pentad starts the virtual machine on this node, the program that held the lock is dead.
+ * `clone` is not among them: even if that lock is stale, the disks are only partly copied.
  */
 const VOID_LOCKS: ReadonlySet<string> = new Set([
   ...["backup", "mounted", "migrate", "rollback", "snapshot", "snapshot-delete"],
@@ -313,7 +313,7 @@ class Reader {
     const [first = "", ...more] = value.split(",");
     const type = first.replace(/^type=/, "");
     if (more.length > 0) this.#warn(line, `vga: "${more.join(",")}" has no effect here`);
-    // The console is a serial port, so there is no graphics card.
+    // `vga: serialN` means that the console is a serial port, so the guest gets no graphics card.
     const read = /^serial[0-3]$/.test(type) ? { value: "none" } : readOneOf(type, VGAS);
     if ("why" in read) return read.why;
     this.#config.vga = read.value;

@@ -26,7 +26,10 @@ export interface VmDisk {
   readonly serial: string | null;
 }
 
-/** The disk on which the firmware keeps its variables; `path` is as in {@link VmDisk}. */
+/**
+ * The disk on which the UEFI firmware keeps its variables; `path` is an image file, a device, or
+ * `disk:NAME` for a replicated disk.
+ */
 export interface VmFirmware {
   readonly path: string;
   readonly format: string;

@@ -15,11 +15,17 @@ export interface DiskPlace {
   readonly name: string;
   readonly device: string;
   readonly bytes: number;
-  /** True if the resource `disk:NAME` holds the disk for everything that runs on this node. */
+  /**
+   * True if the disk is also a separate resource (`disk:NAME`), which makes it writable for
+   * everything that runs on this node.
+   */
   readonly isShared: boolean;
 }
 
-/** Returns the configuration with disk names replaced by this host's devices. */
+/**
+ * Returns a virtual machine's configuration with the name of each replicated disk replaced by the
+ * disk's device path on this host.
+ */
 export function withDevices(config: VmConfig, places: readonly DiskPlace[]): VmConfig {
   const at = (path: string) =>
     places.find(({ name }) => path === replicatedPath(name))?.device ?? path;
@@ -42,8 +48,9 @@ export function emptyDisk(node: string, bytes: number): string {
 }
 
 /**
- * The commands that replace the empty disks with the given disks (docs/interop/qemu-qmp-ref:
- * blockdev-reopen, since QEMU 6.1). `config` names their devices.
+ * Returns the QEMU monitor commands that, after a live migration, replace the empty placeholder
+ * disks with the real replicated disks in `places` (docs/interop/qemu-qmp-ref: blockdev-reopen,
+ * since QEMU 6.1). `config` must refer to those disks by their device paths on this host.
  */
 export function connectDisks(
   config: VmConfig,

@@ -140,8 +140,8 @@ function firmwareOf({ bios, firmware }: VmConfig, ground: VmGround): string[] {
   if (bios !== "ovmf" || firmware === null) return [];
   const { path, format, flash } = firmware;
   const { code, variablesBytes } = FIRMWARE[flash];
-  // Limit the size: the volume is larger than the variable store, and the firmware uses the flash
-  // size to locate its variables.
+  // Expose only as much of the EFI disk as the firmware's variable store needs: the volume is
+  // larger, and the firmware locates its variables by the size of the flash device.
   const size = format === "raw" ? `,size=${variablesBytes}` : "";
   return [
     ...["-drive", `if=pflash,unit=0,format=raw,readonly=on,file=${code}`],

@@ -210,14 +210,15 @@ export class QemuMigration {
       const [state, migration, objects] = result.answers;
       const status = statusIn(state);
       // If QEMU already has the credentials object for this migration, an earlier incarnation of
-      // the daemon began the migration, and QEMU continued it. If the virtual machine is running,
-      // though, the status "completed" refers to the earlier migration that brought it here.
+      // the daemon began the migration, and QEMU continued it. The migration status "completed" is
+      // not proof of success: for a running virtual machine, it refers to the migration that
+      // brought it here.
       if (hasObject(objects, object)) {
         if (status === "postmigrate") return sent();
         if (UNDER_WAY.has(migrationIn(migration).status)) return watch();
       } else if (UNDER_WAY.has(migrationIn(migration).status)) {
-        // The migration in progress was ordered earlier by the manager and is now obsolete, so
-        // cancel it.
+        // QEMU is still running a different migration, which the manager ordered earlier. It is
+        // obsolete, so cancel it.
         return this.#start.talk(id, [command("migrate_cancel")], () => {
           end(once("an earlier migration is still in progress"));
         });
@@ -306,7 +307,7 @@ export class QemuMigration {
         return done(once("QEMU did not cancel the migration in time"));
       }
       if (now < until && !this.#calledOff.has(id)) return again();
-      // The migration may complete before it can be cancelled; the next check shows that.
+      // Keep polling after the cancellation, because the migration may still complete first.
       const last = over ?? after(now, CANCEL_MS);
       this.#start.talk(id, [command("migrate_cancel")], () => again(last));
     });

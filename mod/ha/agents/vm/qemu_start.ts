@@ -51,7 +51,7 @@ export interface Start {
 
 /**
  * Extra command-line arguments for a virtual machine that is created as the target of a live
- * migration, and extra fields for the note that is saved at its start.
+ * migration, and extra fields for the saved record of how it was started.
  */
 export interface Receiving {
   readonly words: readonly string[];
@@ -109,8 +109,8 @@ export class QemuStart {
     const { process: processes } = this.#ports;
     const { id, config } = begun.start;
     const environment = { PATH: processes.places.path };
-    // Allow all the remaining time: QEMU is large, and a busy host takes seconds to load it for the
-    // first time.
+    // Allow all of the remaining start timeout: QEMU is large, and a busy host takes seconds to
+    // load it for the first time.
     const timeoutMs = this.#left(begun.start);
     const look = { id, command: [QEMU, "--version"], environment, timeoutMs } as const;
     processes.operate({ ...look, role: "look", output: "all" }, ({ failure, output: version }) => {
@@ -140,8 +140,8 @@ export class QemuStart {
   ): void {
     const { process: processes, guest } = this.#ports;
     const { id, vmid } = start;
-    // Do not save the definition with the start details: once started, a virtual machine is
-    // identified by its number alone.
+    // Leave the definition file out of the record that is saved at the start: once started, a
+    // virtual machine is identified by its number alone.
     const known = { file: null, by: "qemu", remarks: remarksOf(reading) } as const;
     const disks = places.map(({ name }) => name);
     const action: VmAction = {
@@ -156,7 +156,7 @@ export class QemuStart {
       }
       const config = withDevices(start.config, places);
       const sockets = guest.socketsOf(id);
-      // The disks of a migrating machine belong to the source node until it has handed them over.
+      // Attach a migrating machine's replicated disks later: the source node has not released them.
       const late = new Map(
         receiving === null ? [] : places.map(({ device, bytes }) => [device, bytes]),
       );

@@ -33,7 +33,7 @@ const END = 'file=/run/qemu-server/$1.pid; [ -f "$file" ] || exit 0; pid=$(cat "
 /** Exits with 0 if the virtual machine's process exists, and with 1 if it does not. */
 const FIND = 'pid=$(cat "/run/qemu-server/$1.pid") || exit 1; ' +
   'tr "\\0" " " <"/proc/$pid/cmdline" | grep -q -- " -id $1 "';
-/** Exit status of {@link FIND} if there is no such process. */
+/** Exit status of the {@link FIND} script if the virtual machine's process does not exist. */
 const NOT_FOUND = 1;
 
 /**
@@ -69,8 +69,8 @@ export function readQm({ status, output }: OperationResult): QmState | null {
 }
 
 /**
- * A command that stops a virtual machine. If `if` is set, the command is used only if the output of
- * the first command matches that expression.
+ * A command that stops a virtual machine. Several such commands are tried in turn; one with an `if`
+ * pattern is tried only if the output of the first command matches the pattern.
  */
 interface StopWay {
   readonly command: readonly string[];
@@ -151,8 +151,8 @@ export class QmDriver implements KindDriver<VmAction> {
   }
 
   /**
-   * Tries these commands one after the other until the virtual machine is down. `before` is the
-   * result of the first command; null if none has run yet.
+   * Tries the given stop commands one after the other until the virtual machine is down. `before`
+   * is the result of the first command; null if none has run yet.
    */
   #stopBy(
     spec: StartSpec<VmAction>,
@@ -204,8 +204,9 @@ export class QmDriver implements KindDriver<VmAction> {
   }
 
   /**
-   * Monitors the virtual machine when `qm` does not respond; `why` is the error. That happens
-   * during an upgrade of Proxmox VE, for instance, and says nothing about the virtual machine.
+   * Monitors the virtual machine when `qm` does not respond; `why` is the error. `qm` can fail
+   * during an upgrade of Proxmox VE, for instance, so its failure does not show that the virtual
+   * machine has failed.
    */
   #monitorWithout(
     spec: StartSpec<VmAction>,

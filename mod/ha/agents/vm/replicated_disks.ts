@@ -28,8 +28,8 @@ export class VmDisks {
   readonly #processes: ProcessPort;
   readonly #drbd: Drbd;
   /**
-   * The virtual machine that uses each disk, or is about to: two concurrent starts must not both
-   * get it.
+   * For each replicated disk, the virtual machine that uses it or is about to. This keeps two
+   * concurrent starts from acquiring the same disk.
    */
   readonly #users = new Map<string, Spec>();
 
@@ -38,7 +38,10 @@ export class VmDisks {
     this.#drbd = new Drbd(processes);
   }
 
-  /** Finds the disks on this host, and checks that this virtual machine may use them here. */
+  /**
+   * Locates a virtual machine's replicated disks on this host, and checks that it may use them
+   * here.
+   */
   find(
     spec: Spec,
     names: readonly string[],
@@ -85,8 +88,9 @@ export class VmDisks {
   }
 
   /**
-   * Returns why a virtual machine with these disks cannot migrate live from here; null if it can. A
-   * resource `disk:NAME` holds its disk until it is stopped.
+   * Returns why a virtual machine with the replicated disks `names` cannot migrate live from here;
+   * null if it can. It cannot if one of the disks is also a separate resource (`disk:NAME`),
+   * because that resource keeps the disk on this node until it is stopped.
    */
   migrationFault(names: readonly string[]): string | null {
     const name = names.find((each) => this.#isResource(each));
@@ -96,7 +100,10 @@ export class VmDisks {
         `that resource`;
   }
 
-  /** Fails unless the other node is connected and its copies of these disks are up to date. */
+  /**
+   * Fails unless, for each of the replicated disks `names`, the node with the other copy is
+   * connected and that copy is up to date.
+   */
   confirm(id: ResourceId, names: readonly string[], done: Done): void {
     eachInTurn(names, (name, next) => {
       const command = ["drbdadm", "dstate", name];

@@ -19,10 +19,10 @@ const FAILED: ReadonlyMap<string, string> = new Map([
   ["io-error", "QEMU paused the guest after a disk error"],
   ["shutdown", "the guest is off"],
   ["watchdog", "the guest's watchdog paused the guest"],
-  // The daemon exited after it had started QEMU, and before it let the guest run.
+  // "prelaunch" means that the daemon exited after starting QEMU, but before letting the guest run.
   ["prelaunch", "the guest has not started here yet"],
   ["postmigrate", "the guest has moved to another node"],
-  // The daemon that should have completed the migration exited before it could do so.
+  // "finish-migrate" and "inmigrate" mean that the daemon exited in the middle of a live migration.
   ["finish-migrate", "the migration did not finish"],
   ["inmigrate", "the guest has not started here yet"],
 ]);
