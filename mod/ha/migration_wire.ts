@@ -73,7 +73,10 @@ export function decodeNews(input: Uint8Array): MigrationNews | null {
   return all.every(({ id }) => isResourceId(id)) ? news : null;
 }
 
-/** Returns the list entry for this migration; undefined if there is none. */
+/**
+ * Finds the entry for one live migration in a list that a node has reported; undefined if there is
+ * none.
+ */
 export function about<T extends { readonly id: string; readonly live: number }>(
   list: readonly T[] | undefined,
   { id, live }: { readonly id: ResourceId; readonly live: number },

@@ -1,7 +1,8 @@
 /**
  * Builds the history of a resource: what happened to it, and why. The history is derived from the
  * transactions that wrote `ha/manager_status`, from users' commands and from the definitions. Every
- * member has these, even if the manager at the time has since failed.
+ * member stores this data, so the history is available even if the node that was the manager has
+ * since failed.
  *
  * @module
  */
@@ -82,8 +83,8 @@ export type NameOf = (node: NodeId) => string;
 export class StoryReader {
   readonly #id: ResourceId;
   /**
-   * The status that was parsed last: the status after one transaction is the status before the
-   * next.
+   * The last parsed `ha/manager_status`. It is cached because the content after one transaction is
+   * also the content before the next.
    */
   #known: { readonly bytes: Uint8Array; readonly status: ManagerStatus } | null = null;
 
@@ -142,8 +143,8 @@ export function storyOf(
 class Teller {
   readonly #lines: StoryLine[] = [];
   /**
-   * Indexes of the lines that belong to the history in their own right; others only appear as their
-   * causes.
+   * Indexes of the lines that are always shown in the resource's history. Any other line is shown
+   * only if it is the cause of a line that is shown.
    */
   readonly #own = new Set<number>();
   readonly #id: ResourceId;
@@ -203,7 +204,7 @@ class Teller {
     if (order === "migrate" && !own) return;
     const line = this.#tell(step, { about: "order", text, own });
     this.#orders.set(subject, line);
-    // A former member may be named by its number.
+    // A command may refer to a former member by its node ID instead of its name.
     const number = Number(/^#?(\d{1,5})$/.exec(subject)?.[1] ?? 0);
     if (number >= 1 && number <= NODE_ID_MAX) this.#orders.set(this.#nameOf(nodeId(number)), line);
   }

@@ -78,8 +78,8 @@ export class HeartbeatContext {
   }
 
   /**
-   * True if a node that has committed the log up to this index still counts votes under an earlier
-   * cluster spec.
+   * True if a node that has committed the log up to index `committed` still counts votes under an
+   * earlier cluster spec.
    */
   isBehind(committed: number): boolean {
     return this.#descriptions.isBehind(committed);
@@ -90,7 +90,7 @@ export class HeartbeatContext {
     return this.#descriptions.isAgreed(witnessHeld);
   }
 
-  /** Records that a member has committed the log up to this index. */
+  /** Records that `node` has committed the log up to `index`. */
   hearCommitted(node: NodeId, index: number): void {
     this.#recount(() => this.#descriptions.hear(node, index));
   }
@@ -117,7 +117,7 @@ export class HeartbeatContext {
     this.#effects = [];
   }
 
-  /** The effects of this step, in order. */
+  /** Ends the current step, and returns the effects that it produced, in order. */
   end(): HeartbeatEffect[] {
     return this.#effects;
   }

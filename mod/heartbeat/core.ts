@@ -171,9 +171,10 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     // would count our vote under the old cluster spec, while the others judge its silence under the
     // new one.
     const proves = (peer: Peer) => (
-      // A deaf peer (one that does not hear us) gets only echoes that are not `accepted`, until its
-      // last heartbeat is older than a lease. After that an echo can no longer renew its lease, so
-      // `accepted` may be true again, which tells the others which incarnation we accepted last.
+      // A deaf peer (one that does not hear us) must not renew its lease through us, so our echo
+      // for it is not marked `accepted`. Once its last heartbeat is older than a lease, an echo
+      // cannot renew the lease anyway, so the mark is set again: it tells the other nodes which of
+      // the peer's incarnations we accepted last.
       !(peer.deaf && now - (peer.incarnations.current?.at ?? now) < leaseMs) &&
       !this.#context.isBehind(peer.beat?.index ?? 0)
     );
@@ -386,9 +387,9 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   }
 
   /**
-   * Send time of our newest heartbeat that no majority can have missed ({@link Proof.unmissedAt}),
-   * or `EPOCH` while half of the votes is not enough and only a full majority counts, for example
-   * during a membership change.
+   * Send time of our newest heartbeat that voters with half of the votes have received, so that
+   * every possible majority includes one of them ({@link Proof.unmissedAt}). Returns `EPOCH`
+   * (never) while the lease needs a full majority, for example during a membership change.
    */
   #unmissedAt(): Instant {
     const { specs: [spec, ...others], self } = this.#context;
@@ -400,10 +401,11 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   }
 
   /**
-   * True if all other voters are known to run a version later than 0.1.0. A leader that runs 0.1.0
-   * can commit a new voter without a majority of the current voters. The version of a voter that
-   * this incarnation has never heard from is unknown. That is safe while our log has no learner,
-   * because every new voter was a learner first.
+   * True if all other voters are known to run a version later than 0.1.0. Only then can half of the
+   * votes renew the lease, because a leader that runs 0.1.0 can commit a new voter without a
+   * majority of the current voters. The version of a voter that this incarnation has never heard
+   * from is unknown. That is safe while our log has no learner, because every new voter was a
+   * learner first.
    */
   #speaksForAll(spec: ClusterSpec): boolean {
     const hasLearner = spec.members.some(({ role }) => role === "learner");

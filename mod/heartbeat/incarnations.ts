@@ -3,9 +3,9 @@
  *
  * An authenticated packet may still be a recording that an attacker replays. Within an incarnation,
  * the replay window rejects recordings. An unknown incarnation is a *candidate*: its heartbeats are
- * echoed, and have no other effect. It is accepted once it echoes a heartbeat that this node sent
- * recently, in its current incarnation, and after it accepted the incarnation to be replaced. No
- * recording can do that, nor can a delayed packet of an incarnation that ran between the two. A
+ * echoed, and have no other effect. A candidate is accepted once it echoes a recent heartbeat from
+ * this node's current incarnation, sent after this node accepted the peer's previous incarnation.
+ * No recording can do that, nor can a delayed packet of an incarnation that ran between the two. A
  * replaced incarnation is never accepted again.
  *
  * @module
@@ -28,8 +28,8 @@ export const RETIRED_MAX = 32;
 export const CANDIDATES_MAX = 16;
 
 /**
- * A second incarnation counts as a duplicate once it has sent more heartbeats than this without a
- * pause.
+ * A second incarnation of a peer counts as another host with the same identity once it has sent
+ * more heartbeats than this without a pause.
  */
 const BEATS_MIN = 5;
 
@@ -72,7 +72,7 @@ export class Incarnations {
     return this.#adoptedAt;
   }
 
-  /** True if this incarnation was replaced. */
+  /** True if the peer's incarnation `boot` has been replaced by a later one. */
   isRetired(boot: BootId): boolean {
     return this.#retired.has(boot);
   }
@@ -89,8 +89,8 @@ export class Incarnations {
   }
 
   /**
-   * Records a packet for which {@link accept} returned true. True unless a newer packet from this
-   * incarnation has already arrived.
+   * Records a packet that passed the replay check in {@link accept}. Returns true unless a newer
+   * packet from the incarnation `boot` has already arrived.
    */
   recordPacket(boot: BootId, link: number, seq: number, now: Instant): boolean {
     const incarnation = this.#of(boot);
@@ -108,7 +108,7 @@ export class Incarnations {
     return true;
   }
 
-  /** Accepts this incarnation, which replaces the one that was accepted before. */
+  /** Accepts `boot` as the peer's current incarnation, in place of the previous one. */
   adopt(boot: BootId, now: Instant): void {
     if (this.#current !== null) this.#retire(this.#current.boot);
     this.#current = this.#of(boot);

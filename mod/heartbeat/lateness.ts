@@ -14,7 +14,10 @@ import type { Instant, Millis } from "../base/time.ts";
 export const LATENESS_KEPT_MS: Millis = 60_000;
 
 export class Lateness {
-  /** The measurements that are larger than all later ones, so the oldest is the largest. */
+  /**
+   * The measured heartbeat delays, oldest first. A delay is dropped once a later one is at least as
+   * long, so the first entry is always the maximum.
+   */
   readonly #peaks: { readonly at: Instant; readonly ms: Millis }[] = [];
 
   record(ms: Millis, now: Instant): void {
@@ -24,7 +27,10 @@ export class Lateness {
     peaks.push({ at: now, ms });
   }
 
-  /** The largest measurement after this instant; null if no heartbeat has arrived since then. */
+  /**
+   * The longest heartbeat delay measured after `since`; null if no heartbeat has arrived since
+   * then.
+   */
   worstAfter(since: Instant): Millis | null {
     return this.#peaks.find(({ at }) => at > since)?.ms ?? null;
   }

@@ -89,7 +89,7 @@ export class Link {
     return now - this.#heardAt;
   }
 
-  /** Recomputes `up`; true if it changed. */
+  /** Re-evaluates whether the link is up; returns true if that has changed. */
   refresh(now: Instant, deadMs: Millis): boolean {
     const up = this.hears(now, deadMs) && this.isHeard(now, deadMs);
     if (up === this.up) return false;

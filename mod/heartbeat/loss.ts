@@ -15,8 +15,8 @@ export const LOSS_WINDOW = 64;
 /** Loss rate at which a link counts as lossy. */
 const LOSSY_FROM = 0.2;
 /**
- * A lossy link counts as good again once the loss rate is below this. A rate between the two limits
- * changes nothing, so the verdict does not flap.
+ * A lossy link counts as good again once the loss rate is below this. It is lower than
+ * {@link LOSSY_FROM}, so that the link's rating does not flap.
  */
 const LOSSY_BELOW = 0.05;
 

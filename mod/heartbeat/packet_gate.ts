@@ -31,7 +31,7 @@ export interface Opened {
   readonly beat: Beat;
 }
 
-/** A decrypted packet, and the node that sealed it. */
+/** A decrypted packet, and the node that encrypted it. */
 export interface PlainPacket {
   readonly sender: NodeId;
   readonly bytes: Uint8Array;
@@ -72,7 +72,7 @@ export class Gate {
     return { ...this.#refused };
   }
 
-  /** The key with which this incarnation seals its packets. */
+  /** The key that this node uses to encrypt its packets in its current incarnation. */
   ownKey(): Uint8Array {
     const { self, boot } = this.#options;
     const key = this.#keys.get(`${self} ${boot}`) ?? packetKey(this.#ring.clusterKey, self, boot);
@@ -94,7 +94,7 @@ export class Gate {
 
   /**
    * Decrypts a packet, even one that this node sent or dropped, and changes nothing; null if it was
-   * not sealed with a key of this cluster.
+   * not encrypted with a key of this cluster.
    */
   plain(packet: Uint8Array): PlainPacket | null {
     const header = decodeHeader(packet);

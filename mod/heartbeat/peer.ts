@@ -75,7 +75,10 @@ export class Peer {
   lastHeard: Instant;
   /** When we last read the peer's disk pulse. */
   lastPulse: Instant = EPOCH;
-  /** The peer's reports about other nodes are valid up to this instant, by our clock. */
+  /**
+   * The time, by our clock, as of which the peer's newest reports about other nodes are known to be
+   * accurate.
+   */
   reportedAt: Instant = EPOCH;
   /** The peer's newest heartbeat. */
   beat: Beat | null = null;
@@ -154,18 +157,18 @@ export class Peer {
     else this.sign(now);
   }
 
-  /** Records that some member received a sign of life from the peer at this instant. */
+  /** Records that some member received a sign of life from the peer at time `at`. */
   alive(at: Instant): void {
     this.lastHeard = latest(this.lastHeard, at);
   }
 
-  /** Records that this node itself received a sign of life from the peer at this instant. */
+  /** Records that this node itself received a sign of life from the peer at time `at`. */
   sign(at: Instant): void {
     this.alive(at);
     this.#firstHand = latest(this.#firstHand, at);
   }
 
-  /** Records that we read the peer's disk pulse at this instant. */
+  /** Records that we read the peer's disk pulse at time `at`. */
   pulse(at: Instant): void {
     this.sign(at);
     this.lastPulse = latest(this.lastPulse, at);
@@ -194,9 +197,9 @@ export class Peer {
   }
 
   /**
-   * Stores what the peer's newest heartbeat, which has just arrived, reports about other nodes. It
-   * was sent at `sentAt` or later, so its reports hold up to that instant. If newer reports are
-   * already stored, nothing changes.
+   * Stores what the peer's newest heartbeat, which has just arrived, reports about other nodes. The
+   * heartbeat was sent no earlier than `sentAt`, so its reports are known to be accurate as of that
+   * time. If newer reports are already stored, nothing changes.
    */
   storeReports(beat: Beat, sentAt: Instant, now: Instant): void {
     if (sentAt <= this.reportedAt) return;
@@ -233,8 +236,8 @@ export class Peer {
         accepted: proves && incarnation === this.incarnations.current,
       },
       sign: this.#firstHand > EPOCH,
-      // Round down. That makes the sign of life look more recent, which is safe: the others only
-      // wait longer before declaring the peer dead.
+      // Round the age of the peer's last sign of life down. That makes it look more recent, which
+      // is safe: the others only wait longer before declaring the peer dead.
       aliveMs: Math.min(ALIVE_MS_MAX, Math.floor(quiet)),
     };
   }

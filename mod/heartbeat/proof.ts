@@ -42,7 +42,7 @@ export class Proof {
   readonly #heardUnder = new Map<NodeId, Heard>();
   #witnessAt: Instant = EPOCH;
 
-  /** Records when this heartbeat was sent. */
+  /** Records when this node sent its heartbeat number `seq`. */
   recordSent(seq: number, at: Instant): void {
     this.#sent.set(seq, at);
     this.#lastSentAt = at;
@@ -55,14 +55,14 @@ export class Proof {
   }
 
   /**
-   * When this heartbeat was sent; null if it was never sent, or so long ago that the time is no
-   * longer stored.
+   * Returns when this node sent its heartbeat number `seq`; null if it was never sent, or so long
+   * ago that the time is no longer stored.
    */
   sentAt(seq: number): Instant | null {
     return this.#sent.get(seq) ?? null;
   }
 
-  /** Records that a peer has heard what this node sent at this instant. */
+  /** Records that the peer `by` has acknowledged a sign of life that this node sent at `sentAt`. */
   recordAck(by: NodeId, sentAt: Instant): void {
     this.#heardBy.set(by, latest(this.#heardBy.get(by) ?? EPOCH, sentAt));
   }
@@ -81,7 +81,7 @@ export class Proof {
     return this.#witnessAt;
   }
 
-  /** Records that the witness has received what this node began to write at this instant. */
+  /** Records that a write that this node issued at `issuedAt` has reached the witness. */
   witnessHeard(issuedAt: Instant): void {
     this.#witnessAt = latest(this.#witnessAt, issuedAt);
   }
@@ -110,11 +110,11 @@ export class Proof {
   }
 
   /**
-   * Send time of our newest heartbeat that half of an even number of votes is known to have heard:
-   * every majority contains one of those voters. A voter counts only if the newest cluster spec in
-   * its log is the same as ours, at index `description`. A newer spec commits only once a majority
-   * of the current voters has it, so any half of them contains a voter that has it (DESIGN.md,
-   * "Half of the votes").
+   * Send time of our newest heartbeat that voters with half of an even total of votes are known to
+   * have received, so that every majority contains one of them. A voter counts only if the newest
+   * cluster spec in its log is the same as ours, at index `description`. This rules out a newer
+   * spec having been committed unnoticed: that takes a majority of the current voters, which would
+   * include one of those counted (DESIGN.md, "Half of the votes").
    */
   unmissedAt(spec: ClusterSpec, self: NodeId, description: number): Instant {
     if (expectedVotes(spec) % 2 === 1 || votesOf(spec, self) === 0) return EPOCH;

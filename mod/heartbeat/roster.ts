@@ -38,7 +38,7 @@ export class Roster {
   constructor(context: HeartbeatContext, proof: Proof) {
     this.#context = context;
     this.#proof = proof;
-    // Only fill the peer table here. The initial view is reported when the core first runs.
+    // Fill the peer table, but report nothing yet: the first view is reported when the core runs.
     this.track();
   }
 
@@ -189,9 +189,9 @@ export class Roster {
    * none.
    */
   #widerThan(ours: readonly NodeId[], online: readonly Peer[]): NodeId | null {
-    // Count only voters that are alive but out of our reach ("isolated" or "unheard"). A voter that
-    // is starting will soon reach us too, and one that has just died will soon be unreachable from
-    // every node.
+    // Consider only voters that are alive but that this node cannot reach ("isolated" or
+    // "unheard"). A voter that is starting will soon reach us too, and one that has just died will
+    // soon be unreachable from every node.
     const missed = voters(this.#context.spec).map(({ id }) => id).filter((id) => {
       const state = this.#peers.get(id)?.state;
       return !ours.includes(id) && (state === "isolated" || state === "unheard");
@@ -247,8 +247,8 @@ export class Roster {
     const begun = latest(peer.since, peer.incarnations.adoptedAt);
     if (!peer.greeted && now - begun < deadMs) return "unknown";
     // The peer is alive (by its disk pulse, one direction of a link, or a member's report), but no
-    // link works both ways. If this node itself has received no sign of life, too few members may
-    // have received one for the peer to keep its lease.
+    // link works both ways. It is "unheard" if a majority, including this node, has received no
+    // sign of life from it, because it then cannot keep its lease. Otherwise it is "isolated".
     const missed = now - peer.missedSince >= deadMs;
     return missed && this.#silence(peer).ms >= deadMs ? "unheard" : "isolated";
   }
@@ -348,14 +348,14 @@ export class Roster {
       const since = lastPulse === EPOCH ? latest(missedSince, this.witnessSince) : missedSince;
       watches.push({ votes: 1, since, until });
     }
-    // Silence from before the current specs were in force does not count.
+    // Count a peer's silence only from the time when the current cluster specs took effect.
     const counted = watches.map((each) => ({ ...each, since: latest(each.since, countedSince) }));
     return silenceOf(counted, neededVotes(spec));
   }
 
   /**
-   * Returns what the other members report about a node. Old reports are ignored, because the node
-   * may be back.
+   * Returns what the other members report about a node. Old reports of its silence are ignored,
+   * because the node may have come back since.
    */
   #toldOf(id: NodeId): { readonly by: Peer; readonly told: Told }[] {
     const { now, timing: { deadMs } } = this.#context;

@@ -26,8 +26,8 @@ export const NO_SILENCE: Silence = { ms: -Infinity, until: EPOCH };
 export function silenceOf(watches: readonly Watch[], needed: number): Silence {
   let longest = NO_SILENCE;
   for (const { until } of watches) {
-    // Among the voters that observed silence at least up to `until`, take those whose silence began
-    // first.
+    // Among the voters that observed silence at least up to `until`, take first those that have
+    // observed it the longest.
     const begun = watches.filter((watch) => watch.until >= until)
       .map(({ votes, since }) => ({ votes, at: -since as Instant }));
     const since = -majorityInstant(begun, needed);

@@ -47,7 +47,10 @@ export interface Turn {
 export class Descriptions {
   readonly #self: NodeId;
   #newest: ClusterSpec;
-  /** Log index of the newest spec; a node that has committed that far knows of it. */
+  /**
+   * Log index of the newest committed cluster spec. Any node that has committed the log up to this
+   * index knows that spec.
+   */
   #index = 0;
   /** The earlier specs that still count, oldest first. */
   #before: Before[] = [];
@@ -97,9 +100,9 @@ export class Descriptions {
   }
 
   /**
-   * True if a node that has committed the log up to this index still counts votes under an earlier
-   * cluster spec. An index of 0 is inconclusive: a node that is recovering a lost database reports
-   * 0, but uses the spec that it saved in a separate file (the seal file).
+   * True if a node that has committed the log up to index `committed` still counts votes under an
+   * earlier cluster spec. An index of 0 is inconclusive: a node that is recovering a lost database
+   * reports 0, but uses the spec that it saved in a separate file (the seal file).
    */
   isBehind(committed: number): boolean {
     return committed > 0 && committed < this.#changed;
@@ -120,7 +123,7 @@ export class Descriptions {
     return this.#begun && known >= neededVotes(this.#newest);
   }
 
-  /** Records that a member has committed the log up to this index. */
+  /** Records that `node` has committed the log up to index `committed`. */
   hear(node: NodeId, committed: number): void {
     if (committed < this.#index || this.#know.has(node)) return;
     this.#know.add(node);

@@ -45,24 +45,30 @@ const HEADER_BYTES = 25;
  * Maximum size of a packet, so that Ethernet carries it unfragmented: 1500 − 40 (IPv6) − 8 (UDP).
  */
 export const PACKET_BYTES_MAX = 1452;
-/** The largest `heldMs` that an echo can carry; it also stands for any longer time. */
+/**
+ * The largest value of an echo's `heldMs`, the time since the echoed heartbeat arrived. It also
+ * stands for any longer time.
+ */
 export const HELD_MS_MAX = 0xffff;
-/** The largest `aliveMs` that an echo can carry, 49 days; it also stands for any longer time. */
+/**
+ * The largest value (49 days) of an echo's `aliveMs`, the time since a node's last sign of life. It
+ * also stands for any longer time.
+ */
 export const ALIVE_MS_MAX = 0xffffffff;
 /**
- * The highest sequence number that an echo can carry. With a heartbeat every 200 ms, the shortest
- * interval, an incarnation reaches it after 27 years.
+ * The highest sequence number that an echo can carry. With a heartbeat every 100 ms, the shortest
+ * interval, an incarnation reaches it after 13 years.
  */
 export const SEQ_ECHO_MAX = 0xffffffff;
 
 const ECHO = struct({
   node: u16,
-  /** First four bytes of the boot ID of the incarnation that was heard. */
+  /** First four bytes of the boot ID of the incarnation whose heartbeat is acknowledged. */
   boot: hex(4),
   seq: u32,
   /** Time between receiving the echoed heartbeat and sending this one. */
   heldMs: u16,
-  /** Bit N is set if that node was heard on link N within `deadMs`. */
+  /** Bit N is set if the sender has heard from the acknowledged node on link N within `deadMs`. */
   links: u8,
   /**
    * False if the acknowledged node must not use this echo to renew its lease, for example because
@@ -70,13 +76,13 @@ const ECHO = struct({
    */
   accepted: bool,
   /**
-   * True if the sender itself has received a sign of life from that node: a heartbeat from an
-   * accepted incarnation, or a disk pulse.
+   * True if the sender itself has received a sign of life from the acknowledged node: a heartbeat
+   * from an accepted incarnation, or a disk pulse.
    */
   sign: bool,
   /**
-   * Time since the newest sign of life or, if there was none, since the sender began to watch for
-   * one.
+   * Time since the acknowledged node's newest sign of life or, if there was none, since the sender
+   * began to watch for one.
    */
   aliveMs: u32,
 });
@@ -185,7 +191,7 @@ export function packetKey(clusterKey: Uint8Array, sender: NodeId, boot: BootId):
   return deriveKey(clusterKey, `pentad heartbeat ${VERSION} ${sender} ${boot}`);
 }
 
-/** Encodes and seals a packet. */
+/** Encodes and encrypts a packet. */
 export function encodePacket(key: Uint8Array, header: Header, beat: Beat): Uint8Array {
   const clear = encodeHeader(header);
   const packet = seal({ key, nonce: nonceOf(header), clear }, encode(BEAT, beat), clear.length);
@@ -223,7 +229,8 @@ export function openPacket(
 }
 
 /**
- * Decrypts a packet into the {@link PLAIN_PACKET} layout; null if it was sealed with another key.
+ * Decrypts a packet into the {@link PLAIN_PACKET} layout; null if it was encrypted with another
+ * key.
  */
 export function plainPacket(
   key: Uint8Array,

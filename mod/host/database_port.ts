@@ -30,7 +30,7 @@ export interface StoredRequest {
   readonly request: string;
   /** The problem code if the transaction failed; empty if it succeeded. */
   readonly problem: string;
-  /** The cause of the problem. */
+  /** Why the transaction failed, as text. */
   readonly why: string;
 }
 
@@ -55,8 +55,7 @@ export interface UndoRow {
 }
 
 /**
- * What the history stores about an applied transaction, in addition to the log entry with that
- * index.
+ * What the history stores about an applied transaction, in addition to its log entry.
  */
 export interface StoredHistory extends StoredRequest {
   readonly term: number;
@@ -237,14 +236,17 @@ export interface DatabaseContent {
   readonly recovery: StoredRecovery | null;
   readonly sealed: SealedSpec | null;
   /**
-   * Set to the reason if the data is valid but may be out of date: the seal file, which would
-   * reveal an older copy of the database, is damaged. The data stays unproven until a batch sets
-   * `recovery`, either to null or to a data loss.
+   * Set if the data is valid but may be out of date, and says why: the seal file beside the
+   * database, which would reveal that the database is an older copy, is damaged. This state lasts
+   * until a batch sets `recovery`, either to null (nothing was lost) or to a description of the
+   * loss.
    */
   readonly unproven?: string;
 }
 
-/** Selects the transactions whose log index is above `from` and below `below`. */
+/**
+ * A query for the transactions in the history whose log index is above `from` and below `below`.
+ */
 export interface HistoryRequest {
   readonly below: number;
   readonly from: number;

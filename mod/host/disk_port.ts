@@ -160,7 +160,7 @@ export interface Disk {
   readonly sizeBytes: number;
   /** For a witness: the interval between polls while no tie-break is pending. */
   readonly idleMs?: number;
-  /** Offset and length must be multiples of 4096. */
+  /** Reads from the disk. `offset` and `length` must be multiples of 4096. */
   read(offset: number, length: number, done: (result: Uint8Array | DiskFailure) => void): void;
   write(offset: number, bytes: Uint8Array, done: (failure: DiskFailure | null) => void): void;
   /**

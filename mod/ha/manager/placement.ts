@@ -31,13 +31,13 @@ export interface PlacementRequest {
    */
   readonly home?: NodeId | null;
   /**
-   * The node on which the resource ran until now: it continues there during maintenance if no other
-   * node may run it.
+   * The node on which the resource ran until now. If no other node may run the resource, it stays
+   * on that node, even if the node is in maintenance.
    */
   readonly from?: NodeId | null;
   /**
-   * True if the resource is not running, so that it may start on the node with the most free memory
-   * even if no node has enough.
+   * True if the resource is not running. If no node has enough free memory, such a resource may
+   * still start on the node with the most.
    */
   readonly idle?: boolean;
 }
@@ -92,14 +92,14 @@ export function candidates(
   const copies = situation.currentCopies?.get(id);
   const current = ifAny(rows, ({ name }) => copies?.includes(name) ?? true);
   return {
-    // Use a node that keeps losing its lease only if there is no other.
+    // Choose a node that keeps losing its lease only if no other node can run the resource.
     rows: ifAny(current, ({ node }) => situation.unsteady?.(node) !== true),
     tight: tight.sort((a, b) => b.room.free - a.room.free),
     closed,
   };
 }
 
-/** Returns the nodes that pass the test; all of them if none does. */
+/** Returns the candidate nodes that pass `test`, or all candidates if none passes. */
 function ifAny(rows: readonly Score[], test: (row: Score) => boolean): readonly Score[] {
   const passed = rows.filter(test);
   return passed.length > 0 ? passed : rows;
@@ -152,7 +152,10 @@ export function highestTier(
   return named.filter(({ name }) => rule.nodes.get(name) === highest);
 }
 
-/** Chooses the best node for a resource, or `preferred` if that node may run it. */
+/**
+ * Chooses the best node for a resource, or the caller's preferred node (`ask.preferred`) if that
+ * node may run the resource.
+ */
 export function choose(situation: Situation, draft: Draft, ask: PlacementRequest): Choice {
   const { id } = ask;
   const table = candidates(situation, draft, ask);
@@ -178,8 +181,8 @@ export function choose(situation: Situation, draft: Draft, ask: PlacementRequest
 }
 
 /**
- * Chooses a node when none has enough memory: among the nodes that the rules prefer, the one with
- * the most free memory. See `load/room.ts` for the reason.
+ * Chooses a node for a resource when no node has enough free memory for it: among the nodes that
+ * the rules prefer, the one with the most free memory. See `load/room.ts` for the reason.
  */
 function squeezed(
   situation: Situation,
@@ -229,7 +232,8 @@ function keptBy(
 
 /**
  * Formats a score with everything that changed it, for example
- * `nodeB 75 of 100 (load 22 %, memory 3 %)`. Only the first score shows the maximum.
+ * `nodeB 75 of 100 (load 22 %, memory 3 %)`. Only the first score in a list is followed by "of
+ * 100".
  */
 function printRow(row: Score, at: number): string {
   const { name, score, load, memory, ioDelay, placed, lean } = row;
@@ -241,7 +245,7 @@ function printRow(row: Score, at: number): string {
     { points: lean, text: `rules ${lean < 0 ? "−" : "+"}${Math.abs(lean)}` },
   ].filter(({ points }) => points !== 0).map(({ text }) => text);
   if (terms.length === 0) return `${name} ${score}`;
-  // Rules can raise a score above 100.
+  // Omit "of 100" if rules changed the score, because they can raise it above 100.
   const most = at === 0 && lean === 0 ? " of 100" : "";
   return `${name} ${score}${most} (${terms.join(", ")})`;
 }

@@ -47,7 +47,10 @@ import { type Plan, remembered, type Situation, type Takeover } from "./plan_inp
 import type { ServiceEntry } from "../files/manager_status.ts";
 import type { LocalState } from "../wire.ts";
 
-/** Makes the next plan; its status equals the old one if there is nothing to decide. */
+/**
+ * Computes the manager's next plan. If there is nothing to decide, the plan leaves
+ * `ha/manager_status` unchanged.
+ */
 export function plan(situation: Situation): Plan {
   return finish(planInSlices(situation));
 }
@@ -75,7 +78,10 @@ class Planner {
   readonly #draft: Draft;
   readonly #said: { text: string; because: Reason }[] = [];
   readonly #takeovers: Takeover[] = [];
-  /** Number of virtual machine definitions that this plan moves. */
+  /**
+   * Counts the virtual machines whose definition this plan tries to move to another node, so that
+   * their number can be limited.
+   */
   #moved = 0;
   /** Number of bytes that are left in `ha/manager_status` for new resources. */
   #room: number;
@@ -93,7 +99,7 @@ class Planner {
     );
     this.#proofs = new Proofs(this.#situation, nodes);
     // A node's load does not include resources that are assigned to it but not yet running, so
-    // count them.
+    // count these resources separately.
     for (const [id, { state, node }] of situation.status.services) {
       if (state !== "started" || node === null) continue;
       if (this.#local(id, node).state !== "running") this.#draft.place(node, id);
@@ -141,8 +147,8 @@ class Planner {
     // so it must have been removed before the file was damaged. Do not bring it back.
     if (known === undefined && definitions.missing.has(id)) return;
     if (isUnread(definitions, id) || resource?.wanted === "ignored") {
-      // Leave the resource alone, but finish any live migration in progress: stopping halfway could
-      // leave the virtual machine halted on both nodes.
+      // Leave an ignored or unreadable resource alone, but finish any live migration in progress:
+      // stopping halfway could leave the virtual machine halted on both nodes.
       return known?.live === undefined ? undefined : this.#draft.set(id, this.#ended(id, known));
     }
     const old = known ?? this.#draft.get(id) ?? found(this.#situation, this.#draft, id);
@@ -193,7 +199,8 @@ class Planner {
         if (next === null || next.state === "error") return next ?? old;
         if (next.state !== "relocate") return this.#say(id, next, reason("ha.retried", { id }));
         const placed = this.#place(id, next, { except: next.tried });
-        // Too many virtual machines are moving already, so this one waits.
+        // The resource stays in `error` if it cannot be placed yet, for example because too many
+        // virtual machines are already moving.
         return placed.state === "started" ? placed : old;
       }
     }
@@ -265,7 +272,7 @@ class Planner {
       const move = order ?? (may ? wantedMove(this.#situation, this.#draft, placed) : null);
       const stays = move?.soft === true && wouldStop(this.#situation, id, node);
       if (move !== null && !stays) {
-        // A resource that has to stop because of another one cannot migrate live.
+        // A resource that has to stop because a dependency is restarting cannot migrate live.
         const runs = state === "running" && stopsFor(this.#situation, this.#draft, id) === null;
         const next = sentOff(this.#situation, old, { id, node, move, runs });
         return this.#say(id, next, move.because);
@@ -282,7 +289,10 @@ class Planner {
     return this.#say(id, { ...old, state: "request_stop", target: null }, wantedNow(id, resource));
   }
 
-  /** Stops a resource until the resources that it needs run again; then it returns to its node. */
+  /**
+   * Stops a resource until the resources that it needs run again; it then returns to its previous
+   * node.
+   */
   #stopFor(id: ResourceId, old: ServiceEntry, because: Reason): ServiceEntry {
     const home = old.home ?? old.node;
     return this.#say(id, { ...cold(old), state: "request_stop", target: null, home }, because);
@@ -417,12 +427,12 @@ class Planner {
     const proof = back || node === null ? null : this.#proofs.of(node, resource);
     if (proof === null && !back && node !== null) return old;
     if (resource?.wanted !== "started") {
-      // The node can no longer write to the shared disks, but may still run the resource, so the
-      // resource must not count as stopped.
+      // A `storage` proof shows only that the node can no longer write to the shared disks. The
+      // resource may still be running there, so it must not count as stopped.
       return proof === "storage" ? old : this.#rest(id, old, resource);
     }
-    // The node has reported that the resource no longer runs there, so it no longer matters what
-    // happens to the node.
+    // If the node is back, it has reported that the resource no longer runs there, so the resource
+    // is placed like a stopped one, without a proof of death.
     return this.#place(id, back ? { ...old, state: "stopped" } : old, { proof });
   }
 
@@ -437,8 +447,8 @@ class Planner {
       return this.#say(id, { ...old, state: "started" }, because);
     }
     const proof = this.#proofs.of(node, resource);
-    // The node can no longer write to the shared disks, but may still run the resource, so the
-    // resource must not count as stopped.
+    // A `storage` proof shows only that the node can no longer write to the shared disks. The
+    // resource may still be running there, so it must not count as stopped.
     if (proof === null || (!run && proof === "storage")) return old;
     return run ? this.#place(id, old, { proof }) : this.#rest(id, old, resource);
   }
@@ -473,7 +483,8 @@ class Planner {
     if (waits !== null) return this.#unplaced(id, old, { proof, because: waits });
     const owned = this.#owned(id, old, proof);
     if (owned !== null) return owned;
-    // There is no need to exclude the old node: if it is in `fence` or dead, it is not a candidate.
+    // The resource's previous node need not be excluded in a takeover: a node that is being fenced
+    // or is dead is never a candidate.
     const choice = choose(this.#situation, this.#draft, {
       ...{ ...how, id, except },
       ...{ home: old.home, idle: true },
@@ -489,7 +500,10 @@ class Planner {
     return this.#say(id, placed, choice.because);
   }
 
-  /** Returns why a renamed resource cannot start yet; null if nothing runs under a former name. */
+  /**
+   * Returns why a renamed resource cannot start yet: it may still be running under a former name.
+   * Returns null if it is not.
+   */
   #waitsForFormer(id: ResourceId): Reason | null {
     const former = waitsForFormer(this.#situation, id);
     if (former === null) return null;
@@ -541,9 +555,9 @@ class Planner {
     const state = proof !== null || old.state === "recovery" ? "recovery" : "stopped";
     const same = old.why !== null && formatReason(old.why) === formatReason(because);
     const next: ServiceEntry = { ...old, state, why: because };
-    // Log the reason only if it has changed. A missing previous reason counts as unchanged: reasons
-    // are omitted when `ha/manager_status` is large, and would otherwise be logged again with every
-    // plan.
+    // Log why the resource is waiting only if that has changed. A missing previous reason counts as
+    // unchanged: reasons are omitted when `ha/manager_status` is large, and would otherwise be
+    // logged again with every plan.
     const isKnown = this.#situation.status.services.has(id) && old.state === state;
     if (isKnown && (old.why === null || old.why.code === because.code)) return same ? old : next;
     return this.#say(id, next, because);

@@ -33,7 +33,10 @@ export interface Situation {
   readonly scheduling: Scheduling;
   /** True if a stopped virtual machine starts on the best node, not on the one that owns it. */
   readonly rebalanceOnStart?: boolean;
-  /** Missing if no node has reported its size. */
+  /**
+   * The memory and CPU cores that nodes have and resources need; absent if no node has reported its
+   * size.
+   */
   readonly sizes?: Sizes;
   /**
    * For each replicated disk, keyed by resource ID, the names of the nodes that have a current
@@ -43,8 +46,8 @@ export interface Situation {
   readonly mode: Mode;
   readonly commands: readonly Command[];
   /**
-   * Names of the nodes that were removed by force and may be alive. While there is one, no resource
-   * starts.
+   * Names of the nodes that were removed by force and may be alive. No resource starts while any
+   * such node is listed.
    */
   readonly out: ReadonlyMap<NodeId, string>;
   /**
@@ -59,16 +62,16 @@ export interface Situation {
    */
   present(node: NodeId): Report | null;
   /**
-   * Returns the same report as `present`, but only if the node has applied the decisions from which
-   * this plan starts. Only such a report is conclusive evidence that a resource no longer runs
-   * there.
+   * Returns the newest report of an online node, but only if the node has applied the decisions
+   * from which this plan starts. Only such a report is conclusive evidence that a resource no
+   * longer runs there.
    */
   report(node: NodeId): Report | null;
   /** Returns what an online node reports about live migrations, in its current incarnation. */
   news(node: NodeId): MigrationNews | null;
   /** When the node was barred from starting resources; see `FenceTimes.since`. */
   fencedSince(node: NodeId): Instant;
-  /** How long the removal of a former member has been known; see `HaContext.goneFor`. */
+  /** Time since this node learned that a former member was removed; see `HaContext.goneFor`. */
   goneFor(node: NodeId): Millis;
   /** How long an online member, or this node itself, has held no lease. */
   leaseless(node: NodeId): Millis;
@@ -83,7 +86,8 @@ export interface Situation {
   unseenFor(id: ResourceId): Millis;
   words(node: NodeId): Words | null;
   /**
-   * Time of the query in which fence devices reported that the node has no power; null if none did.
+   * When the node's fence devices were queried and reported it powered off; null if they have not
+   * reported that.
    */
   offAt(node: NodeId): Instant | null;
   /**

@@ -153,8 +153,8 @@ export class Draft {
 }
 
 /**
- * Returns the nodes on which a resource failed, except the node that it runs on or is assigned to,
- * because the resource is tried there again.
+ * Returns the nodes on which a resource has failed. The node that it now runs on or is assigned to
+ * is omitted, because the resource is being retried there.
  */
 function blamed(entry: ServiceEntry | undefined): readonly NodeId[] {
   const { tried = [], barred = [] } = entry ?? {};

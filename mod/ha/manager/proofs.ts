@@ -14,7 +14,7 @@ import type { NodeEntry } from "../files/manager_status.ts";
 
 /** Tracks the proofs of node death that one of the manager's plans uses or is waiting for. */
 export class Proofs {
-  /** Nodes to remove from shared disks, for `Plan.eject`. */
+  /** The nodes to lock out of shared disks; becomes `Plan.eject`. */
   readonly eject = new Map<NodeId, readonly string[] | null>();
   /** Silent nodes that must be proven dead, for `Plan.awaited`. */
   readonly awaited = new Set<NodeId>();
@@ -26,7 +26,10 @@ export class Proofs {
     this.#nodes = nodes;
   }
 
-  /** Requests a proof of the node's death if it is silent, because a resource has to wait for it. */
+  /**
+   * Called when a resource has to wait for `node`. If the node is silent, requests a proof of its
+   * death.
+   */
   awaitDeath(node: NodeId): void {
     if (this.#situation.status.nodes.get(node)?.state === "fence") this.awaited.add(node);
   }

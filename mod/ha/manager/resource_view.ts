@@ -83,14 +83,14 @@ export class ResourceBoard {
       readonly vitals: () => string;
       readonly onRunning: (id: ResourceId, node: NodeId) => void;
       /**
-       * True if this node has applied the current decisions. Otherwise a change may be an old one,
-       * and is not logged.
+       * True if this node has applied the current decisions. Otherwise changes in a resource's
+       * state are not logged, because they may have happened long ago.
        */
       readonly isNews: boolean;
     },
   ): void {
-    // Cache the reports: `present` rebuilds this node's own report from all local resources on
-    // every call.
+    // Cache each node's report, because this node's own report is rebuilt from all local resources
+    // every time it is requested.
     const reportOf = once(present);
     for (const [id, entry] of pausing(files.status.services)) {
       // A failed resource is shown on the node where it failed last.
@@ -100,8 +100,8 @@ export class ResourceBoard {
       const { why: detail } = seen;
       const running = seen.state === "running";
       const before = this.#shown.get(id);
-      // The node is alive, but this node cannot exchange heartbeats with it, and perhaps no other
-      // node can either. Assume that the resource is still running.
+      // If the resource's node is isolated (alive, but unable to exchange heartbeats with this
+      // node, and perhaps with any other), assume that the resource is still running.
       const isolated = node !== null && local === null && health(node)?.state === "isolated";
       const unheard = isolated && before?.state === "started" && before.node === node;
       if (unheard) this.#steadyAt.set(id, after(this.#context.now, STEADY_MS));

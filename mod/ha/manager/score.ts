@@ -1,6 +1,7 @@
 /**
  * Scores the nodes for a resource: `score = 100 − load% − mem% − ioDelay% − placed + lean`, highest
- * first; ties are broken by fewer resources, then by name.
+ * first. `placed` counts the resources that are about to start on the node, and `lean` is the
+ * points from soft rules. Ties go to the node with fewer resources, then by name.
  *
  * @module
  */

@@ -61,7 +61,7 @@ export function decisionOf(
   { epoch, bytes, records = [], mode = null, out = null, moves = null, said = [] }: {
     readonly epoch: number;
     readonly bytes: Uint8Array | null;
-    /** Records of the definitions in force from user-edited files. */
+    /** The last good definitions from user-edited files, to be saved in their `.good` files. */
     readonly records?: readonly DueRecord[];
     /** The new mode of the HA stack; null if the mode does not change. */
     readonly mode?: Mode | null;
@@ -84,7 +84,7 @@ export function decisionOf(
     ...parents.map((path) => ({ path, version: 0 })),
     { path: LOCK, version: epoch },
     { path: STATUS_FILE, version: files.statusVersion },
-    // The plan was made for this mode (armed, disarmed), so the mode must not have changed since.
+    // The plan depends on whether HA is armed, so reject it if that has changed in the meantime.
     { path: DISARM_FILE, version: files.modeVersion },
   ];
   const operations: Operation[] = parents.map((path) => ({ op: "mkdir", path }));
@@ -118,8 +118,8 @@ export function decisionOf(
 }
 
 /**
- * Returns the transaction that records the definitions in force from user-edited files, without
- * changing `ha/manager_status`.
+ * Returns the transaction that saves the last good definitions from user-edited files in their
+ * `.good` files, without changing `ha/manager_status`.
  */
 export function recordsOf(
   clerk: Clerk,

@@ -39,8 +39,8 @@ type Kind =
 export type ActionEffect = Extract<HaEffect, { readonly kind: Kind }>;
 type Stop = Extract<HaEffect, { readonly kind: "stop" }>;
 /**
- * Like {@link Done}, but a `receive` also reports where the new virtual machine listens for the
- * incoming migration.
+ * Called when an action has finished. After a `receive` action, which creates the target of a live
+ * migration, `arrival` says where that virtual machine listens.
  */
 type Ending = (failure: Failure | null, arrival?: Arrival) => void;
 
@@ -127,7 +127,8 @@ export class ActionDriver {
         return this.#inLane(effect.id, effect.tag, (done) => this.#stop(effect, done));
       case "monitor": {
         const { tag } = effect;
-        // The monitor checks what was started, even if the definition has changed since.
+        // Check the resource using the settings that it was started with, even if its definition
+        // has changed since.
         const { action: defined } = effect.spec;
         const action = readNote(processes.note(effect.spec.id) ?? "")?.action ?? defined;
         const tell = (health: ProcessHealth) => feed({ kind: "monitored", tag, health });

@@ -89,8 +89,8 @@ export interface Ended {
   readonly failure: string | null;
   readonly scope?: FailureScope;
   /**
-   * Where the new virtual machine listens for the incoming migration; set only after a
-   * `receive`.
+   * Where the virtual machine that was created as the target of a live migration listens; set only
+   * after a `receive` action.
    */
   readonly arrival?: Arrival;
 }
@@ -105,9 +105,12 @@ export class Agent {
   /** The state of all resources when {@link Agent.tend} was last called. */
   #view: OrderView | null = null;
   #listed = false;
-  /** The last value of {@link Permit.hold}. */
+  /** True if HA was disarmed at the last call to {@link Agent.tend}. */
   #holds = false;
-  /** The last value of {@link Permit.alone}. */
+  /**
+   * True if, at the last call to {@link Agent.tend}, this node held its lease but no node was in
+   * contact with a majority ({@link Permit.alone}).
+   */
   #isAlone = false;
 
   constructor(context: HaContext) {
@@ -313,7 +316,7 @@ export class Agent {
 
   /** Starts, stops and monitors resources as needed. */
   tend(permit: Permit): void {
-    // Failures were left alone while HA was disarmed, so check everything now.
+    // Check all resources when HA is armed again: failures were not handled while it was disarmed.
     if (this.#holds && !permit.hold) this.#lookAtAll();
     this.#holds = permit.hold;
     this.#isAlone = permit.alone;
@@ -409,8 +412,8 @@ export class Agent {
       } else if (keeps && state !== "stopping" && because === null) {
         if (state === "running") local.held = null;
       } else if (may || state === "stopping") {
-        // While HA is disarmed, the other nodes stop nothing, so this stop does not wait for
-        // resources there.
+        // While HA is disarmed, the other nodes stop nothing, so do not wait for their resources to
+        // stop first.
         const isNew = local.held === null;
         local.held = this.#order.stopsAfter(view, id, { all: drain, alone: permit.hold });
         if (isNew && local.held !== null) {
@@ -438,8 +441,8 @@ export class Agent {
     if (local.state === "running" && isLeft(entry, local.id, definitions)) return true;
     const ours = entry?.node === this.#context.self;
     if (ours && entry.state === "started") {
-      // A virtual machine that is waiting for an incoming migration must not stay once its
-      // migration is over, because it would block a start.
+      // A halted virtual machine that was created to receive a migration must be removed once the
+      // migration is over, or it would keep the real one from starting here.
       return !isGuestRoom(local) || this.#migrations.keeps(local, entry);
     }
     return (ours && entry.state === "fence") || this.#migrations.keeps(local, entry);
@@ -517,8 +520,8 @@ export class Agent {
   }
 
   #stop(local: Local, then: Local["then"], definitions: Definitions): void {
-    // Clear any error from when the resource was running, or it would be mistaken for the cause of
-    // a slow stop.
+    // Clear any error from when the resource was running: if the stop is slow, users would mistake
+    // that error for the cause.
     if (local.state === "running") local.why = "";
     local.state = "stopping";
     local.then = then;
@@ -588,7 +591,7 @@ export class Agent {
     for (const local of this.#locals.values()) local.monitorAt = this.#context.now;
   }
 
-  /** True if the resource must not be restarted, whatever happens to it. */
+  /** True if the resource must not be restarted even if it fails. */
   #isLeft(id: ResourceId, { resources }: Definitions): boolean {
     return this.#holds || resources.get(id)?.wanted === "ignored";
   }

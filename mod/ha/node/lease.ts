@@ -3,8 +3,9 @@
  * holds it until `provenAt + leaseMs`, where `provenAt` is the send time of its newest heartbeat
  * that at least one member of every possible majority has received (`heartbeat.lease`).
  *
- * When the lease lapses, its tenure is permanently over. A new tenure begins only when everything
- * that ran is known to be gone, and only with a heartbeat that was sent after the lapse.
+ * When the lease lapses, its tenure (the uninterrupted period for which it was held) is permanently
+ * over. A new tenure begins only when everything that ran is known to be gone, and only with a
+ * heartbeat that was sent after the lapse.
  *
  * While HA is disarmed, the lease is suspended: it is not held, and it does not lapse either.
  *
@@ -22,7 +23,7 @@ export class Guard {
   #until: Instant = EPOCH;
   #provenAt: Instant = EPOCH;
   #lapsedAt: Instant = EPOCH;
-  /** True until everything that was killed is known to be gone. */
+  /** True after the lease has lapsed, until all killed resources are known to be gone. */
   #dirty = false;
   #suspended = false;
   #failures = 0;
@@ -141,8 +142,8 @@ export class Guard {
   }
 
   /**
-   * Called if something (`left`) still runs after a kill of all resources. Returns the number of
-   * consecutive kills that failed this way.
+   * Called if something survives an attempt to kill all resources; `left` describes it. Returns the
+   * number of consecutive kills that failed this way.
    */
   failed(left: string): number {
     this.#left = left;

@@ -13,7 +13,7 @@ import type { HaContext } from "../context.ts";
 import type { HaFiles } from "../files/ha_files.ts";
 import type { Guard } from "./lease.ts";
 
-/** The parts of the HA core that a suspension affects. */
+/** The parts of the HA core that are affected when the lease is suspended. */
 export interface DutyParts {
   readonly files: HaFiles;
   readonly lease: Guard;
@@ -33,7 +33,7 @@ export class Duty {
   /**
    * True if a restarted daemon found HA disarmed in its stored decisions, and no read barrier has
    * yet shown whether that is still so. The resources are already running without a lease, so the
-   * daemon begins no tenure yet: the tenure could expire, killing the resources, while the barrier
+   * daemon does not take a lease yet: it could expire, killing the resources, while the barrier
    * goes unanswered. In the meantime, the keeper enforces the last lease that it was given.
    */
   get waits(): boolean {
@@ -42,8 +42,9 @@ export class Duty {
   }
 
   /**
-   * Suspends or resumes the lease if that is due. Returns true if a new tenure begins. `fresh` is
-   * true if this node has applied the manager's current decisions.
+   * Suspends or resumes the lease if that is due. Returns true if a new lease tenure (an
+   * uninterrupted period of holding the lease) begins. `fresh` is true if this node has applied the
+   * manager's current decisions.
    */
   tend(fresh: boolean): boolean {
     const { files, lease, arming } = this.#parts;

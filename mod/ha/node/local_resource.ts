@@ -6,7 +6,7 @@ import type { LocalState } from "../wire.ts";
 
 /** This node's part in the live migration of a virtual machine. */
 export interface Passage {
-  /** Number of the migration: see `ServiceEntry.live`. */
+  /** The number that identifies this migration in the manager's decisions (`ServiceEntry.live`). */
   readonly live: number;
   /** `out`: the virtual machine leaves this node. `in`: it arrives here. */
   readonly way: "out" | "in";

@@ -56,7 +56,10 @@ export class Migrations {
   readonly #handed = new Map<ResourceId, number>();
   readonly #refused = new Map<ResourceId, { readonly live: number; readonly why: string }>();
 
-  /** `locals` is the agent's own map of resources, which both classes change. */
+  /**
+   * `locals` holds the resources on this node. The map is shared with the `Agent`, and both modify
+   * it.
+   */
   constructor(context: HaContext, locals: Map<ResourceId, Local>) {
     this.#context = context;
     this.#locals = locals;
@@ -144,8 +147,9 @@ export class Migrations {
   }
 
   /**
-   * Called when a `receive` has finished. Returns false if it failed, in which case the remnants of
-   * the new virtual machine must be stopped.
+   * Called when a `receive` action, which creates the virtual machine for an incoming migration,
+   * has finished. Returns false if it failed, in which case the remnants of that virtual machine
+   * must be stopped.
    */
   onReceived(local: Local, end: { readonly failure: string | null } & Partial<Arrival>): boolean {
     const { passage, id } = local;
@@ -161,8 +165,9 @@ export class Migrations {
   }
 
   /**
-   * Called when a `hand-over` has finished; returns true if the virtual machine continues on
-   * another node, so that this node must stop its local instance.
+   * Called when a `hand-over` action, which sends a virtual machine to the target node, has
+   * finished. Returns true if the virtual machine continues on another node, so that this node must
+   * stop its local instance.
    */
   onSent(local: Local, failure: string | null): boolean {
     const { passage, id } = local;
@@ -229,7 +234,8 @@ export class Migrations {
   #receive(live: number, from: NodeId, permit: MigrationPermit): void {
     const { resource: { id }, spec, start, maxWorkers, network } = permit;
     const { self, now, boot } = this.#context;
-    // The virtual machine may still exist here from an earlier run, and must be gone first.
+    // Do not prepare for an incoming migration while an earlier instance of the virtual machine
+    // still exists here.
     if (this.#locals.has(id) || !start || this.#count("arriving") >= maxWorkers) return;
     const host = this.#targetHost(network, { from, to: self });
     if (host === null) return this.#refuse(id, live, "this node does not know its own address");
@@ -251,7 +257,10 @@ export class Migrations {
     this.#context.do({ kind: "resume", tag: local.op, spec });
   }
 
-  /** Returns the address that the target listens on; both nodes compute the same address. */
+  /**
+   * Returns the address on which the target node of a migration listens. The source and the target
+   * compute the same address.
+   */
   #targetHost(
     network: OwnNetwork | null,
     { from, to }: { readonly from: NodeId; readonly to: NodeId },

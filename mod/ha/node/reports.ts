@@ -121,7 +121,7 @@ export class StatusReports {
     return encodeReport({ ...report, services: [] });
   }
 
-  /** Like {@link present}, but returns what the node reported about live migrations. */
+  /** Returns what an online node has reported about live migrations in its current incarnation. */
   news(node: NodeId): MigrationNews | null {
     const { self, boot } = this.#context;
     if (node === self) return { version: 2, boot, ...this.#parts.agent.migrations() };
@@ -138,8 +138,9 @@ export class StatusReports {
   }
 
   /**
-   * Like {@link present}, but null until a node that comes back has reported again: when it was cut
-   * off, its lease may have expired, killing everything that ran there.
+   * Returns the newest report of an online node. After a node comes back, returns null until it has
+   * reported again: while it was cut off, its lease may have expired, killing everything that ran
+   * there.
    */
   recent(node: NodeId): Report | null {
     return this.#outdated.has(node) ? null : this.present(node);
@@ -154,7 +155,7 @@ export class StatusReports {
     return known?.state === "online" && said?.boot === known.boot ? said : null;
   }
 
-  /** Sends a report to all members if something has changed, or if `anyway` is true. */
+  /** Sends this node's report to all members if it has changed, or if `anyway` is true. */
   report(anyway: boolean): void {
     if (!this.#parts.agent.ready) return;
     // Send the news about migrations before the report: a node that reads in the report that a

@@ -145,7 +145,8 @@ export class Departure {
 
   #ask(): void {
     const { now, timing, name } = this.#see();
-    // If another command is written at the same time, this one is refused, so schedule a retry.
+    // Schedule a retry: the shutdown command to the manager is refused if another command is
+    // written at the same time.
     this.#askAt = after(now, timing.haRoundMs);
     const line = `shutdown ${name} ${this.#parting} ${this.#context.boot}`;
     const transaction = orderOf(this.#clerk, this.#files, line);

@@ -18,7 +18,7 @@ const LACKING_LOOK_MS: Millis = 10_000;
 
 /**
  * True for a resource that starts only on nodes that have reported being able to run it. A node
- * whose version does not support this kind of resource reports nothing, so it is never chosen.
+ * whose pentad version does not support the resource's kind reports nothing, so it is never chosen.
  */
 export function needsStandby(action: Action | undefined): boolean {
   return action?.kind === "container";

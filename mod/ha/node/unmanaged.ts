@@ -19,7 +19,10 @@ import type { ManagerStatus, ServiceEntry } from "../files/manager_status.ts";
 import { isAbsent, needsStandby, Standby } from "./standby.ts";
 
 const AGAIN_MS: Millis = 60_000;
-/** Maximum number of checks at a time, because each needs a process or two. */
+/**
+ * Maximum number of concurrent checks for resources started outside of pentad; each check needs a
+ * process or two.
+ */
 const LOOKS_MAX = 4;
 
 /**
@@ -174,7 +177,8 @@ export class Strays {
 
   /**
    * Starts the checks that are due. Nothing is checked unless `stop` is true, which means that this
-   * node is allowed to take over a resource that it finds.
+   * node's copy of the manager's decisions is recent enough for it to stop a resource that it
+   * finds.
    */
   tend(
     { status: { services }, definitions: { resources }, stop, drain }: {
@@ -223,11 +227,11 @@ export class Strays {
     // due.
     const awaited = open.filter((each) =>
       !this.#absent.has(each.id) && !busy.has(each.id) &&
-      // A failed check is retried in the next round, and virtual machines are checked every round.
+      // Retry a failed check, and check a virtual machine, at most once every `haRoundMs`.
       ((!leaving.has(each.id) && !this.#failures.has(each.id)) ||
         now - lookedAt(each) >= timing.haRoundMs)
     );
-    // Slow, failing checks must not starve the others.
+    // The least recently checked resources go first, so that slow checks cannot starve the rest.
     awaited.sort((a, b) => lookedAt(a) === lookedAt(b) ? 0 : lookedAt(a) - lookedAt(b));
     const due = new Set([...awaited, ...open.filter(isDue), ...placed.filter(isDue)]);
     const twins = twinsIn(resources);

@@ -19,7 +19,7 @@ export class Arming {
   readonly #context: HaContext;
   #state: "closed" | "opening" | "armed" | "none" = "closed";
   #petAt: Instant = NEVER;
-  /** When to look again for a watchdog, while the state is `none`. */
+  /** When to try again to open a watchdog, while this node has none. */
   #lookAt: Instant = NEVER;
   /**
    * True while a retry to open a watchdog is in progress. Until it succeeds, the node is known to
@@ -97,7 +97,7 @@ export class Arming {
 
   /**
    * Sends the watchdog a keepalive if one is due, or tries again to open a watchdog if there is
-   * none. Called at the end of a step, after all other parts have run.
+   * none. Called at the end of each step of the HA core, after all its other parts have run.
    */
   pet(held: boolean): void {
     const { now, timing } = this.#context;

@@ -24,8 +24,8 @@ export interface OrderView {
 /** Reported states in which no part of a resource is running on that node. */
 export const DOWN: ReadonlySet<LocalState | "unknown"> = new Set(["stopped", "failed", "invalid"]);
 /**
- * Reported states of a resource that is stopping or has failed. Right after a live migration, only
- * these states show that the resource has stopped, because its new node may not report it as
+ * Reported states of a resource that is stopping or has failed. Right after a live migration, the
+ * state `stopped` is inconclusive, because the resource's new node may not have reported it as
  * running yet.
  */
 const ENDING: ReadonlySet<string> = new Set(["stopping", "stuck", "failed", "invalid"]);
@@ -49,7 +49,8 @@ export function blockerOf(view: OrderView, id: ResourceId): Blocker | null {
   for (const { id: other, by: rule, strict } of earlier(view, id)) {
     const entry = view.entry(other);
     const state = stateOf(view, other);
-    // A strict dependency must be usable: it must not be about to stop, nor on another node.
+    // A strict dependency must not be about to stop, nor on another node if the two must run
+    // together.
     const isOfUse = !strict || !(ends(view, other) || areParted(view, id, other));
     if (state === "running" && isOfUse) continue;
     // Without `strict`, a resource waits for a dependency only if the dependency is about to run,
@@ -152,8 +153,8 @@ function earlier(view: OrderView, id: ResourceId): Iterable<Neighbour> {
 }
 
 /**
- * Returns the neighbours of a resource in its `ordering` rules. If a neighbour is down, the one
- * beyond it in the same rule counts as well, so that the other resources keep their order.
+ * Returns the resources next to a given one in its `ordering` rules. If such a neighbour is down,
+ * the next resource in the same rule counts as well, so that the other resources keep their order.
  */
 function* reach(
   view: OrderView,

@@ -58,7 +58,8 @@ export class LocalOrder {
     ) {
       return blocker.because;
     }
-    // Resources that need this one must stop first, so that they restart after it.
+    // Before a resource starts, those that strictly depend on it must stop, so that they restart
+    // after it.
     for (const { id: other, by: rule, strict } of laterOnes(view, id)) {
       if (!strict || !isOurs(view, other)) continue;
       const state = stateOf(view, other);
@@ -109,9 +110,10 @@ export class LocalOrder {
    */
   #waitsFor(id: ResourceId, other: ResourceId, state: LocalState | "unknown"): boolean {
     const { deadMs, haRoundMs, leaseMs, slackMs } = this.#context.timing;
-    // A silent node kills its resources at the end of its lease.
+    // If the other resource's node is silent, wait until its lease expires and it kills its
+    // resources.
     if (state === "unknown") return this.#waits(`${id} outlasts ${other}`, leaseMs + slackMs);
-    // Wait long enough to detect a node that has fallen silent in the meantime.
+    // Otherwise wait long enough to notice if the other resource's node has just fallen silent.
     return this.#waits(`${id} stops after ${other}`, deadMs + haRoundMs);
   }
 

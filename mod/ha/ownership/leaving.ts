@@ -47,7 +47,7 @@ export function startOf(situation: Situation, draft: Draft, ask: LeavingVm): Sta
   const { id, old, owner } = ask;
   const name = nameOf(situation.spec, owner);
   const isClosed = closedTo(situation, draft, { id, when: "now" })({ id: owner, name }) !== null;
-  // If the owner's daemon is only being restarted, the virtual machine stays with it.
+  // Do not move a virtual machine just because the daemon on the node that owns it is restarting.
   if (!isClosed && situation.present(owner) === null) return { at: "owner" };
   const table = candidates(situation, draft, { id, except: [] });
   const liked = preferredOf(situation, draft, { id, rows: table.rows });
@@ -60,8 +60,8 @@ export function startOf(situation: Situation, draft: Draft, ask: LeavingVm): Sta
   if (likes.some(({ node }) => node === owner)) return { at: "owner" };
   const [best] = liked;
   if (best === undefined) {
-    // No other node may run the virtual machine, and maintenance alone does not keep it from
-    // running on its owner.
+    // No other node may run the virtual machine, so start it on the node that owns it, even if that
+    // node is in maintenance.
     if (!isClosed && unfit(situation, draft, owner, true) === null) return { at: "owner" };
     const because = noNode(situation, draft, { ask: { id, except: [] }, table });
     return { at: "nowhere", target: null, because };
@@ -91,7 +91,7 @@ export function sentWhileStopped(
   if (owner === null || "why" in owner) return null;
   const order = situation.commands.findLast((each) => each.order === "migrate" && each.id === id);
   const target = order?.order === "migrate" ? order.node : old.target;
-  // A stopped virtual machine belongs to its owner, wherever it ran last.
+  // List a stopped virtual machine on the node that owns it, wherever it ran last.
   const ended = (because: Reason) => ({
     next: { ...old, node: owner.node, target: null, why: because },
     because,
@@ -124,8 +124,8 @@ export function sentWhileStopped(
 }
 
 /**
- * Returns what the owner has reported since it was asked whether the virtual machine runs there;
- * null if it has not answered yet.
+ * Returns whether a virtual machine is running, as reported by the node that owns it since the
+ * manager asked; null if that node has not answered yet.
  */
 function wordOf(situation: Situation, { id, owner }: LeavingVm): "down" | "running" | null {
   const report = situation.report(owner);

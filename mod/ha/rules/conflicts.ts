@@ -104,7 +104,7 @@ export function withoutConflicts(
   return { rules: held(), conflicts: [...out.values()].flat() };
 }
 
-/** Returns the same conflict, but attributes it to the rule `id`, whose addition caused it. */
+/** Attributes a conflict to the rule `id`, whose addition caused it. */
 function blamed(id: string, { rule, other, why }: Conflict): Conflict {
   return { rule: id, other: rule === id ? other : rule, why };
 }
@@ -291,8 +291,8 @@ function cycles(rules: readonly OrderRule[]): Conflict[] {
         place.delete(top.id);
         done.add(top.id);
       } else if (back !== undefined) {
-        // A rule names no resource twice, so a cycle always involves at least two rules. The order
-        // within a group is hardly ever the mistake, so name the rules between groups first.
+        // A rule names no resource twice, so a cycle always involves at least two rules. The start
+        // order within a resource group is rarely the mistake, so report the other rules first.
         const involved = new Set([step.by, ...path.slice(back + 1).map(({ by }) => by)]);
         const [rule = step.by, other = null] = [
           ...[...involved].filter((by) => !isGroupOrder(by)),

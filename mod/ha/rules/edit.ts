@@ -79,7 +79,7 @@ export function editAllRules(
   const file = parseSections(text.trim() === "" ? "" : text);
   const [stray] = file.strays;
   // Refuse to edit a file that has an unreadable line. Such a line may be a damaged rule header, so
-  // missing rules stay in force, and removing a rule would have no effect.
+  // pentad keeps enforcing rules that vanish from the file, and removing one would have no effect.
   if (stray !== undefined) {
     return { code: "ha.bad-file", why: `"${RULES_FILE}" line ${stray.line}: ${stray.why}` };
   }
@@ -129,7 +129,9 @@ function sectionsAfter(
     : sections.map((each) => each === old ? changed : each);
 }
 
-/** The names of the rules that edits change, and the file before the edits. */
+/**
+ * The names of the rules that are being edited, and the text of `ha/rules.cfg` before the edits.
+ */
 interface Before {
   readonly ids: readonly string[];
   readonly text: string;

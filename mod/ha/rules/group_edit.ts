@@ -204,8 +204,8 @@ function removals(rules: readonly Rule[], name: string): readonly RuleEdit[] {
 
 /**
  * Returns the changes that take a removed resource out of its group; a group left with one member
- * is dissolved. Only the last member in the order is taken out: if others need the resource, they
- * have to stop before it, and so the order must stay in force.
+ * is dissolved. The resource is taken out only if it is last in the group's start order. Otherwise
+ * the later members must stop before it does, so the group's rules must stay in force.
  */
 function leaving(
   rules: readonly Rule[],

@@ -48,9 +48,12 @@ export interface Neighbour {
   readonly strict: boolean;
 }
 
-/** What the rules depend on besides their file. */
+/** The inputs besides `ha/rules.cfg` that determine which rules are in force. */
 export interface RuleContext {
-  /** Names of the members, for rules that keep resources away from some of them. */
+  /**
+   * Names of all cluster nodes, needed to evaluate rules that keep resources away from certain
+   * nodes.
+   */
   readonly nodes?: readonly string[];
   /** The rules derived from Proxmox VE 8 HA groups. */
   readonly groupRules?: readonly Rule[];

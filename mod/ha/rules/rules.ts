@@ -51,8 +51,8 @@ interface Common {
 export interface NodeRule extends Common {
   readonly kind: "node-affinity";
   /**
-   * Whether the resources run on the named nodes, or on all others. The rules in force are all
-   * positive: see `withNodes`.
+   * Whether the resources run on the named nodes, or on all others. Before a negative rule takes
+   * effect, `withNodes` turns it into a positive rule for the other nodes.
    */
   readonly affinity: "positive" | "negative";
   /**
@@ -100,8 +100,8 @@ export interface RuleFile {
   readonly unknown: boolean;
   readonly faults: readonly FileFault[];
   /**
-   * Rules that are missing from a damaged file but stay in force. For this field and the following
-   * ones, see `Holding`.
+   * Names of the rules that are missing from a damaged file but stay in force, because they may
+   * have been lost by accident. See `Holding`, which also describes `excess` and `record`.
    */
   readonly missing: ReadonlySet<string>;
   readonly excess: string | null;
@@ -188,8 +188,8 @@ function readRule(section: Section, doubt: (why: string) => void): Rule | string
 }
 
 /**
- * Returns the same rules, with "away from these nodes" turned into "on the other nodes", and with
- * the names of nodes as the members spell them. `nodes` contains the names of all members.
+ * Turns each negative node-affinity rule into a positive rule for all other nodes, and corrects the
+ * spelling of node names to match the members' names. `nodes` contains the names of all members.
  */
 export function withNodes(rules: readonly Rule[], nodes: readonly string[]): readonly Rule[] {
   return rules.map((rule) => {

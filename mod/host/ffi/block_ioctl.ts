@@ -21,7 +21,7 @@ const DIRECTION = {
 } as const;
 /** Size of the buffer for sense data. None of our decoders reads more than this. */
 const SENSE_BYTES = 64;
-/** O_NONBLOCK: opening must not wait for a medium. */
+/** Flags for opening a disk. O_NONBLOCK keeps open(2) from waiting for a medium. */
 const OPEN_FLAGS = HERE.O_RDWR | HERE.O_CLOEXEC | HERE.O_NONBLOCK;
 
 /** struct sg_io_hdr, version 3. */
@@ -36,7 +36,7 @@ export const SG_IO_HDR = new CStruct(
     dxferp: "pointer",
     cmdp: "pointer",
     sbp: "pointer",
-    /** Milliseconds. */
+    /** The timeout for the command, in milliseconds. */
     timeout: "u32",
     flags: "u32",
     pack_id: "i32",

@@ -21,7 +21,7 @@ export function isClockKept(): boolean | null {
       // int adjtimex(struct timex *buf);
       adjtimex: { parameters: ["buffer"], result: "i32" },
     });
-    // `modes` is zero, so nothing is changed.
+    // The `modes` field of struct timex is zero, so adjtimex(2) only reads the clock's state.
     const timex = new Uint8Array(TIMEX_BYTES);
     const state = adjtimex(timex);
     if (state < 0) return null;

@@ -11,9 +11,9 @@ export function execute(command: readonly [string, ...string[]]): void {
     const { execv } = openLibc({ execv: { parameters: ["buffer", "buffer"], result: "i32" } });
     const words = command.map((word) => new TextEncoder().encode(`${word}\0`));
     const pointers = words.map((word) => Deno.UnsafePointer.value(Deno.UnsafePointer.of(word)));
-    // A null pointer ends the list.
+    // The argument list must end with a null pointer.
     execv(words[0] ?? new Uint8Array(1), new BigUint64Array([...pointers, 0n]));
   } catch {
-    // Deno was started without permission to call the C library.
+    // Return to the caller if Deno was started without permission to call the C library.
   }
 }

@@ -47,8 +47,8 @@ const SYMBOLS = {
 type Library = Deno.DynamicLibrary<typeof SYMBOLS>["symbols"];
 
 /**
- * Returns the host's cipher. Returns null if the host has no such library, or if its results differ
- * from the runtime's.
+ * Returns an AES-256-GCM cipher that uses the host's OpenSSL library; null if that library is
+ * missing, or if its results differ from those of the runtime's own cipher.
  */
 export function hostCipher(): Cipher | null {
   let library: Library;
@@ -77,7 +77,7 @@ class HostCipher implements Cipher {
   readonly #library: Library;
   readonly #sealing: Deno.PointerValue;
   readonly #opening: Deno.PointerValue;
-  /** Where the library writes how many bytes it has produced. */
+  /** Receives the number of output bytes from each OpenSSL call. */
   readonly #length = new Uint8Array(Int32Array.BYTES_PER_ELEMENT);
   /**
    * The output buffer for EVP_CipherFinal_ex. GCM produces no final bytes, but the library may
@@ -110,7 +110,7 @@ class HostCipher implements Cipher {
     const split = sealed.length - TAG_BYTES;
     if (split < 0) return null;
     const plain = new Uint8Array(split);
-    // Copy the tag: the library takes a pointer that it may write to.
+    // Copy the authentication tag, because OpenSSL takes a pointer to it and may write there.
     const isAuthentic = this.#begin(this.#opening, input) &&
       this.#update(this.#opening, plain, sealed.subarray(0, split)) &&
       this.#control(this.#opening, EVP_CTRL_GCM_SET_TAG, sealed.slice(split)) &&
@@ -119,7 +119,7 @@ class HostCipher implements Cipher {
   }
 
   #begin(context: Deno.PointerValue, { key, nonce, clear }: SealInput): boolean {
-    // The library would read beyond the end of a shorter key.
+    // Check the lengths, because OpenSSL would read past the end of a key that is too short.
     assert(
       key.length === KEY_BYTES && nonce.length === NONCE_BYTES,
       "AES-256-GCM takes a 32-byte key and a 12-byte nonce",
@@ -130,7 +130,8 @@ class HostCipher implements Cipher {
   }
 
   /**
-   * Adds part of the message. If `out` is null, these bytes are authenticated but not encrypted.
+   * Passes `part` of a message to OpenSSL, which writes the result to `out`. If `out` is null, the
+   * part is authenticated but not encrypted.
    */
   #update(context: Deno.PointerValue, out: Uint8Array | null, part: Uint8Array): boolean {
     if (part.length === 0) return true;

@@ -28,13 +28,12 @@ export const NVME_PASSTHRU_CMD = new CStruct(
     cdw13: "u32",
     cdw14: "u32",
     cdw15: "u32",
-    /** Milliseconds. */
     timeout_ms: "u32",
     result: "u32",
   } as const,
 );
 
-/** O_NONBLOCK: opening must not block. */
+/** Flags for opening a namespace. O_NONBLOCK keeps open(2) from blocking. */
 const OPEN_FLAGS = HERE.O_RDWR | HERE.O_CLOEXEC | HERE.O_NONBLOCK;
 
 /** Flags for opening a file read-only. */

@@ -45,9 +45,9 @@ export function boottime(): Instant {
 }
 
 /**
- * Sends a signal to the process `pid`. While the handle is open, `same()` must confirm that this is
- * the intended process. Returns false if the process is gone, is a different process, or may not be
- * signalled.
+ * Sends a signal to the process `pid`. It first opens a pidfd, and then calls `same()` to confirm
+ * that the pid still belongs to the intended process. Returns false if the process is gone, is a
+ * different process, or may not be signalled.
  */
 export async function signalProcess(
   pid: number,

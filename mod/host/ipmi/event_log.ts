@@ -25,11 +25,17 @@ const RECORD_BYTES = 16;
 const [FIRST_RECORD, LAST_RECORD] = [0x0000, 0xffff];
 /** The record type for system events; other record types contain vendor-specific data. */
 const SYSTEM_EVENT = 0x02;
-/** Two event types: sensor-specific (offsets depend on the sensor type), and threshold. */
+/**
+ * IPMI event type codes: an event whose meaning depends on the sensor type, and a reading that
+ * crossed a threshold.
+ */
 const [SENSOR_SPECIFIC, THRESHOLD] = [0x6f, 0x01];
-/** Set if an event reports the end of a condition. */
+/** The bit in a record's event type that is set if the event reports the end of a condition. */
 const DEASSERTED = 0x80;
-/** Smaller timestamps count from the board's startup, because its clock was not set yet. */
+/**
+ * Timestamps below this value count from the management board's startup, because its clock had not
+ * been set yet.
+ */
 const CLOCK_SET = 0x20000000;
 
 /** The cause of a host outage, according to an event in the log. */
@@ -56,7 +62,10 @@ const SPECIFIC: Readonly<Record<number, Readonly<Record<number, BoardEvent>>>> =
   0x23: { 0x1: "watchdog", 0x2: "watchdog", 0x3: "watchdog" },
 };
 const TEMPERATURE = 0x01;
-/** "Upper non-recoverable, going high": the board then switches the host off. */
+/**
+ * The threshold event "upper non-recoverable, going high". When a temperature sensor reports it,
+ * the management board switches the host off.
+ */
 const TOO_HOT = 0x0b;
 
 /** One record in the event log. */
@@ -66,13 +75,13 @@ export interface LogRecord {
   readonly next: number;
   /** When the event was recorded, in seconds by the board's clock. */
   readonly seconds: number;
-  /** Null if the record does not explain an outage. */
+  /** The cause of a host outage that the record reports; null if it reports none. */
   readonly event: BoardEvent | null;
 }
 
 /** Builds the request for the record with this id. */
 export function getRecord(id: number): IpmiRequest {
-  // No reservation is needed to read a whole record.
+  // The reservation ID is zero, because IPMI requires none for reading a whole record.
   const data = new Uint8Array([0, 0, id & 0xff, id >> 8, 0, WHOLE_RECORD]);
   return { netfn: STORAGE, command: GET_SEL_ENTRY, data };
 }

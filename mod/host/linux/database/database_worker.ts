@@ -105,8 +105,9 @@ function vacuumIn(ms: number): void {
 }
 
 /**
- * Rewrites the seal file beside the database if an update is due. Called after a commit has been
- * acknowledged, so if the seal file cannot be written, it is the next commit that fails.
+ * Rewrites the seal file, which records the database's progress, if an update is due. Called after
+ * a commit has been acknowledged, so if the seal file cannot be written, it is the next commit that
+ * fails.
  */
 function tendSeal(): void {
   try {

@@ -80,7 +80,10 @@ export function writeSeal(path: string, seal: Seal): void {
   bytesDurable(`${path}${SEAL_SUFFIX}`, new TextEncoder().encode(`${body}\n${crcOf(body)}\n`));
 }
 
-/** Values in a database that are compared with those in its seal file. */
+/**
+ * Values in a database that are compared with those in its seal file, to detect that the database
+ * is an older copy.
+ */
 export interface SealedState {
   readonly uuid: string;
   readonly opens: number;

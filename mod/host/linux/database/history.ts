@@ -163,8 +163,8 @@ export class DatabaseHistory {
   }
 
   /**
-   * Called when log entries have been removed or replaced. Forgets all remembered bodies, because
-   * some of them no longer match the log.
+   * Called when log entries have been removed or replaced. Clears the in-memory cache of log entry
+   * bodies, because some of them no longer match the log.
    */
   forgetExpected(): void {
     this.#fresh.clear();

@@ -20,8 +20,8 @@ import {
 export interface Transaction {
   readonly batch: DatabaseBatch;
   /**
-   * The tail file's new epoch, which invalidates all its existing records; null if the epoch does
-   * not change.
+   * The new epoch (generation number) of the file that holds the newest log entries, which
+   * invalidates all records in that file; null if the epoch does not change.
    */
   readonly epoch: number | null;
 }
@@ -101,7 +101,7 @@ export class LogTail {
     this.#pending = [];
     this.#last = lastAfter(this.#last, batch);
     // Entries that are removed from the log must not be restored from the tail file after a crash,
-    // so begin a new epoch, which invalidates all existing records.
+    // so begin a new epoch (generation) of that file, which invalidates all its records.
     const restart = truncateFrom !== undefined || install !== undefined ||
       this.#end > TAIL_BYTES / 2;
     const epoch = restart ? this.#restart() : null;

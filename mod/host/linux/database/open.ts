@@ -67,7 +67,10 @@ export interface Opening {
   readonly content: DatabaseContent;
 }
 
-/** Thrown if the database is missing or does not match its seal file. */
+/**
+ * Thrown if the database is missing, or if its seal file shows it to be an older copy or a
+ * different database.
+ */
 class Lost extends Error {
   readonly kind: DamageKind;
   constructor(kind: DamageKind, why: string) {
@@ -127,8 +130,8 @@ function open(
   const { term, vote, applied } = meta;
   const known = origin.recovery?.known ?? true;
   const written = { uuid, term, vote, known, applied, closedAt: null, sealed };
-  // Write the first seal file before the database records that it was opened. So if a database was
-  // opened before but has no seal file, that file was lost.
+  // Create the seal file before the database records that it has been opened. Then, if a database
+  // that was opened before has no seal file, the file is known to have been lost.
   const proven = content.unproven === undefined;
   if (seal === null && proven) writeSeal(path, { ...written, opens: origin.opens });
   putOrigin(database, next);
@@ -157,8 +160,8 @@ export function renewFile(path: string, beginning: DatabaseBeginning): DatabaseD
     }
     const { uuid, opens } = origin;
     mustHold(folderOf(path), OPENING_BYTES);
-    // From here on, only the new database matches the seal file, so the old one can no longer be
-    // used.
+    // Write the new database's ID to the seal file first. From then on, the old database no longer
+    // matches that file and is never used again.
     writeSeal(path, {
       ...{ uuid, opens, term, vote, known: recovery.known, applied: 0, closedAt: null, sealed },
     });

@@ -128,8 +128,8 @@ class WorkerDatabase implements Database {
    */
   #tail: LogTail | null = null;
   /**
-   * Commits queued behind the current write to the log's tail file; null if no write is in
-   * progress.
+   * Commits that wait for the current write to the tail file, which holds the newest log entries;
+   * null if no write is in progress.
    */
   #behind: { readonly batch: DatabaseBatch; readonly done: CommitDone }[] | null = null;
   /**
@@ -137,7 +137,10 @@ class WorkerDatabase implements Database {
    * its tail file. Later log entries must wait for these transactions.
    */
   #ordered = 0;
-  /** Resolves when the last write to the log's tail file has completed. */
+  /**
+   * Resolves when the last write to the tail file, which holds the newest log entries, has
+   * completed.
+   */
   #written = Promise.resolve();
   #number = 0;
   #opened = false;
@@ -358,7 +361,10 @@ function* bytesIn(
   if (state !== null) yield* [state.rows.numbers, state.rows.data, state.requests.indexes];
 }
 
-/** True for a batch that changes neither the end of the log nor anything that a vote depends on. */
+/**
+ * True for a batch that only stores applied changes or compacts the log. It changes neither the end
+ * of the log nor anything that this node's Raft vote depends on.
+ */
 function isDerived(batch: DatabaseBatch): boolean {
   return Object.keys(batch).every((part) => part === "applied" || part === "compact");
 }

@@ -28,8 +28,8 @@ export function beginAnew(path: string, { spec, entries, drop }: Beginning): voi
   const database = new DatabaseSync(path);
   try {
     database.exec("PRAGMA synchronous = FULL");
-    // The copy becomes a database with its own identity: it has no seal file yet, and was
-    // never opened.
+    // The copy becomes a database with its own identity: it gets a new ID, counts as never opened,
+    // and has no seal file yet.
     const origin = freshOrigin();
     bringToForm(database, origin);
     const meta = readMeta(database);

@@ -164,8 +164,8 @@ function fromForm1(database: DatabaseSync): void {
     put.run(each.index, each.request, each.problem, each.why, requestCrc(each));
     const entry = find.get(each.index);
     if (entry === undefined) continue;
-    // The state before the transaction was not stored, so the transaction can be shown but not
-    // undone.
+    // Schema version 1 did not store the state before a transaction, so a migrated transaction can
+    // be shown but not undone.
     const history = { ...each, term: Number(entry.term), undo: null };
     writer.put({ ...history, body: bytesOf(entry.body) }, 0);
   }

@@ -58,7 +58,10 @@ export type OpenedFile =
   | { readonly file: DatabaseFile; readonly content: DatabaseContent }
   | DatabaseDamage;
 
-/** Number of transactions after which the seal file is rewritten. */
+/**
+ * Number of transactions after which the seal file, which records the database's progress, is
+ * rewritten.
+ */
 const SEAL_COMMITS = 256;
 
 /** An open database file. */

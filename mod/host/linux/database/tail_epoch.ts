@@ -68,8 +68,9 @@ export function endTail(database: DatabaseSync): void {
 
 /**
  * Returns the clean-shutdown mark, which is stored in the database header in place of the tail
- * file's epoch. It depends on the end of the log, so it no longer matches once pentad 0.1.0 has
- * changed the log. While the log is empty it is 0, as in every new database.
+ * file's epoch. The mark is derived from the log's last index. pentad 0.1.0 does not update it, so
+ * a mismatch reveals that 0.1.0 has changed the log. While the log is empty it is 0, as in every
+ * new database.
  */
 function markOf(database: DatabaseSync): number {
   const { base, term } = database.prepare("SELECT base, term FROM meta").get() ?? {};
@@ -142,8 +143,8 @@ function allocate(path: string): boolean {
   try {
     using file = Deno.openSync(path, { create: true, write: true, mode: 0o600 });
     if (file.statSync().size >= TAIL_BYTES) return true;
-    // Write block by block: the kernel counts each later write as being as large as the write that
-    // first filled that part of the file.
+    // Fill the file one block at a time. After a single large write, the kernel would account for
+    // every later small write to that part of the file as an equally large one.
     const zeros = new Uint8Array(BLOCK_BYTES);
     for (let at = 0; at < TAIL_BYTES;) at += file.writeSync(zeros);
     file.syncSync();

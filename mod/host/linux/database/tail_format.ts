@@ -32,7 +32,10 @@ export const BLOCK_BYTES = 4096;
  * would take longer.
  */
 export const RECORD_BYTES_MAX = 16 * BLOCK_BYTES;
-/** The largest epoch: epochs are positive numbers that fit into a field of SQLite's header. */
+/**
+ * The largest epoch (the generation number that marks the valid records in the tail file). Epochs
+ * are positive, and must fit into a field of SQLite's header.
+ */
 export const EPOCH_MAX = 2 ** 31 - 1;
 /** The first four bytes of each record: "tail". */
 const MAGIC = 0x7461696c;

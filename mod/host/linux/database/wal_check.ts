@@ -10,8 +10,8 @@
  * distinguished from an unfinished one.
  *
  * Frames after the last transaction may be left over from a longer one that an earlier power
- * failure interrupted: SQLite overwrites it, starting from its first frame. They do not continue
- * the checksums of the transaction before them.
+ * failure interrupted, and that SQLite has only partly overwritten. Such frames are not damage, and
+ * are recognised because they do not continue the checksums of the transaction before them.
  *
  * @module
  */
@@ -58,7 +58,7 @@ export function reserveWal(database: string): void {
     while (at < RESERVED_BYTES) at += file.writeSync(zeros);
     file.syncSync();
   } catch {
-    // A failure only affects performance: the contents of the log are unchanged.
+    // Failing to extend the write-ahead log only affects performance: its contents are unchanged.
   }
 }
 

@@ -33,8 +33,8 @@ export type DatabaseRequest =
     readonly packed: PackedBatch | null;
     readonly state: PackedState | null;
     /**
-     * The new epoch of the log's tail file, which invalidates all records in that file; null if the
-     * epoch does not change.
+     * The new epoch (generation number) of the file that holds the newest log entries, which
+     * invalidates all records in that file; null if the epoch does not change.
      */
     readonly epoch: number | null;
   }
@@ -48,8 +48,8 @@ export type DatabaseRequest =
  */
 export type DatabaseAnswer =
   /**
-   * `epoch` is the number that valid records in the log's tail file must carry; null if there is no
-   * tail file.
+   * `epoch` is the number that valid records must carry in the tail file, which holds the newest
+   * log entries; null if there is no such file.
    */
   | { readonly kind: "opened"; readonly content: DatabaseContent; readonly epoch: number | null }
   | { readonly kind: "damaged"; readonly damage: DatabaseDamage }

@@ -167,8 +167,8 @@ export function preempt(
   const registrations = state.registrations.filter((each) =>
     each.nexus === nexus || !hit.includes(each)
   );
-  // If all registrants hold the reservation, those that are left keep it, unless everyone was
-  // preempted.
+  // The preempting nexus takes over the reservation if it removed the holder. A reservation that
+  // all registrants hold is taken over only if all of them were preempted.
   const held = everyone ||
     (!isAllRegistrants(state.type) && hit.some((each) => each.nexus === state.holder));
   const taken = held ? { holder: nexus, type: ask.type } : {};

@@ -23,9 +23,9 @@ import {
   PORTS_MAX,
 } from "./worker_messages.ts";
 
-/** A call for a disk, such as a read: a request without its tag. */
+/** A call for a disk, such as a read: a request without the tag that matches it to its response. */
 export type DiskCall = DiskRequest["call"];
-/** The result of a call: a response without its tag. */
+/** The result of a call: a response without the tag that matches it to its request. */
 export type DiskResult = DiskAnswer["result"];
 /** Called with the result of one call. */
 export type DiskDone = (result: DiskResult) => void;

@@ -47,7 +47,8 @@ function isGivenUp(pid: number, parent: number): boolean {
   if (isKilled) return true;
   const starter = Number(fields.get("PPid") ?? NaN);
   if (starter === parent) return false;
-  // The original parent has the worker's output pipe open; a process that adopted it does not.
+  // Detect an orphaned disk process: its original parent has its output pipe open, but a process
+  // that adopted it after that parent exited does not.
   const answers = linkOf(`/proc/${pid}/fd/1`);
   return answers === null || !opens(starter, answers);
 }

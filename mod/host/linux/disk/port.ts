@@ -24,7 +24,10 @@ import {
   FramedDisk,
 } from "./framed_disk.ts";
 
-/** The environment variable that passes {@link DiskProcessOptions.memory} to a disk process. */
+/**
+ * The environment variable that tells a disk process where to store the highest revision that it
+ * has seen for each witness folder ({@link DiskProcessOptions.memory}).
+ */
 export const MEMORY_VARIABLE = "PENTAD_WITNESS_MEMORY";
 /** The argument that starts the program as a disk worker. */
 export const DISK_WORKER_ARGUMENT = "disk-worker";

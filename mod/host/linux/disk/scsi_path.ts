@@ -171,8 +171,9 @@ export class ScsiPath {
 
   /**
    * Sends REGISTER, or REGISTER AND IGNORE EXISTING KEY. If the Linux target (LIO) cannot store its
-   * list of registrations, it carries out the command and still reports a failure. In that case,
-   * replacing the key with the same key shows whether it is registered.
+   * list of registrations, it carries out the command and still reports a failure. After such a
+   * failure, a second REGISTER that replaces the new key with itself shows whether the key was
+   * registered.
    */
   register(ask: PrOut): Outcome {
     const key = ask.actionKey ?? NO_KEY;

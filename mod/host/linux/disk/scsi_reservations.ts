@@ -274,7 +274,7 @@ export class ScsiWay implements ReservationWay {
     if (done === 0) return refused ?? lost;
     if (key === NO_KEY) return lost;
     if (bare.length === 0) return null;
-    // An old key of zero means "only if not registered yet", so do not register over another key.
+    // An old key of zero means "only if not registered yet", so do not overwrite an existing key.
     if (old === NO_KEY) return refused;
     const path = this.#paths.find((each) => each.key === key);
     const snapshot = path?.snapshot();
@@ -287,8 +287,9 @@ export class ScsiWay implements ReservationWay {
   /**
    * Registers `key` over the paths that are not registered yet, when other paths already are. If
    * another node preempted us in the meantime, this would register us again without our noticing.
-   * So PRGENERATION must have been incremented only by our own commands. Otherwise the new
-   * registrations are removed, and the next read shows whether we were preempted.
+   * So the new registrations are kept only if PRGENERATION, the disk's counter of registration
+   * changes, has increased by exactly the number of our own commands. Otherwise they are removed,
+   * and the next read shows whether we were preempted.
    */
   #join(
     bare: readonly ScsiPath[],

@@ -20,7 +20,7 @@ export const TESTS_MAX = 64;
  */
 const NAMES_MAX = 4096;
 /**
- * Maximum size of a result file. A result that {@link boundedTest} returns is shorter.
+ * Maximum size of a result file. {@link boundedTest} keeps every result below this size.
  */
 const BYTES_MAX = 256 * 1024;
 const NAME = /^(daily|check)-[0-9a-f]{32}\.json$/;

@@ -12,8 +12,8 @@ const ENOUGH_BYTES = 16 * 1024 * 1024;
 /** Number of bytes that are written to test whether the free space can really be used. */
 const TRIED_BYTES = 1024 * 1024;
 /**
- * After a low-space event, the next event is reported only once the free space has exceeded this
- * value, so that small fluctuations do not cause new events.
+ * Once free space has been reported as low, it counts as low until it reaches this higher value, so
+ * that small fluctuations do not cause repeated warnings.
  */
 const ENDS_BYTES = 1.5 * LOW_SPACE_BYTES;
 /** How long a free space measurement is cached. */
@@ -49,7 +49,7 @@ export async function diskBytesAt(path: string): Promise<number | null> {
 export class FreeSpace {
   readonly #folder: string;
   readonly #tell: (isLow: boolean) => void;
-  /** The last state that was passed to `tell`. */
+  /** True if the free space was last reported as low. */
   #toldLow = false;
   #free: number | null = null;
   #askedAt = -Infinity;
