@@ -126,7 +126,10 @@ export interface Watchdog {
   disarm(): void;
 }
 
-/** One measurement of the host's load, with the same fields as in `Vitals`. */
+/**
+ * One measurement of the host's CPU load, memory usage and I/O delay. The fields have the same
+ * meaning as in `Vitals`.
+ */
 export interface HostSample {
   readonly load: number;
   readonly memory: number;

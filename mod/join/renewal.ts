@@ -110,8 +110,8 @@ export class Renewal {
   onOutcome(tag: Tag, outcome: Outcome, now: Instant): boolean {
     if (tag !== this.#tag) return false;
     this.#tag = null;
-    // A committed change is applied on this node before its outcome is reported, so only a failure
-    // needs a retry.
+    // Retry a failed acknowledgement. A successful one needs no action here, because it was already
+    // applied to this node's tree before its outcome was reported.
     if (!outcome.ok) this.#retryAt = after(now, RETRY_MS);
     return true;
   }

@@ -80,7 +80,7 @@ export interface NodeOptions extends KeyRing {
   readonly tests?: readonly PastTest[];
   /** Seed for the cores' pseudorandom number generators; chosen at random at each start. */
   readonly seed: number;
-  /** The wall clock, for display only; the caller keeps it correct. */
+  /** The wall clock, for display only; the caller resynchronizes it with the host's time of day. */
   readonly wall: Wall;
   /** ID of the group that owns the files in the mounted tree; default 0. */
   readonly groupId?: number;
@@ -166,7 +166,8 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
 
   /** Sends a heartbeat that falls due during the long step that began at `began`. */
   meanwhile(began: Instant, now: Instant): NodeEffect[] {
-    // If no time has passed since the step began, the next tick sends the heartbeat early enough.
+    // Send nothing if no time has passed since the step began: the step has then caused no delay,
+    // and the heartbeat can wait for the next timer event.
     if (now <= began || this.heartbeat.deadline() > now || this.#stepping === "heartbeat") {
       return [];
     }

@@ -21,8 +21,9 @@ const KILLED =
   "killed if it was running, and will start once there is a quorum";
 
 /**
- * A node that has just started keeps its lease without a quorum, but cannot know whether it has
- * been removed in the meantime and its resources started elsewhere.
+ * The reason shown for a resource that is waiting to start on this node while there is no quorum. A
+ * node that has just started still holds its lease, but cannot know whether it was removed from the
+ * cluster in the meantime and its resources were started elsewhere.
  */
 const UNSURE =
   "without a quorum, this node cannot know whether another node is running the resource, which " +
@@ -140,7 +141,10 @@ function undescribed(source: StatusSource): (id: ResourceId) => ResourceStatus {
   return (id) => ({ id, state: "unknown", wanted: "started", node: null, reason, detail: "" });
 }
 
-/** What this node still knows about a resource after the node has failed. */
+/**
+ * Returns the status to show for a resource after this node has failed: the state is `unknown`,
+ * with a reason that explains why.
+ */
 function afterFailure(
   { spec, self }: StatusSource,
   resource: ResourceStatus,

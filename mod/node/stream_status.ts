@@ -90,7 +90,7 @@ function storageOf({ spec, node }: StatusSource): StreamStatus {
       `${ready}/${disks.length} disks ready${witnessHeld ? ", witness vote held" : ""}`,
       ...tested === "" ? [] : [tested],
       ...degraded,
-      // The verdict predicts which node would win the tie-break.
+      // If there is a witness, add the prediction of which node would win a tie-break.
       ...spec.witness === null ? [] : [verdict],
     ].join("; "),
   };

@@ -39,8 +39,9 @@ function timesOf(
 ): readonly ProofTime[] {
   const has = (proof: string) => proofs.find((each) => each.proof === proof);
   const agent = has("fence-agent");
-  // How long the fence agent takes is known only for a node that is not silent: for a silent one,
-  // `in_ms` is only the remaining time.
+  // The fence agent's duration is derived from `in_ms`, the time until it would prove the node's
+  // death. That works only if the node is not silent: otherwise some of the time has already
+  // passed.
   const isWhole = self || deadIn === null;
   return proofTimes({
     armed: has("wait") !== undefined,

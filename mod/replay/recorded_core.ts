@@ -34,8 +34,9 @@ export interface Entry {
   /** Null for the first step, which starts the node. */
   readonly event: NodeEvent | null;
   /**
-   * Heartbeats that were sent in the middle of a long step, each as the number of the `pause()`
-   * call that sent it and the time of that call.
+   * Heartbeats that were sent in the middle of a long step. Such a step calls `pause()`
+   * periodically to send any heartbeat that is due; each entry holds the sequence number and the
+   * time of such a call.
    */
   readonly beats: readonly (readonly [pause: number, now: Instant])[];
   readonly crc: number;

@@ -120,7 +120,8 @@ export class NodeRuntime {
     if (!("beginning" in verdict)) return this.#failDatabase(verdict.why, verdict.code);
     this.#database = database.renew(verdict.beginning, (content) => {
       if (this.#stopped) return;
-      // Do not try again: if a new database is damaged immediately, the disk is at fault.
+      // Do not recreate the database a second time: if a new one is already damaged, the disk is
+      // faulty.
       if ("damaged" in content) this.#failDatabase(content.damaged);
       else this.#begin(content);
     });
@@ -316,8 +317,8 @@ export class NodeRuntime {
   }
 
   /**
-   * Sends a frame that no core needs to another member, or to all of them if `to` is null; best
-   * effort.
+   * Sends a frame on the peer channel, bypassing this node's cores, to the member `to`, or to all
+   * other members if `to` is null. Delivery is not guaranteed.
    */
   tell(to: NodeId | null, bytes: Uint8Array): void {
     for (const node of to === null ? peersOf(this.#spec, this.self).keys() : [to]) {
@@ -483,8 +484,8 @@ export class NodeRuntime {
     if (LASTING.includes(code)) this.#onlyReads = true;
     else this.stop();
     this.#abandon();
-    // The timer is normally set after an event has been processed. The failure may have interrupted
-    // that, so set it here.
+    // A failed node that keeps serving its mount still needs its timer. Set it here, because the
+    // failure may have interrupted the event processing that normally sets it.
     if (this.#onlyReads && this.#core !== null) this.#timer.set(this.now());
     const drivers = this.#drivers;
     this.mayRun = drivers !== null;

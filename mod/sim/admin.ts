@@ -17,9 +17,12 @@ import { Happening } from "./world.ts";
 const AGAIN_MS = 500;
 /** How long to wait for the answer to a change before retrying it. */
 const PATIENCE_MS = 1000;
-/** After these problems, the same request may still succeed, or may have succeeded. */
+/**
+ * Problem codes after which a request is resent unchanged, because it may succeed later or may
+ * already have succeeded.
+ */
 const PASSING: readonly string[] = ["config.no-quorum", "config.unknown-outcome", "api.busy"];
-/** After these problems, the change must be rebuilt for the current configuration tree. */
+/** Problem codes after which a change must be rebuilt for the current configuration tree. */
 const OUTDATED: readonly string[] = [
   "config.exists",
   "config.not-found",
@@ -103,7 +106,8 @@ export class Admin {
       const unread = decodeText(config.read(COMMANDS_FILE) ?? new Uint8Array()) ?? "";
       const version = config.stat(COMMANDS_FILE)?.version ?? 0;
       return {
-        // Never rewrite commands that the manager has read in the meantime.
+        // Make the write fail if the manager has consumed the pending commands in the meantime:
+        // writing them back would run them twice.
         expect: unread === "" ? [] : [{ path: COMMANDS_FILE, version }],
         operations: wholeFile(config, COMMANDS_FILE, encodeText(`${unread}${line}\n`)),
       };

@@ -117,8 +117,8 @@ export class Checks {
 
   /**
    * Returns the fraction of voters that received a packet that the node sent at `provenAt` or
-   * later. If there is a shared disk or another witness, returns 1, because the proof may have come
-   * from there.
+   * later. If there is a shared disk or another witness, returns 1, because the node's claim may
+   * then rest on the disk or the witness instead of on heartbeats.
    */
   #shareThatGot(node: SimNode, provenAt: Instant): number {
     const spec = node.runtime?.spec ?? this.#cluster.spec;
@@ -127,7 +127,8 @@ export class Checks {
     const sentAt = node.host.clock.worldTime(provenAt);
     const heard = ids.filter((id) => {
       const host = this.#cluster.all.find((each) => each.id === id)?.host;
-      // This voter has left and may have rejoined under another ID, so what it received is unknown.
+      // No host has this voter's ID any more: it has left, and may have rejoined under another ID.
+      // Which heartbeats it received is unknown, so assume that it received all of them.
       if (host === undefined) return true;
       const got = this.#got.get(`${host.index} ${node.host.index}`) ?? -Infinity;
       return host === node.host || got >= sentAt - ROUNDING_MS;

@@ -172,7 +172,7 @@ export class SimCluster {
     this.#makeCore = makeCore;
     this.#mounts = mounts;
     this.spares = Array.from({ length: spares }, (_, at) =>
-      // This ID is a placeholder until the host joins and is given its own.
+      // A spare host has a placeholder node ID until it joins and is assigned a real one.
       this.#host(shape.nodes + at, nodeId(NODE_ID_MAX - at)));
     this.all = [...this.nodes, ...this.spares];
   }

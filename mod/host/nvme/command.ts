@@ -58,7 +58,7 @@ const PERSIST = 3 * 2 ** 30;
 const FORGET = 2 * 2 ** 30;
 /** EDS: use host identifiers of 128 bits, as Linux always does. */
 const EXTENDED = 1;
-/** The reservation types in the order of RTYPE, 1 to 6. */
+/** The SCSI reservation types that correspond to NVMe's RTYPE values 1 to 6. */
 const TYPES: readonly ReservationType[] = [1, 3, 5, 6, 7, 8];
 
 /** Length of the header of a Reservation Report, before the first registration. */
@@ -69,7 +69,10 @@ const ENTRY_BYTES = 64;
 export const REPORT_BYTES_MAX = HEADER_BYTES + REGISTRATIONS_MAX * ENTRY_BYTES;
 const IDENTIFY_BYTES = 4096;
 
-/** Reservation Register. `replace` replaces the key `old`, or any existing key if `old` is null. */
+/**
+ * Builds a Reservation Register command. The action `replace` replaces the key `old`, or any
+ * existing key if `old` is null.
+ */
 export function register(
   action: "register" | "unregister" | "replace",
   { old, key, persist }: {
@@ -116,13 +119,16 @@ export function reservationReport(lengthMax = REPORT_BYTES_MAX): NvmeCommand {
   };
 }
 
-/** Flush: refused like a write if this host is not registered, and otherwise harmless. */
+/**
+ * Builds a Flush command. A reserved namespace refuses it, like a write, if this host is not
+ * registered; otherwise it is harmless.
+ */
 export function flush(): NvmeCommand {
   const transfer = { way: "none" } as const;
   return { name: "Flush", admin: false, opcode: OPCODE.flush, cdw10: 0, cdw11: 0, transfer };
 }
 
-/** Identify: the namespace (CNS 0), or its controller (CNS 1). */
+/** Builds an Identify command for the namespace (CNS 0) or for its controller (CNS 1). */
 export function identify(what: "namespace" | "controller"): NvmeCommand {
   return {
     ...{ name: "Identify", admin: true, opcode: IDENTIFY },

@@ -33,6 +33,7 @@ export function powerCyclesIn(page: Uint8Array): number | null {
   const count = view.getBigUint64(POWER_CYCLES_AT, true);
   const isPlausible = view.getBigUint64(POWER_CYCLES_AT + 8, true) === 0n &&
     count <= BigInt(Number.MAX_SAFE_INTEGER);
-  // A drive that responds has been powered on at least once.
+  // A count of 0 means that the drive does not count power cycles: it must have been powered on at
+  // least once.
   return isPlausible && count > 0n ? Number(count) : null;
 }

@@ -20,7 +20,10 @@ export type CheckAnswer = DiskReport | DiskFailure | null;
 
 /** One capability that the disk needs. */
 export interface CheckStep {
-  /** A sentence that is true if `seen` is "yes". */
+  /**
+   * The capability, stated as a sentence such as "it accepts a registration". The field `seen` says
+   * whether the test confirmed it.
+   */
   readonly what: string;
   readonly seen: "yes" | "no" | "unseen";
   /** The disk's response, or why the step was not tried. */

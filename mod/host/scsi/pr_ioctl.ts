@@ -18,7 +18,7 @@ export const PR_IOCTL = {
   preempt: 0x401870cb,
   preemptAbort: 0x401870cc,
   clear: 0x401070cd,
-  /** Available since Linux 6.19, like `readReservation`. */
+  /** The ioctls that read the keys and the reservation are available since Linux 6.19. */
   readKeys: 0xc01070ce,
   readReservation: 0x801070cf,
 } as const;

@@ -118,9 +118,9 @@ export function decodeCapabilities(reply: Uint8Array): ReservationCapabilities |
 }
 
 /**
- * Recognises FreeBSD's target (CTL: TrueNAS CORE, XigmaNAS) by a combination that only its REPORT
- * CAPABILITIES has: CRH alone, and ALLOW COMMANDS 5. This target accepts PREEMPT AND ABORT, but
- * carries out a plain PREEMPT.
+ * Recognises FreeBSD's target (CTL: TrueNAS CORE, XigmaNAS) by its unique response to REPORT
+ * CAPABILITIES: CRH is the only flag set in byte 2, and the ALLOW COMMANDS field is 5. This target
+ * accepts PREEMPT AND ABORT, but carries out a plain PREEMPT.
  */
 export function neverAborts(capabilities: Uint8Array): boolean {
   const [flags, more = 0] = capabilities.subarray(2, 4);

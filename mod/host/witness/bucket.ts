@@ -116,7 +116,8 @@ class BucketLine implements DiskLine {
   ask(call: DiskCall, done: DiskDone): void {
     this.#shared.last = this.#shared.last.then(async () => {
       const result = await this.#carryOut(call);
-      // Call `done` outside this chain, so that an exception in it does not affect later calls.
+      // Call `done` outside the promise chain that serializes the calls, so that an exception in it
+      // does not affect later calls.
       queueMicrotask(() => done(result));
     });
   }

@@ -28,7 +28,10 @@ export class BucketObject {
   readonly #home: BucketHome;
   readonly #url: URL;
 
-  /** `object` selects another object in the same bucket. Throws if the endpoint is not a URL. */
+  /**
+   * `object` is the name of the object in the bucket; by default, the one that stores the witness.
+   * Throws if the endpoint is not a URL.
+   */
   constructor(home: BucketHome, object = home.object) {
     this.#home = home;
     const endpoint = home.endpoint.replace(/\/+$/, "");

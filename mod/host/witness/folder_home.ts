@@ -10,11 +10,13 @@
  * A client may see an outdated listing of the folder, so a listing is only the starting point of
  * the search. A revision is the newest one if its successor cannot be opened, and it can itself
  * still be opened after that. This holds because files are removed in the order of their numbers,
- * and only once {@link KEPT} newer ones exist: if a file is there, no later one was removed. By the
- * same rule, a change counts only while the revision that it replaced still exists. The first
- * revision replaces none, so the file `begun`, which is never removed, decides which node wrote it.
+ * and only once {@link KEPT} newer ones exist: if a file is there, no later one was removed. For
+ * the same reason, a write counts as successful only if the file of the preceding revision still
+ * exists: otherwise the write may have reused the name of a removed file. The first revision has no
+ * predecessor, so its writer must also be the first to create the marker file `begun`, which is
+ * never removed.
  *
- * Calls block.
+ * All calls are blocking.
  *
  * @module
  */
@@ -167,8 +169,9 @@ interface Listed {
 const NOTHING: HomeAnswer = { answer: "nothing" };
 const DONE: HomeAnswer = { answer: "done" };
 /**
- * It is unknown whether the change took effect: another node may have replaced it already, or it
- * may have come too late. The list of changes in the newest revision shows which is the case.
+ * The result of a write whose revision turns out not to be the newest. Either the write took effect
+ * and another node has already replaced it, or it was based on an outdated revision. The caller
+ * finds out which from the change ids that are stored in the newest revision.
  */
 const OVERTAKEN: HomeAnswer = {
   ...{ answer: "lost", busy: false },

@@ -167,7 +167,8 @@ export class SealedStream {
     const sealed = this.#sending.seal(plain, new Uint8Array(0), LENGTH_BYTES);
     new DataView(sealed.buffer).setUint32(0, sealed.length - LENGTH_BYTES);
     const written = this.#written.then(() => writeAll(this.#socket, sealed));
-    // The sender of this message receives the error; the next sender gets its own error.
+    // Report a write error only to this message's sender: it must not reject the promise on which
+    // later messages are queued.
     this.#written = written.catch(() => {});
     return written;
   }
@@ -176,7 +177,7 @@ export class SealedStream {
     try {
       this.#socket.close();
     } catch {
-      // The other end closed the connection first.
+      // Ignore the error: the other end has already closed the connection.
     }
   }
 }

@@ -55,7 +55,10 @@ export const WELCOME = union({
     3,
     struct({
       why: choice(["used", "expired", "unclaimed", "copy", "overtaken", "damaged"]),
-      /** Values to show with the reason, such as the time at which the ticket was used. */
+      /**
+       * Values to show with the reason for a refusal, such as the time at which the ticket was
+       * used.
+       */
       detail: text(512),
     }),
   ],

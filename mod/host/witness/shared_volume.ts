@@ -101,9 +101,10 @@ export type SightMemory = RevisionMemory & {
 };
 
 /**
- * The highest revision of a volume that this node has seen. Every revision is remembered, even if
- * only a pulse slot changed, because an older copy may lack a tie-break that another node has won
- * since. The revision is stored durably only if something changed that a tie-break depends on.
+ * The highest revision of a volume that this node has seen. It is used to detect that the witness
+ * was restored from a backup. Every revision is remembered, even if only a node's pulse changed,
+ * because the backup may predate a tie-break that another node won without this node's knowledge.
+ * The revision is stored durably only if something changed that a tie-break depends on.
  */
 export class Sight {
   readonly #memory: SightMemory;
@@ -193,8 +194,9 @@ export function* callVolume(
 }
 
 /**
- * Applies a call to the volume. A drain changes only the revision, so that changes sent earlier can
- * no longer replace anything.
+ * Applies a call to the volume. A `drain` call only increments the revision. Each write is
+ * conditional on the revision that it read, so writes that are still in flight can then no longer
+ * take effect.
  */
 function change(
   volume: Volume,

@@ -25,8 +25,8 @@ const LOCAL: ReadonlySet<string> = new Set([
 const TRIAL_MS = 30_000;
 
 /**
- * Tests a location. `disks` must be the port that starts a process for each disk, because access to
- * a folder may hang.
+ * Tests the folder or bucket that is to store a witness. `disks` must be the port that starts a
+ * process for each disk, because access to a folder may hang.
  */
 export function tryHome(
   home: FolderHome | BucketHome,
@@ -82,7 +82,8 @@ async function tryConditions(
   trial: BucketObject,
   signal: AbortSignal,
 ): Promise<HomeTrial | DiskFailure> {
-  // The object may exist from an earlier test, because not every access key may delete it.
+  // Read the test object first: it may be left over from an earlier test, because not every access
+  // key has permission to delete it.
   const begin = performance.now();
   const before = await trial.read(signal);
   if (before.answer !== "found" && before.answer !== "nothing") return failureOf(before);

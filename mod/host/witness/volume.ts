@@ -34,8 +34,8 @@ export const VOLUME_BYTES = (16 + 1024) * BLOCK_BYTES;
  */
 export const BLOCKS_MAX = 80;
 /**
- * The first block with pulse slots, which the nodes rewrite at each beat. The latest writes to them
- * may be lost, because the next pulse replaces them.
+ * Number of the first block that holds the nodes' pulses, which are rewritten at each beat. Writes
+ * to these blocks need not be durable, because the next pulse overwrites them.
  */
 export const SLOTS_FROM_BLOCK = 16;
 /** Maximum length of a volume as encoded by {@link printVolume}. */

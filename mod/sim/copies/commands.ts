@@ -109,5 +109,5 @@ function later(world: World, run: () => void): () => void {
 }
 
 function nothing(): void {
-  // Killing has no effect: these commands either finish quickly or cannot be killed.
+  // Killing a simulated DRBD command has no effect: it either finishes quickly or cannot be killed.
 }

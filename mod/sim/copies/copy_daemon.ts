@@ -61,7 +61,10 @@ export class CopyDaemon implements CopyNode {
   readonly #waiting = new Map<Tag, Resume>();
   #tags = 0;
   #isBusy = false;
-  /** True if something happened while the daemon was busy. */
+  /**
+   * True if a check for DRBD queries and record updates was requested while one was running, so
+   * that another must follow.
+   */
   #isBehind = false;
 
   constructor(parts: CopyDaemonParts) {
@@ -109,7 +112,10 @@ export class CopyDaemon implements CopyNode {
     });
   }
 
-  /** Checks for queries to answer and records to update, one at a time. */
+  /**
+   * Answers the pending queries from DRBD's handlers, and updates the record of current copies if
+   * necessary. Only one such check runs at a time.
+   */
   look(): void {
     const place = this.#parts.disk.places[this.#at];
     this.#isBehind = this.#isBusy;
@@ -162,8 +168,8 @@ export class CopyDaemon implements CopyNode {
       }
       case "first-sync":
       case "use-old":
-        // These steps never occur in the simulation: the disk is never new, and a newer copy is
-        // never abandoned.
+        // The steps `first-sync` and `use-old` never occur in the simulation: the disk is never
+        // new, and a newer copy is never abandoned.
         return resume(null);
       case "command":
         say(`drbdadm ${step.verb}`);

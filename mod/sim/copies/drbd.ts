@@ -41,9 +41,9 @@ export class DrbdHost {
    * primary.
    */
   isAsking = false;
-  /** True if the last query was whether this host may become the primary. */
+  /** True if DRBD last called its `fence-peer` handler in order to make this host the primary. */
   isTaking = false;
-  /** Number of queries that DRBD has sent on this host. */
+  /** Number of times that DRBD has called its `fence-peer` handler on this host. */
   questions = 0;
   /** While a resync is pending: whether this host may start it. */
   mayCopy: boolean | null = null;
@@ -213,7 +213,7 @@ export class DrbdPair {
 
   /** Called when a host's `fence-peer` handler exits. */
   answer(host: DrbdHost, status: number): void {
-    // Once the peer is back, a late answer changes nothing.
+    // Ignore the handler's exit status if DRBD is no longer waiting for it, or has reconnected.
     if (!host.isAsking || host.isConnected) return;
     host.isAsking = false;
     if (GO_ON.includes(status)) {
@@ -282,7 +282,10 @@ export class DrbdPair {
     for (const write of this.#acknowledged.difference(peer.data)) this.#acknowledged.delete(write);
   }
 
-  /** `drbdadm primary`: the host becomes the primary, or asks whether it may. */
+  /**
+   * `drbdadm primary`: the host becomes the primary, or, if it is disconnected, first calls its
+   * `fence-peer` handler for permission.
+   */
   promote(host: DrbdHost): void {
     if (!host.isUp || host.isPrimary || host.own !== "UpToDate") return;
     if (host.mayCopy !== null && host === this.target) return;

@@ -1,8 +1,8 @@
 /**
- * Aborts the mount of a killed daemon that cannot exit. That happens if one of the daemon's threads
- * was telling the kernel that a name has changed (`NOTIFY_INVAL_ENTRY`): the thread waits for a
- * directory lock, and the program that holds this lock waits for the daemon. The thread keeps
- * /dev/fuse open, so the kernel does not abort the connection automatically, and the state
+ * Aborts the mount of a killed daemon that cannot exit. A daemon cannot exit if one of its threads
+ * was notifying the kernel that a directory entry has changed (`NOTIFY_INVAL_ENTRY`): the thread
+ * waits for a directory lock, and the program that holds this lock waits for the daemon. The thread
+ * keeps /dev/fuse open, so the kernel does not abort the connection automatically, and the state
  * directory stays locked. So the keeper, which outlives the daemon, has to abort the connection.
  *
  * @module

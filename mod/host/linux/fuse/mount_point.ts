@@ -40,8 +40,8 @@ export async function prepareTarget(
     const occupied = await takeOver(path);
     if (occupied !== null) return occupied;
     const isFilled = await bounded(makeFolder(path), path);
-    // If the directory contains files, it must not be immutable, because their owner has to move
-    // them elsewhere.
+    // Make the mount point immutable only if it is empty: the owner of any files in it must be able
+    // to move them elsewhere.
     if (guardFolder) await bounded(setImmutable(path, !isFilled), path);
     return isFilled && !allowNonEmpty
       ? failure("occupied", `"${path}" is not empty, and its files would be hidden`)
@@ -82,7 +82,9 @@ export async function mountPathOf(target: string): Promise<string> {
   return join(await bounded(Deno.realPath(parent), target), name);
 }
 
-/** Carries a failure up to {@link prepareTarget}. */
+/**
+ * Thrown if a mount point cannot be used; {@link prepareTarget} catches it and returns the reason.
+ */
 class TargetError extends Error {
   readonly failure: FuseFailure;
 

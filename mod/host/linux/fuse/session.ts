@@ -94,9 +94,9 @@ export class LinuxFuseSession implements FuseSession {
   }
 
   reply(bytes: Uint8Array): void {
-    // Errors from this write need no handling. ENOENT: the request was aborted. ENODEV: the mount
-    // is gone, which the next read reports. EINVAL: the reply was malformed, and the kernel has
-    // turned it into an EIO.
+    // Errors from writing a reply need no handling. ENOENT: the request was aborted. ENODEV: the
+    // mount is gone, which the next read reports. EINVAL: the reply was malformed, and the kernel
+    // has turned it into an EIO.
     if (!this.#closed) this.#device.write(ownBytes(bytes));
   }
 
@@ -173,7 +173,10 @@ export class LinuxFuseSession implements FuseSession {
   }
 }
 
-/** Narrows the type: these bytes are never in memory that is shared with another thread. */
+/**
+ * Casts `bytes` to an array backed by a plain ArrayBuffer. This is safe because a session never
+ * writes to the device from memory that is shared with another thread.
+ */
 function ownBytes(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return bytes as Uint8Array<ArrayBuffer>;
 }

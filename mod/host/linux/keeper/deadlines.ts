@@ -69,17 +69,17 @@ export class KeeperDuty {
 
   /**
    * Called when a resource has been started, or something such as an address has been set up for
-   * it. If the lease has already expired, the resource must be killed. The kill that the expiry
-   * triggers takes care of that, unless it has already begun, in which case another one is
-   * requested.
+   * it. If the lease has already expired, the resource must be killed. The expiry itself triggers a
+   * kill of all resources. If that kill has already begun, it may miss the new resource, so another
+   * kill is requested.
    */
   started(now: Instant): void {
     if (!this.held(now) && !this.#lapses(now)) this.want();
   }
 
   /**
-   * Records that a kill has left nothing behind. `seen` is the value that {@link begin} returned
-   * for that kill.
+   * Records that an attempt to kill all resources has succeeded. `seen` is the value that
+   * {@link begin} returned for that attempt.
    */
   killed(seen: number): void {
     this.#killed = Math.max(this.#killed, seen);
@@ -136,7 +136,10 @@ export class KeeperDuty {
     return isWanted && now >= this.#againAt ? "kill" : null;
   }
 
-  /** Called when a kill begins at `now`. Returns the value to pass to {@link killed}. */
+  /**
+   * Called when the keeper begins to kill all resources, at `now`. Returns the value to pass to
+   * {@link killed}.
+   */
   begin(now: Instant): number {
     if (this.#lapses(now)) {
       this.#lapsed = true;
@@ -145,7 +148,7 @@ export class KeeperDuty {
     return this.#wanted;
   }
 
-  /** True if the lease has ended, and no kill has begun since. */
+  /** True if the lease has ended, and the keeper has not yet begun to kill the resources. */
   #lapses(now: Instant): boolean {
     return this.#lease !== null && !this.#lapsed && now >= this.#lease;
   }

@@ -30,7 +30,10 @@ const LOOK_MS: Millis = 50;
 const SOON_MS: Millis = 300;
 /** How often the keeper checks whether it may exit. */
 const IDLE_MS: Millis = 400;
-/** A daemon that sends nothing for this long may have died. */
+/**
+ * If the daemon sends nothing for this long, it may have been killed, so the keeper checks whether
+ * its FUSE mount is stuck.
+ */
 const SILENCE_MS: Millis = 2000;
 /**
  * Number of consecutive idle checks after which the keeper exits. One is not enough, because the
@@ -130,8 +133,8 @@ class Keeper {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #looked = false;
   /**
-   * Kill and cleanup failures that have already been logged. Cleared when a kill leaves
-   * nothing behind.
+   * Kill and cleanup failures that have already been logged. Cleared once all resources have been
+   * killed and cleaned up.
    */
   readonly #told = new Set<string>();
   #sweeping = false;
@@ -305,7 +308,7 @@ class Keeper {
    */
   async #undoAll(): Promise<string | null> {
     const why = await this.#undoBeside(new Set());
-    // Kill the processes that a cleanup left running or could not stop.
+    // Kill any processes that the cleanup commands left running or could not stop.
     const left = await this.#hunt.killAll({}, KILL_LIMIT_MS);
     return why ?? (left.length > 0 ? describeLeft(left) : null);
   }
@@ -323,8 +326,8 @@ class Keeper {
           return why;
         }
         this.#write(`undone: ${id}`);
-        // The daemon may be starting this resource right now, in which case the cleanup came too
-        // early.
+        // If the daemon is starting this resource right now, it may still create something after
+        // the cleanup, so keep the cleanup record and report a failure.
         if (this.#pending.has(id)) return `"${id}" is being started`;
         this.#held.remove(id);
         return null;
@@ -380,8 +383,8 @@ class Keeper {
         this.#held.ids()?.length === 0;
       if (busy || empty) continue;
       this.#idle = 0;
-      // No daemon is in charge of what is still running here, so kill it unless the lease is still
-      // held.
+      // Resources are still running on this host although no daemon is connected. Kill them, unless
+      // the node still holds its lease.
       if (!this.#duty.held(boottime())) this.#duty.want();
       this.#turn();
     }

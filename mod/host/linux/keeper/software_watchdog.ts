@@ -26,8 +26,8 @@ export class ProcessWatchdogPort implements WatchdogPort {
   open(timeoutMs: Millis, done: (watchdog: Watchdog | null) => void): void {
     this.#keeper.ask(() => this.#arming(timeoutMs)).then((why) => {
       if (why !== null) {
-        // The keeper may simply have responded too late. If it stayed armed, it would kill the
-        // daemon, which sends no keepalive.
+        // The request may have timed out after the keeper had armed the watchdog. Disarm it: the
+        // daemon will send no keepalives, so the keeper would otherwise kill the daemon.
         this.#keeper.tell({ verb: "disarm" });
         return done(null);
       }

@@ -92,9 +92,10 @@ export function dumpRequest(what: "links" | "addresses", seq: number): Uint8Arra
 
 /**
  * Lifetimes of an IPv6 address that is valid forever, but never preferred (RFC 4862 section 5.5.4),
- * as a struct ifa_cacheinfo { u32 ifa_prefered, ifa_valid, cstamp, tstamp; }. A preferred address,
- * as the newest one in its network, would become the source address of new connections, and these
- * would break when the address moves. For IPv4, the host uses the oldest address.
+ * as a struct ifa_cacheinfo { u32 ifa_prefered, ifa_valid, cstamp, tstamp; }. If a resource's
+ * address were preferred, the host would choose it as the source address of new connections,
+ * because it is the newest one in its network. Those connections would break when the resource
+ * moves to another node. IPv4 needs no such setting, because the host chooses its oldest address.
  */
 const NEVER_PREFERRED = new Uint8Array([0, 0, 0, 0, 255, 255, 255, 255, 0, 0, 0, 0, 0, 0, 0, 0]);
 

@@ -59,7 +59,7 @@ function shorten(port: number): void {
   try {
     limitSegments(port, SEGMENT_BYTES);
   } catch {
-    // This fails without /proc or a known C library. The segment size is then not limited, but
+    // Limiting the TCP segment size needs /proc and a known C library. Without the limit,
     // connections still work as long as the MTU is configured correctly.
   }
 }
@@ -112,7 +112,10 @@ class Connection implements TcpConnection {
   #writing = false;
   #closed = false;
 
-  /** Connects if there is a remote address; otherwise waits for {@link run}. */
+  /**
+   * Opens an outgoing connection to `remote`. If `remote` is null, the caller passes an open socket
+   * to {@link run} later.
+   */
   constructor(events: TcpEvents | null, remote: Remote | null) {
     if (events !== null && remote !== null) void this.#connect(remote, events);
   }
@@ -228,7 +231,7 @@ function setNoDelay(socket: Socket): void {
   try {
     if ("setNoDelay" in socket) socket.setNoDelay(true);
   } catch {
-    // If this fails, the socket is already closed, which the first read reports.
+    // Setting TCP_NODELAY fails only on a closed socket, and the first read reports the closure.
   }
 }
 

@@ -47,7 +47,7 @@ function bind(local: string): Deno.DatagramConn {
   }
 }
 
-/** True if another program on this host uses that UDP port. */
+/** True if another program on this host is using the UDP address `local` (`HOST:PORT`). */
 export function isTaken(local: string): boolean {
   try {
     Deno.listenDatagram({ transport: "udp", ...listenAddress(local) }).close();

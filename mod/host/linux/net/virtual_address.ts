@@ -110,8 +110,8 @@ export class LinuxAddressPort implements AddressPort {
       done(result);
     };
     let sent = 0;
-    // Wait the full time after each probe, even if this process was delayed for longer than all
-    // probes should take.
+    // Time each probe from when it was actually sent, so that neighbours get the full interval to
+    // answer even if this process was delayed.
     let due = performance.now();
     const timer = setInterval(() => {
       for (let count = 0; count < FRAMES_MAX; count++) {
@@ -210,11 +210,12 @@ function change(what: "add" | "remove", info: AddressInfo): number {
  * Removes an address and leaves the interface's other addresses in place. Returns 0, or an errno.
  *
  * The interface's promote_secondaries setting stays on: the daemon and the keeper may both be
- * removing addresses, and if one restored the setting, the other would remove neighbouring
- * addresses.
+ * removing addresses, and if one of them switched the setting off again, a removal by the other
+ * would also delete the remaining addresses in the subnet.
  */
 function removeOnly(place: AddressInfo): number {
-  // If a kernel refuses the setting, the address is removed anyway: another node needs it.
+  // Enable promote_secondaries. If the kernel refuses, remove the address anyway, because another
+  // node needs it.
   if (place.address.length === 4) askKernel((seq) => keepOthersRequest(place.index, seq));
   return change("remove", place);
 }
@@ -268,9 +269,9 @@ function noInterface(name: string): string {
 }
 
 /**
- * Returns where an address is: on the named interface, or if that is gone or renamed, on any
- * interface from which neighbours can be reached. Returns an errno if the kernel does not list the
- * addresses.
+ * Finds the IP address `spec.address` on the interface `spec.interface`. If that interface is gone
+ * or was renamed, searches all interfaces that use ARP or neighbour discovery instead. Returns an
+ * errno if the kernel does not list the addresses.
  */
 function whereIs(spec: Pick<AddressSpec, "address" | "interface">): AddressInfo[] | number {
   const [links, all] = [linksByIndex(), readAll("addresses")];
@@ -316,8 +317,8 @@ function filter(socket: RawSocket): number {
   const pointer = Deno.UnsafePointer.value(Deno.UnsafePointer.of(program));
   optionView.setBigUint64(8, BigInt(pointer), true);
   const code = socket.set(SOL_SOCKET, SO_ATTACH_FILTER, option);
-  // The kernel reads the program through a pointer, so the array must not be freed before this
-  // line.
+  // The kernel reads the filter through a raw pointer. Using `program` once more here keeps the
+  // garbage collector from freeing it before the system call has returned.
   return program.length === 0 ? EIO : code;
 }
 

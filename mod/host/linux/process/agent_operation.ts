@@ -39,7 +39,10 @@ export interface OperationOwner {
   readonly token: string;
   /** Directory of the log files. */
   readonly logs: string;
-  /** Tracks the processes of the kind that {@link KIND_OF} gives for the operation's role. */
+  /**
+   * Finds and kills the operation's processes. It must track the kind of control group that
+   * {@link KIND_OF} assigns to the operation's role.
+   */
   readonly hunt: ProcessHunt;
   /** Called right before the fork; returns why the operation must not start, or null. */
   readonly refusal?: () => string | null;
@@ -62,7 +65,8 @@ export async function runOperation(
   const refused = owner.refusal?.() ?? null;
   if (refused !== null) return failed(false, refused);
   const log = `${owner.logs}/${id}.${role}`;
-  // Processes that a start operation left running still write to its output file.
+  // At each check of a resource, limit the size of its start operation's output file, because the
+  // processes that the start left running keep writing to that file.
   if (role === "look") boundLog(`${owner.logs}/${id}.start`);
   let child: Deno.ChildProcess;
   try {
@@ -71,8 +75,8 @@ export async function runOperation(
     const errors = operation.output === "stdout" ? { errors: "/dev/null" } : {};
     const { token, hunt } = owner;
     const session = { token, kind, log, ...errors, groups: hunt.groups };
-    // If the operation starts a resource, nothing else may happen between the refusal check and the
-    // fork.
+    // If the operation starts a resource, nothing else may happen between checking that the start
+    // is allowed (`owner.refusal`) and forking.
     child = role === "look"
       ? await startLook(spec, session, operation.timeoutMs)
       : startSession(spec, session);

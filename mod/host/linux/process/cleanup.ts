@@ -33,8 +33,9 @@ export class Holdings {
   readonly #ground: () => HoldingGround;
   readonly #held: HeldList;
   /**
-   * For each resource, how many times all resources had been killed when it was recorded. If that
-   * has happened again since then, the resource must not be created.
+   * The node counts how often it has killed all resources. This map holds that count for each
+   * resource, as of when its cleanup record was written. If the count has risen since, the resource
+   * must not be created.
    */
   readonly #since = new Map<ResourceId, number>();
   /**
@@ -67,8 +68,8 @@ export class Holdings {
     const { id } = held;
     const { kills } = this.#ground();
     if (this.#held.read(id) !== null) return `The last run of "${id}" has not been cleaned up yet`;
-    // Write the cleanup record first: once the keeper has agreed, it must know how to clean up
-    // after this resource.
+    // Write the cleanup record first: once the keeper has allowed the start, it must know how to
+    // clean up after this resource.
     this.#held.write(held);
     this.#unmade.add(id);
     const refused = await this.#keeper.ask({ verb: "add", id });

@@ -27,9 +27,10 @@ const NAMES = [
  * a message. The options `-n` and `-N` have different meanings in different programs, so the script
  * parses the options of each program separately.
  *
- * Promotable agents get more information, because pentad manages their instances: PENTAD_WRITER is
- * the address of the writable instance. Agents ask `pacemakerd` for its version before they ask
- * `crm_node` for the name of this node.
+ * For promotable agents, whose instances pentad manages, the script also answers queries about the
+ * writable instance, whose address it reads from the environment variable PENTAD_WRITER. As
+ * `pacemakerd`, the script prints a Pacemaker version, because agents check the version before they
+ * ask `crm_node` for the name of this node.
  */
 const STAND_IN = `#!/bin/sh
 # Made by pentad: a stand-in for a program of Pacemaker that OCF agents call.
@@ -110,7 +111,7 @@ export function agentPlaces(folder: string, root: string = OCF_ROOT): AgentPlace
   try {
     Deno.mkdirSync(AGENT_STATE, { recursive: true, mode: 0o755 });
   } catch {
-    // Only root may create this directory. If it is missing, agents that need it report that.
+    // Only root may create /run/resource-agents. An agent that needs it reports its own error.
   }
   return places;
 }

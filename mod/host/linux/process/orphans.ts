@@ -76,8 +76,8 @@ function noted(path: string): readonly string[] {
 }
 
 async function end(token: string): Promise<void> {
-  // The old keeper is one of the marked processes. Kill it first, or it would keep running
-  // alongside a new keeper.
+  // First kill every process that has the old token in its environment. This includes the old
+  // keeper, which would otherwise keep running alongside a new one.
   for (const limit = performance.now() + KILL_LIMIT_MS;; await pause(LOOK_MS)) {
     const { marked: left, unread } = await markedBy(token);
     const isLate = performance.now() > limit;

@@ -17,7 +17,8 @@ export async function readOutput(runDirectory: string, id: ResourceId): Promise<
     readTail(`${logs}/${id}.log`),
     readTail(`${logs}/${id}.start`),
   ]);
-  // Once the start has finished, the log contains the end of its output, too.
+  // When a start operation finishes, the end of its output is copied to the resource's log. Do not
+  // show that output twice.
   if (log.text.includes(start.text.slice(-LOGGED_MAX))) return log.text;
   return start.changedAt > log.changedAt ? log.text + start.text : start.text + log.text;
 }
@@ -54,7 +55,7 @@ export function lastLine(log: string): string {
     const lines = text.split(/[\r\n]+/).map((line) => oneLine(line, LINE_MAX).trim());
     return lines.findLast((line) => line !== "") ?? "";
   } catch {
-    // There is no log, or it is unreadable; the exit status is enough.
+    // If the resource's log is missing or unreadable, its exit is reported without any output.
     return "";
   }
 }

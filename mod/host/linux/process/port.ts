@@ -35,7 +35,7 @@ interface Entry {
   readonly main: ProcessName;
   /** True if an earlier run of the daemon started the process. */
   readonly adopted: boolean;
-  /** See `ProcessPort.sumOf`. */
+  /** Checksum of the resource definition that the process was started with, if known. */
   readonly sum: string | undefined;
   /** True if the process's exit is expected or has already been reported. */
   quiet: boolean;
@@ -52,12 +52,15 @@ export class LinuxProcessPort implements ProcessPort {
   readonly #entries = new Map<ResourceId, Entry>();
   readonly #children = new Set<Deno.ChildProcess>();
   readonly #listeners: ((id: ResourceId, how: string) => void)[] = [];
-  /** The last call for each resource. Calls for one resource run one after the other. */
+  /**
+   * For each resource, the promise of its most recently queued operation, such as a start or a
+   * stop. Operations on one resource run one after the other.
+   */
   readonly #lanes = new Map<ResourceId, Promise<void>>();
   /**
-   * The last check of each resource. Checks have their own queue, because they must not wait
-   * until a start is finished. They wait for each other, because when a check finishes, all
-   * remaining check processes of that resource are killed.
+   * For each resource, the promise of its most recently queued health check. Checks have their own
+   * queue, because they must not wait until a start is finished. They wait for each other, because
+   * when a check finishes, all remaining check processes of that resource are killed.
    */
   readonly #looks = new Map<ResourceId, Promise<unknown>>();
   /** Resolves when the processes that an earlier daemon left behind have been found. */
@@ -196,7 +199,8 @@ export class LinuxProcessPort implements ProcessPort {
     const monitors = this.#asides.monitor.killAll({}, KILL_LIMIT_MS);
     await this.#adopted;
     const connected = await this.#keeper.connect();
-    // After `close`, a lost keeper must not be mistaken for one that never existed.
+    // If this port was closed in the meantime, a failed connection does not mean that the resources
+    // had no keeper, so they must not be killed.
     if (this.#closed) return;
     // A keeper that never received a lease has not been supervising the resources on this host, so
     // they are all killed.
@@ -211,8 +215,8 @@ export class LinuxProcessPort implements ProcessPort {
     const lease: KeeperRequest[] = this.#lease === null
       ? []
       : [{ verb: "guard", until: this.#lease, sentAt }];
-    // It does no harm if one of these processes has exited: the keeper also compares start times,
-    // so it does not mistake another process with the same pid for it.
+    // Send the keeper each resource's main process, even if it may have exited. The keeper compares
+    // start times, so a reused pid cannot make it kill the wrong process.
     const mains = [...this.#entries].map(([id, { main }]) => ({ verb: "main" as const, id, main }));
     return [...lease, ...mains, ...this.#holdings.replay()];
   }

@@ -76,7 +76,7 @@ export function parseStat(text: string): ProcessStat | null {
 }
 
 /**
- * True while this very process exists, rather than another one with the same pid; {@link UNREAD} if
+ * True if the process with the given pid and start time still exists; {@link UNREAD} if
  * the process with this pid cannot be read.
  */
 export async function isAlive({ pid, start }: ProcessName): Promise<boolean | typeof UNREAD> {
@@ -85,8 +85,8 @@ export async function isAlive({ pid, start }: ProcessName): Promise<boolean | ty
 }
 
 /**
- * Returns all living processes, except those whose pid `skip` accepts. `unread` lists the pids of
- * processes that could not be read.
+ * Returns all living processes, except those for whose pid `skip` returns true. `unread` lists the
+ * pids of processes that could not be read.
  */
 export async function lookAtAll(
   skip: (pid: number) => boolean = () => false,

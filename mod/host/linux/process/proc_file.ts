@@ -3,10 +3,10 @@
  *
  * During execve(2), Linux closes the close-on-exec files of a process while it holds a lock
  * (exec_update_lock, fs/exec.c). A reader of /proc/PID/environ waits for that lock, and since 6.18
- * a reader of /proc/PID/stat does, too. If such a file is on the daemon's own mount, the close
- * waits for the daemon. So the daemon must not wait for the read: it reads on another thread, with
- * a time limit for each file. The keeper does the same, because it must keep working when the
- * daemon hangs.
+ * a reader of /proc/PID/stat does, too. If a file that is being closed is on the daemon's own FUSE
+ * mount, the close waits for the daemon. A daemon that blocked on reading /proc would then
+ * deadlock, so it reads on another thread, with a time limit for each file. The keeper does the
+ * same, because it must keep working when the daemon hangs.
  *
  * @module
  */

@@ -180,7 +180,8 @@ export class ProcessHunt {
 
   async #read(environments: boolean): Promise<Look> {
     const before = [...this.#known.values()];
-    // Read the inodes first: if a pid is reused after that, the next scan sees another inode.
+    // Read the inode of /proc/PID before the files in it. If the pid is reused in between, the next
+    // scan sees a different inode and examines the new process instead of skipping it.
     const inodes = new Map<number, number | null>();
     const { stats: all, unread } = await lookAtAll((pid) => {
       const inode = inodeOf(pid);
@@ -190,8 +191,8 @@ export class ProcessHunt {
     const stats = all.filter(({ pid, session }) => pid !== Deno.pid && session !== 0);
     // Kernel threads have no session, and are never ours.
     const others = all.filter(({ session }) => session === 0);
-    // Read the groups after /proc: if a pid was reused in between, `isAnother` sees a new start
-    // time.
+    // List the members of the control groups only after scanning /proc. If a pid was reused in
+    // between, `isAnother` then detects the reuse by the changed start time.
     const members = this.groups?.members();
     const owners = new Map<number, ResourceId>();
     let blank = unread.length > 0;
@@ -312,7 +313,7 @@ async function isAnother({ pid, start }: ProcessStat): Promise<boolean> {
 }
 
 /**
- * Sends a signal to this very process, never to another one that has reused its pid; false if the
+ * Sends a signal to `process`, never to another process that has reused its pid; false if the
  * process is gone or cannot be identified.
  */
 export async function signal(process: ProcessName, number: number): Promise<boolean> {
@@ -328,7 +329,7 @@ export async function signalPentad({ pid, start }: ProcessName, number: number):
   return await signalProcess(pid, number, () => Promise.resolve(readStat(pid)?.start === start));
 }
 
-/** Sends a signal to each of these processes. */
+/** Sends the signal `number` to each of `processes`. */
 export async function signalAll(processes: readonly ProcessName[], number: number): Promise<void> {
   for (let at = 0; at < processes.length; at += SIGNALS_AT_ONCE) {
     const some = processes.slice(at, at + SIGNALS_AT_ONCE);

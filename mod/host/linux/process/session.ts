@@ -39,12 +39,13 @@ const RECORDS_BYTES_MAX = 1024 * 1024;
  * $0 is the log, $1 the control group's directory or empty, $2 the working directory, $3 a file for
  * stderr if that does not go into the log, and the rest is the command.
  *
- * The working directory and the command may be on the daemon's own mount, and the daemon's thread
- * waits until the shell is executed. So only the shell may access them.
+ * The working directory and the command may be on the FUSE mount that the daemon serves, and the
+ * daemon's thread is blocked until the shell has been executed. Accessing them before then would
+ * deadlock, so only the shell may access them.
  *
- * The kernel does not kill the daemon when memory runs out (proc(5), oom_score_adj), but it must be
- * able to kill what the daemon starts. Nor may the command inherit the variables that the
- * single-file program sets for its own runtime.
+ * The daemon is exempt from the OOM killer (proc(5), oom_score_adj). The shell resets that setting,
+ * so that the command does not inherit the exemption. It also unsets the environment variables that
+ * the single-file program sets for its own runtime.
  */
 const INTO_LOG = "{ echo 0 >/proc/self/oom_score_adj; } 2>/dev/null; " +
   '[ -z "${PENTAD_FILE-}" ] || ' +
@@ -214,7 +215,7 @@ export function boundLog(path: string): void {
 export interface SessionRecord {
   readonly id: ResourceId;
   readonly main: ProcessName;
-  /** See `ProcessPort.sumOf`. */
+  /** Checksum of the resource definition that the process was started with, if known. */
   readonly sum?: string;
 }
 
@@ -269,7 +270,7 @@ async function isRunnable(
       const { isFile, mode } = await infoOf(candidate);
       if (isFile && ((mode ?? 0) & 0o111) !== 0) return true;
     } catch {
-      // This file is missing or not accessible: try the next one.
+      // The program is missing or not accessible at this path: try the next directory in PATH.
     }
   }
   return false;

@@ -22,7 +22,9 @@ const TIMES = [11, 12] as const;
 interface ProcessUsage {
   /** Memory that is private to this process, in bytes. */
   readonly own: number;
-  /** Memory that it may share with others, such as PostgreSQL's buffers, in bytes. */
+  /**
+   * Memory that the process may share with other processes, such as PostgreSQL's buffers, in bytes.
+   */
   readonly shared: number;
   /** Processor time since it was started, in seconds. */
   readonly seconds: number;

@@ -40,8 +40,8 @@ class Timer implements TimerHandle {
   set(at: Instant): void {
     if (at === this.#at) return;
     this.#at = at;
-    // A later deadline needs no new sleep: it is checked when the current sleep ends. Most
-    // deadlines move later with each event.
+    // If the deadline has only moved later, keep the pending timeout and check the deadline again
+    // when it fires. This saves work, because most deadlines move later with each event.
     if (at < this.#wakeAt || at === NEVER) this.#arm();
   }
 

@@ -5,7 +5,7 @@ export interface RunBounds {
   readonly limitMs: number;
   /** Maximum number of bytes that are kept from each output stream. */
   readonly bytesMax: number;
-  /** Added to the environment of this process. */
+  /** Environment variables that the program gets in addition to those that it inherits. */
   readonly env?: Readonly<Record<string, string>>;
 }
 

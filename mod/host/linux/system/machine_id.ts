@@ -45,7 +45,7 @@ function hashOf(path: string, form: RegExp): string | null {
   try {
     text = Deno.readTextFileSync(path).trim().toLowerCase();
   } catch {
-    // Not every host has this file, and not every user may read it.
+    // Not every host has a machine id or a product UUID, and not every user may read them.
     return null;
   }
   // All zeros or all ones mean that the firmware has no UUID.

@@ -59,8 +59,8 @@ export class MemoryWatch {
     this.#spentMs = spentMs;
     this.#least = Math.min(this.#least, resident);
     if (!rests || resident < this.#least + GROWN_BYTES) return false;
-    // Let the next check set the new minimum: by that time, the process will have reloaded the
-    // memory that it still needs.
+    // Growth is measured from the lowest memory usage. Let the next check set that baseline: by
+    // then, the process will have reloaded the released pages that it still needs.
     this.#least = Infinity;
     return true;
   }
@@ -122,7 +122,7 @@ export async function giveBackMemory(): Promise<void> {
       libc.madvise(from, to - from, HERE.MADV_DONTNEED);
     }
   } catch {
-    // This fails with an unknown C library, or if /proc lacks some information. In that case no
-    // memory is released.
+    // No memory is released if the C library is unknown, or if /proc lacks the necessary
+    // information.
   }
 }

@@ -31,8 +31,8 @@ const UNFINISHED = /^unpacking\.(\d+)(\.tar\.gz|\.gone\.[0-9a-f]{16})?$/;
 export function settleUnpacked(own: string): void {
   const base = own.slice(0, own.lastIndexOf("/"));
   try {
-    // Processes that a daemon starts do not run through the launcher script, so in them this
-    // descriptor is not the launcher's lock.
+    // Processes that a daemon starts do not run through the launcher script, so in them `LOCK_FD`
+    // is not the launcher's lock and must not be closed.
     if (Deno.readLinkSync(`/proc/self/fd/${LOCK_FD}`) !== Deno.realPathSync(`${base}/lock`)) return;
   } catch {
     return;
@@ -93,7 +93,8 @@ export function clearAllUnpacked(base: string): boolean {
     Deno.removeSync(base);
     return true;
   } catch {
-    // The directory contains something else, or nothing was ever unpacked there.
+    // Either `base` contains files that pentad did not unpack, or it does not exist. Only the
+    // latter counts as success.
     return identityOf(base) === null;
   }
 }
@@ -121,7 +122,8 @@ function usedAt(folder: string): number {
     try {
       return Deno.statSync(`${folder}/${mark}`).mtime?.getTime() ?? 0;
     } catch {
-      // An older version of pentad did not write this file: try the next one.
+      // Older versions of pentad do not write the marker file `used`: fall back to the file
+      // `whole`.
     }
   }
   return 0;

@@ -10,9 +10,9 @@
  * the kernel's software watchdog is loaded (`softdog.ts`), again after each boot.
  *
  * A worker thread operates the device (`watchdog_worker.ts`). The decision to restart the countdown
- * is made here, in the same turn of the event loop that ran the cores. A device that cannot be
- * stopped stays with its thread when it is disarmed: the thread keeps it from resetting a host on
- * which nothing runs, until it is armed again.
+ * is made here, in the same turn of the event loop that ran the cores. If a device cannot be
+ * stopped when it is disarmed, the worker thread keeps pinging it until it is armed again, so that
+ * it does not reset a host that runs no resources.
  *
  * @module
  */

@@ -51,14 +51,14 @@ export class Countdown {
       this.#device.keepAlive();
     } else {
       seconds = left();
-      // Less than a second of the new timeout is left, so let the current countdown run out: it
-      // expires early enough.
+      // The restart is so late that its deadline is less than a second away, which is below a
+      // device's shortest timeout. Let the current countdown run out: it expires early enough.
       if (seconds < 1) return;
       this.#change(seconds);
     }
-    // A call that blocked may have restarted the countdown only just before it returned. In that
-    // case, shorten the timeout so that it is counted from `decidedAt`. A device's timeout is at
-    // least one second.
+    // If a call to the device blocked, the countdown may have restarted only just before the call
+    // returned. In that case, shorten the timeout (to no less than a second), so that it expires as
+    // if it had restarted at `decidedAt`, when the daemon requested the restart.
     const end = this.#seconds * 1000 + LATE_MS;
     while (seconds > 1 && this.#age(decidedAt) + seconds * 1000 > end && !newer()) {
       seconds = Math.max(1, left());

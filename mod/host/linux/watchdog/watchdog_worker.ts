@@ -124,7 +124,8 @@ function operate(file: WatchdogFile, seconds: number, orders: WatchdogOrders): b
  */
 function arm(file: WatchdogFile, seconds: number): string | null {
   const info = file.info();
-  // Ignore the other flags: IPMI's driver reports no capabilities at all.
+  // Reject only devices that are flagged as alarm-only. Do not require any capability flags,
+  // because IPMI's driver reports none.
   if (info === null || (info.options & WDIOF_ALARMONLY) !== 0) return null;
   const set = file.setTimeout(seconds);
   return set !== null && set >= 1 && set <= seconds && file.keepAlive() ? info.identity : null;

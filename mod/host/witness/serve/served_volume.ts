@@ -23,10 +23,11 @@ const MODEL = "pentad witness server";
 const ACCEPTED_REVISIONS = 1000;
 
 /**
- * The longest time for which pulse slots are kept only in memory. Each save raises the revision on
- * disk, and the nodes remember it. So every node can detect that the witness was restored from a
- * backup that is older than this, even if it does not know that another node has won a tie-break
- * since.
+ * How long the nodes' pulses may be kept only in memory before they are saved. Each save raises the
+ * revision on disk, and every node remembers the highest revision that it has seen. If the witness
+ * is restored from a backup that is older than this interval, every node therefore sees the
+ * revision go back, even a node that does not know that another one has won a tie-break since the
+ * backup.
  */
 const SLOTS_MS = 5 * 60_000;
 

@@ -130,7 +130,8 @@ export class WitnessServer {
         ...{ self: this.#self, random: randomBytes, keysOf: (id) => keysOf(this.#record(id)) },
       });
       const first = await met?.stream.receive(GREETING_BYTES_MAX);
-      // A client that can encrypt a valid message knows the secret and is not replaying old data.
+      // A first message that decrypts authenticates the client: it proves that the client knows the
+      // volume's secret and is not replaying an old handshake.
       const greeting = first ? decode(GREETING, first) : null;
       if (met && greeting !== null) {
         this.#waiting.leave(guest.address, guest);

@@ -34,7 +34,8 @@ function forgetExpired(files: VolumeFiles, before: string): void {
   for (const record of files.records().sound) {
     const { id } = record;
     if (record.claim !== null || record.until >= before) continue;
-    // Check again under the lock, because the volume may just have been claimed.
+    // Delete the expired ticket's volume only if it is still unclaimed once the lock is held,
+    // because a cluster may just have claimed it.
     files.change(id, (now) => now?.claim === null ? null : now);
   }
 }
