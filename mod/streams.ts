@@ -102,10 +102,11 @@ export type HeartbeatFact =
   /** Send time of our newest heartbeat that a majority (us included) is known to have received. */
   | { readonly fact: "heartbeat.proof"; readonly provenAt: Instant }
   /**
-   * This node may keep its resources for one lease from `provenAt` on: the send time of its newest
-   * heartbeat that at least one member of every possible majority has received. It is never earlier
-   * than in `heartbeat.proof`. `majority` is true if a majority heard from this node within the
-   * last lease period, and false if only nodes with exactly half of the votes did.
+   * This node may keep its resources for one lease period after `provenAt`, the send time of its
+   * newest heartbeat that at least one member of every possible majority has received. That time is
+   * never earlier than the one in `heartbeat.proof`. `majority` is true if a majority heard from
+   * this node within the last lease period, and false if only nodes with exactly half of the votes
+   * did.
    */
   | { readonly fact: "heartbeat.lease"; readonly provenAt: Instant; readonly majority: boolean }
   /** Whether a majority is known to use the newest cluster spec; false until this is published. */
@@ -153,8 +154,8 @@ export interface Transaction {
    */
   readonly request: RequestId;
   /**
-   * The client's applied index at the time of the request: limits how late the transaction may be
-   * applied.
+   * The Raft log index that the client's node had applied when the request was first made. The
+   * transaction is refused if the log has since advanced too far to recognize a duplicate.
    */
   readonly base: number;
   readonly expect: readonly Expectation[];
@@ -211,8 +212,8 @@ export type ConfigFact =
     readonly forced?: true;
   }
   /**
-   * Specs in this node's log, besides the one in force, that other nodes may already use. Published
-   * when they change; see `Specs.open`.
+   * The cluster specs in this node's Raft log, besides the one in force here, that other nodes may
+   * be using during a membership change. Published when the list changes.
    */
   | { readonly fact: "config.open"; readonly specs: readonly ClusterSpec[] }
   /**
@@ -234,7 +235,8 @@ export type ConfigFact =
   }
   | { readonly fact: "config.outcome"; readonly tag: Tag; readonly outcome: Outcome }
   /**
-   * A read barrier (ReadIndex) completed: the applied state is now at least as new as the request.
+   * A read barrier (ReadIndex) completed: this node has applied everything that was committed
+   * before the barrier was requested.
    */
   | {
     readonly fact: "config.barrier";

@@ -68,9 +68,9 @@ export interface WorldOptions {
    */
   readonly diskOwnNexuses: boolean;
   /**
-   * How much a target's generation counter increases with each registration that it lists. Some
-   * arrays keep one registration for two ports, so a host with several paths makes registrations
-   * that are counted but not listed.
+   * The amount by which one registration increases a SCSI target's generation counter. It is more
+   * than 1 on arrays that keep one registration for two ports: a host with several paths registers
+   * on each, and the array counts every command but lists only one key.
    */
   readonly diskCounts: number;
   /**
@@ -87,14 +87,14 @@ export interface WorldOptions {
   readonly databaseCrashDurable: number;
 
   /**
-   * Minimum size of the applied log entries that a node keeps, in bytes. If a snapshot is smaller
-   * than this, its size is the minimum instead.
+   * How many bytes of applied Raft log entries a node aims to keep when it compacts its log.
    */
   readonly logTailBytes: number;
   /** Minimum number of applied log entries that a node keeps. */
   readonly logTailEntries: number;
   /**
-   * Maximum size of the applied log entries that a node keeps, in bytes; overrides both minimums.
+   * Maximum size of the applied log entries that a node keeps, in bytes; overrides `logTailBytes`
+   * and `logTailEntries`.
    */
   readonly logTailBytesMax: number;
   /** Size of one chunk of a snapshot, in bytes. */

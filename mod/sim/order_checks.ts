@@ -51,7 +51,7 @@ export class OrderChecks {
     });
   }
 
-  /** Checks these rules from now on, instead of the previous ones. */
+  /** Replaces the rules that are checked with those in `text`, the content of a rules file. */
   hold(text: string): void {
     this.#book = new RuleBook(readRules(text));
   }
@@ -106,9 +106,9 @@ export class OrderChecks {
   }
 
   /**
-   * True if the node `starter` cannot know yet that the resource has stopped, or if the resource's
-   * host cannot report that. A start that is already in progress completes, and the node then stops
-   * the resource that it started.
+   * True if the node `starter` cannot know yet that the resource `id` has stopped, or if the host
+   * of `id` cannot report that. Starting a resource that depends on `id` is then not a violation:
+   * the node completes the start, and stops that resource afterwards.
    */
   #isNews(id: ResourceId, starter: number): boolean {
     const { at, host } = this.#ended.get(id) ?? { at: -Infinity, host: -1 };
@@ -118,8 +118,8 @@ export class OrderChecks {
     if (this.#cluster.world.now - toldFrom < NEWS_MS) return true;
     if (host < 0) return false;
     const node = this.#cluster.node(host);
-    // A dependent resource may have begun to start while this host was unreachable, and may finish
-    // starting shortly after the host has regained its lease.
+    // A dependent resource may have begun to start while the host of the resource `id` was
+    // unreachable, and may finish starting shortly after that host has regained its lease.
     const since = this.#leases.get(node)?.since ?? -Infinity;
     return node.runtime?.node.ha.view().guard.held !== true ||
       this.#cluster.world.now - since < START_MS;

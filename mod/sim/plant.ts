@@ -43,7 +43,7 @@ export class SimPlant {
   readonly #listeners: OnChange[] = [];
   /** How many times each resource was started or resumed, on any host. */
   readonly #ages = new Map<ResourceId, number>();
-  /** Virtual machines that are waiting for their memory from a live migration, by port. */
+  /** Virtual machines that are waiting for an incoming live migration, by port. */
   readonly #awaited = new Map<number, { readonly proc: Proc; readonly processes: HostProcesses }>();
   /** False once everything has been repaired; live migrations then no longer fail at random. */
   migrationsFail = true;
@@ -70,7 +70,7 @@ export class SimPlant {
     this.#listeners.push(listener);
   }
 
-  /** Crashes the resource's process, on this host or wherever it runs. */
+  /** Crashes the resource's process on `host` or, if `host` is null, wherever it runs. */
   crashProcess(id: ResourceId, host: number | null = null): void {
     for (const each of host === null ? [...this.#running.get(id) ?? []] : [host]) {
       this.#hosts.get(each)?.crash(id);
@@ -214,7 +214,8 @@ export class HostProcesses {
 
   /**
    * Adds a resource that the daemon has registered with `hold` instead of starting it as a command.
-   * It counts as running from now on, unless it is a virtual machine that waits for its memory.
+   * It counts as running from now on, unless it is a virtual machine that is waiting for an
+   * incoming migration.
    */
   hold(id: ResourceId, incarnation: number, note: string): void {
     this.#begin(id, incarnation, note);
@@ -233,7 +234,7 @@ export class HostProcesses {
     this.world.after(delay, () => proc.jammed || this.#end(proc, "SIGKILL"));
   }
 
-  /** Removes a resource that has left nothing behind on this host. */
+  /** Removes a resource from this host once the daemon has cleaned up after it. */
   free(id: ResourceId): void {
     const proc = this.#procs.get(id);
     if (proc === undefined) return;
@@ -259,7 +260,7 @@ export class HostProcesses {
 
   /**
    * Sends SIGKILL to all processes. `done` gets null when all are gone, or the reason why some are
-   * not; it is never called during this call.
+   * not; it is always called asynchronously.
    */
   killAll(done: (failure: string | null) => void): void {
     let left = this.#procs.size + 1;

@@ -232,7 +232,7 @@ class Stage {
     };
     const ha = () => nodes.find(({ runtime }) => runtime !== null)?.runtime?.node.ha.view();
     until(() => ha()?.nodes.length === nodes.length);
-    // A node that knows its leader but does not hear from a majority yet refuses writes.
+    // Wait until all nodes have quorum: without it, a node refuses writes even if it has a leader.
     until(() => nodes.every(({ runtime }) => runtime?.board.view?.quorate === true));
     if (rules !== "") this.#write("ha/rules.cfg", rules);
     if (datacenter !== "") this.#write("datacenter.cfg", datacenter);
@@ -244,7 +244,7 @@ class Stage {
     const folders = new Set<string>();
     for (const { path, folder } of machines) {
       this.#admin.write(path, MACHINE);
-      // Wait until the directory exists, because the next files need it.
+      // After the first write to a new directory, wait for it to be created before writing more.
       if (!folders.has(folder)) world.runUntil(world.now + LOOK_MS);
       folders.add(folder);
     }
@@ -374,8 +374,8 @@ class Stage {
   }
 
   /**
-   * Writes the resource file and, if `order` is given, this command. Changes that are made at the
-   * same time are written together.
+   * Schedules a write of the resource file, and of the administrator's command `order`, if given.
+   * Changes that are made at the same time are written together.
    */
   #writeSoon(order?: string): void {
     const { world } = this.#cluster;

@@ -154,8 +154,8 @@ export class World {
         this.#number[0] = value;
         hash = Math.imul(hash ^ (this.#words[0] ?? 0), FNV_PRIME);
         hash = Math.imul(hash ^ (this.#words[1] ?? 0), FNV_PRIME);
-        // Mixes the high bits into the low ones; a number's exponent would otherwise change only
-        // high bits.
+        // Mix the hash's high bits into its low bits. Otherwise the exponent of a floating-point
+        // value would affect only the high bits of the hash.
         hash ^= hash >>> 15;
       } else {
         for (let i = 0; i < value.length; i++) {

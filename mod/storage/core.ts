@@ -41,7 +41,7 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
   readonly #luns: Lun[];
   readonly #prng: Prng;
   readonly #attendance: Attendance;
-  /** The number of disk indexes assigned so far. */
+  /** The index that the next disk or witness location will get; indexes are never reused. */
   #places: number;
   readonly #witness: Witness;
   readonly #mail: Mailbox;
@@ -159,14 +159,14 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
   onEjected(lun: Lun, raced: boolean): void {
     const because = reason("storage.registration-lost", { disk: lun.path });
     this.#witness.onLost(lun, because);
-    // A witness that has no vote decides nothing, so losing the registration there has no
-    // consequence.
+    // Ignore the removal of this node's key from a witness that has no vote, because such a witness
+    // decides no tie-break.
     if (lun.isWitness && this.#context.spec.witness?.disk !== lun.uuid) return;
     this.#context.say(`scsi_res: key of this node removed from ${lun.path}`, because);
-    // Between two voters, losing the registration on one of several witness disks does not decide
-    // the tie-break, unless this node was competing for that disk and another node won it. With
-    // more voters, this node's resources may be moved as soon as its registration is removed from a
-    // single disk.
+    // With two voters, this node may keep its resources while it is still registered on a majority
+    // of the witness disks, unless it was competing for the disk from which it was removed. With
+    // more voters, it must stop them after a removal from any one disk, because they may then be
+    // started elsewhere.
     const votes = opponent(this.#context) !== null && this.#witness.isSeat(lun);
     if (votes && !this.#witness.beaten && !raced) return;
     this.#lose(because);

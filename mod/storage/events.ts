@@ -48,7 +48,7 @@ export type DiskResult =
     readonly result: "opened";
     readonly kind: "scsi" | "nvme" | "file" | "witness";
     readonly sizeBytes: number;
-    /** For a witness: the interval between polls while both voters hear each other. */
+    /** How often to poll a witness that is not a disk, while both voters hear each other. */
     readonly idleMs?: number;
   }
   | { readonly result: "bytes"; readonly bytes: Uint8Array }

@@ -130,7 +130,8 @@ export function isLossOfAll(
 ): boolean {
   if (isForgotten(now)) return true;
   if (before === null) return false;
-  // The target's generation counter only increases, unless a target without APTPL loses power.
+  // If the generation counter went backwards, the target lost power and, with it, all registrations
+  // (no APTPL). The counter wraps around at 32 bits.
   const risen = (now.generation - before.generation) >>> 0;
   if (risen >= 2 ** 31) return true;
   // A preempting node's key stays registered. So if every other key of the earlier state is gone,

@@ -31,7 +31,9 @@ export class HelperProcesses {
   #death: number | null | undefined;
   /** Number of helper processes that have died before receiving an answer. */
   deaths = 0;
-  /** Called for each new query; the daemon sets it. */
+  /**
+   * Called whenever a helper process sends a new query. The simulated daemon sets this callback.
+   */
   onQuestion: () => void = nothing;
 
   constructor(world: World, host: string) {
@@ -43,7 +45,7 @@ export class HelperProcesses {
     return this.#waiting.map(({ question }) => question);
   }
 
-  /** Starts a process; returns a function that kills it. */
+  /** Starts a helper process; returns a function that kills it. */
   start(
     { event, about }: { readonly event: CopyEvent; readonly about: string },
     onEnd: Helper["onEnd"],

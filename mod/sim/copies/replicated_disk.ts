@@ -30,7 +30,7 @@ const BEGIN_MS: Range = [5, 100];
 const COPY_MS: Range = [100, 6000];
 /** Delay between the target and the source reporting that a resync is complete. */
 const GAP_MS: Range = [20, 3000];
-/** For a handler that was killed by a signal, the kernel sees an exit status of 0. */
+/** The exit status that DRBD's kernel module sees if its handler script is killed by a signal. */
 const SIGNALLED = 0;
 
 /** One host with a copy. */
@@ -46,9 +46,9 @@ export interface Place {
    * for a reply.
    */
   asked: string | null;
-  /** The state in the format of `drbdsetup events2`. */
+  /** DRBD's state on this host, in the format of `drbdsetup events2`. */
   lines: string;
-  /** Called when the state has changed; the daemon sets it. */
+  /** Called when DRBD's state on this host has changed. The simulated daemon sets this callback. */
   onState: (lines: string) => void;
 }
 
@@ -60,7 +60,7 @@ export class SimReplicatedDisk {
   readonly #say: (host: string, text: string) => void;
   /** True while the replication link is down, although the nodes can still reach each other. */
   isCut = false;
-  /** True once everything is repaired, so that no fault may begin. */
+  /** True in the last phase of a run, when all faults are repaired and no new one may begin. */
   isCalm = false;
   /** Called once, after the target has finished a resync but before the source has done so. */
   onGap: (() => void) | null = null;
@@ -121,7 +121,7 @@ export class SimReplicatedDisk {
     this.settle();
   }
 
-  /** `drbdadm VERB`. */
+  /** Simulates `drbdadm VERB` on the host with index `at`. */
   command(at: number, verb: DrbdVerb): void {
     const place = this.places[at];
     if (place === undefined) return;
@@ -147,7 +147,7 @@ export class SimReplicatedDisk {
       this.#cluster.site.plant.running().get(PROGRAM_ID)?.has(at) === true;
   }
 
-  /** Lets the hosts notice what has changed. */
+  /** Passes DRBD's new queries and state changes on to the daemon of each host. */
   settle(): void {
     for (const place of this.places) {
       this.#ask(place);
@@ -217,9 +217,9 @@ export class SimReplicatedDisk {
   }
 
   /**
-   * A process that is blocked in a write cannot be killed. This happens while the device is frozen,
-   * or has not yet detected that its peer is unresponsive. During that time the device stays open,
-   * and this host remains the primary.
+   * Makes the program that uses the disk unkillable while it is blocked in a write, which happens
+   * while DRBD has suspended I/O or has not yet detected that its peer is unresponsive. During that
+   * time the device stays open, and this host remains the primary.
    */
   #hold({ drbd, at }: Place): void {
     const { processes } = this.#cluster.node(at).host;
@@ -263,7 +263,7 @@ function questionOf(drbd: DrbdHost, { target }: DrbdPair) {
   return drbd === target ? "before-resync-target" : "before-resync-source";
 }
 
-/** Returns the lines of `drbdsetup events2` that lead to this state. */
+/** Returns the lines that `drbdsetup events2` would print for the current state of `drbd`. */
 function eventsOf(drbd: DrbdHost, { target }: DrbdPair): string {
   if (!drbd.isUp) return "";
   const { isPrimary, isFrozen, isConnected, isStandAlone, isSplit, own, peer, mayCopy } = drbd;

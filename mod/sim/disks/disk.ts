@@ -124,9 +124,9 @@ export class SimDisk {
   }
 
   /**
-   * True if the witness is not older than the newest revision that this host has seen. With `anew`,
-   * the host accepts any revision. If the result is true, the current revision counts as the newest
-   * one that the host has seen.
+   * Returns false if the witness was rolled back, so that its revision is lower than the last one
+   * that `host` has seen. Otherwise remembers the current revision for `host`, and returns true. If
+   * `anew` is true, the check for a rollback is skipped.
    */
   isCurrent(host: number, anew = false): boolean {
     if (this.idleMs === null) return true;
@@ -185,7 +185,7 @@ export class SimDisk {
   }
 
   /**
-   * Freezes what these hosts read from `area`: they keep reading its current content, whatever is
+   * Freezes what `hosts` read from `area`: they keep reading its current content, whatever is
    * written there later. If `area` is null, all hosts read the real content again.
    */
   stale(area: Area | null, hosts: ReadonlySet<number> = new Set()): void {
@@ -215,21 +215,24 @@ export class SimDisk {
   }
 
   /**
-   * Lets commands that these nexuses have already sent take effect until `until`, because the
-   * nexuses were preempted without ABORT.
+   * Called when `nexuses` (host-to-target connections) were preempted without ABORT. Commands that
+   * they have already sent may still take effect until the time `until`.
    */
   linger(nexuses: readonly Nexus[], until: number): void {
     for (const nexus of nexuses) this.#lingering.set(nexus, until);
   }
 
-  /** True while the target may carry out commands that this nexus sent before it was preempted. */
+  /**
+   * True while the target may carry out commands that `nexus` (a host-to-target connection) sent
+   * before it was preempted.
+   */
   lingers(nexus: Nexus, now: number): boolean {
     return (this.#lingering.get(nexus) ?? -Infinity) > now;
   }
 
   /**
    * True if the target may still carry out commands that were sent, before its preemption, by any
-   * nexus that matches `isTheirs`.
+   * nexus (host-to-target connection) for which `isTheirs` returns true.
    */
   lingersAny(isTheirs: (nexus: Nexus) => boolean, now: number): boolean {
     return [...this.#lingering].some(([nexus, until]) => until > now && isTheirs(nexus));
@@ -242,7 +245,7 @@ export class SimDisk {
     }
   }
 
-  /** Writes only some of the sectors, chosen at random; the others keep their old content. */
+  /** Simulates a torn write: only some sectors, chosen at random, get the new content. */
   tear(offset: number, bytes: Uint8Array, prng: Prng): void {
     const torn = this.read(offset, bytes.length);
     for (let at = 0; at < bytes.length; at += SECTOR_BYTES) {
@@ -336,12 +339,18 @@ export class SimDisks {
     return disk.reservations.allowsAny(isTheirs) || disk.lingersAny(isTheirs, this.world.now);
   }
 
-  /** Notifies this open handle from now on whenever its host's path to the disk changes state. */
+  /**
+   * From now on, notifies the open disk handle `opening` whenever its host's path to the disk
+   * changes state.
+   */
   watch(opening: Opening): void {
     this.#openings.add(opening);
   }
 
-  /** Tells the open handles of these nexuses that they were preempted without ABORT. */
+  /**
+   * Tells the open disk handles that use `nexuses` (host-to-target connections) that they were
+   * preempted without ABORT.
+   */
   ejected(disk: SimDisk, nexuses: ReadonlySet<Nexus>): void {
     for (const opening of this.#openings) {
       if (opening.disk === disk && nexuses.has(opening.nexus)) opening.ejected();
@@ -366,7 +375,7 @@ function copyOf(
   return bytes;
 }
 
-/** Why a transfer is invalid; null if it is valid. */
+/** Returns why a read or write has an invalid offset or length; null if it is valid. */
 export function transferFault(
   offset: number,
   length: number,

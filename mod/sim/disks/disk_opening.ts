@@ -175,7 +175,7 @@ export class DiskOpening implements Opening {
     else if (!disk.isCurrent(host)) this.#answer = () => head.fail(RESTORED);
     else {
       this.#answer = head.execute();
-      // Record the new revision as seen by this host, because the host's own call made it.
+      // The call may have raised the witness's revision, so record that this host has seen it.
       disk.isCurrent(host);
     }
   }

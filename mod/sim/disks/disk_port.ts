@@ -46,8 +46,8 @@ export class SimDiskPort implements DiskPort {
       incarnation: this.#incarnation,
     });
     this.#incarnation.onEnd(() => opening.orphan());
-    // `anew` means that the witness has no vote at present, so that even an older copy of it is
-    // acceptable. Record its revision as the newest one that the host has seen.
+    // The daemon sets the option `anew` while the witness has no vote. The host then accepts the
+    // witness's current content, even if it was restored from an older backup.
     if (how?.anew === true) disk.isCurrent(this.#host, true);
     opening.call({
       execute: () => () => done(new OpenDisk(opening)),

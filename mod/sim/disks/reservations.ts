@@ -29,7 +29,11 @@ const KNOWN: readonly ReservationType[] = [1, 3, 5, 6, 7];
 /** The type "write exclusive, all registrants": every registered nexus holds the reservation. */
 const ALL = 7;
 
-/** How a target deviates from the standard; see `diskCounts` and `diskSpares` in `options.ts`. */
+/**
+ * How a target deviates from the SCSI standard. `counts` is the amount by which each registration
+ * increases the generation counter. `spares` is true if a PREEMPT sent by the holder of the
+ * reservation removes no registration.
+ */
 export interface Habits {
   readonly counts: number;
   readonly spares: boolean;
@@ -123,7 +127,7 @@ export class Reservations {
     return this.#holds(nexus) && this.#type === type ? null : HELD;
   }
 
-  /** Returns the nexuses (host-to-target connections) that are registered with this key. */
+  /** Returns the nexuses (host-to-target connections) that are registered with `key`. */
   nexusesOf(key: string): readonly Nexus[] {
     return [...this.#keys].filter(([, each]) => each === key).map(([nexus]) => nexus);
   }
@@ -152,7 +156,7 @@ export class Reservations {
     return null;
   }
 
-  /** True if this nexus may read or write now: SPC-4, table 48. */
+  /** True if the reservation allows `nexus` to read or write now (SPC-4, table 48). */
   allows(nexus: Nexus, access: "read" | "write"): boolean {
     if (this.#type === null || this.#holder === nexus) return true;
     if (access === "read" && [1, 5, ALL].includes(this.#type)) return true;
@@ -166,8 +170,8 @@ export class Reservations {
   }
 
   /**
-   * Removes all registrations and the reservation: as CLEAR does or, with `power`, because the
-   * target lost power and had not stored them (no APTPL).
+   * Removes all registrations and the reservation, as CLEAR does. If `power` is true, simulates a
+   * power loss on a target that does not persist them (no APTPL) instead.
    */
   wipe({ power }: { readonly power: boolean }): void {
     this.#keys.clear();

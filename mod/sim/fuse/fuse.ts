@@ -62,7 +62,7 @@ export class HostFuse {
     return kernel;
   }
 
-  /** Removes the mount of this kernel; false if it no longer exists. */
+  /** Removes the mount that belongs to `kernel`; returns false if there is no such mount. */
   unmount(kernel: SimKernel): boolean {
     for (const [target, mount] of this.#mounts) {
       if (mount.kernel === kernel) return this.#mounts.delete(target);
@@ -98,8 +98,8 @@ export class SimFuse implements FusePort {
         this.#deliver(() => {
           if (!open) return;
           handlers.onRequest(bytes);
-          // Report the end of a batch of requests in an event of its own. Requests that arrive
-          // before that event belong to the same batch.
+          // Tell the daemon in a separate simulation event that no more requests are waiting, so
+          // that it handles all requests that arrive before that event as one batch.
           this.#deliver(() => open && handlers.onRest());
         }));
       if (!(kernel instanceof SimKernel)) return done(kernel);

@@ -24,7 +24,10 @@ const ABSENT = "";
 
 interface Scribe {
   readonly path: string;
-  /** What the file may contain; {@link ABSENT} stands for no file. */
+  /**
+   * The contents that the file may have after the last successful operation on it; {@link ABSENT}
+   * stands for no file.
+   */
   possible: Set<string>;
   /**
    * Contents that operations with an unknown outcome may have left in the file; they are allowed
@@ -133,8 +136,9 @@ export class Mounts {
   }
 
   /**
-   * Records the result of an operation. `same` is the error which means that the file was already
-   * in the desired state: ENOENT for a removal.
+   * Records the result of a program's attempt to give its file the content `text`. `same` is an
+   * error code that means that the file was already in the desired state, such as ENOENT for a
+   * removal.
    */
   #end(each: Scribe, text: string, end: Outcome<null>, same: string | null = null): void {
     if (end.ok) each.possible = new Set([text]);
@@ -174,7 +178,7 @@ export class Mounts {
   }
 }
 
-/** True if a text was read completely: every line states how many lines there are. */
+/** True if `text` is a complete test file, in which every line states the total number of lines. */
 function isWhole(text: string): boolean {
   const first = text.slice(0, text.indexOf("\n") + 1);
   const lines = Number(/ of (\d+) lines\n$/.exec(first)?.[1] ?? 0);

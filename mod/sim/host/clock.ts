@@ -126,7 +126,8 @@ class SimTimer implements TimerHandle {
   }
 
   #ring(): void {
-    // While the daemon was paused, an earlier event may have postponed or cancelled the timer.
+    // If the daemon was paused, this callback was queued behind others. One of them may have
+    // postponed or cancelled the timer, which must then not fire.
     if (this.#parts.host.now() < this.#at || this.#wake.scheduled) return;
     this.#at = NEVER;
     this.#fire();

@@ -56,8 +56,8 @@ export class SimHost {
   /** The FUSE mounts of this host. */
   readonly fuse = new HostFuse();
   /**
-   * Called after the daemon has exited; with `power`, `watchdog` and `shutdown`, the host is down
-   * too.
+   * Called after the daemon has exited. If `how` is `power`, `watchdog` or `shutdown`, the host is
+   * down too.
    */
   onEnd: (how: HostEnd) => void = nothing;
   /** Called when the host has been powered on; must start a daemon. */

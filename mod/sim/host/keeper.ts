@@ -1,7 +1,7 @@
 /**
  * A host's keeper: a process beside the daemon that kills all resources when the node's lease ends
- * by the host's own clock, whether or not a daemon is running. A renewal that arrives after the end
- * does not cancel the kill.
+ * by the host's own clock, whether or not a daemon is running. A renewal that arrives after the
+ * lease has expired does not prevent this.
  *
  * @module
  */

@@ -54,8 +54,8 @@ export class HostLoad {
   }
 
   /**
-   * Returns the capacity and usage that the host reports while these resources run; null if it
-   * reports none.
+   * Returns the capacity and usage that the host reports while the resources in `running` run; null
+   * if it reports none.
    */
   sizes(running: readonly ResourceId[]): HostSizes | null {
     if (this.size === null) return null;

@@ -7,8 +7,8 @@ export interface Proc {
   /** Number of the daemon incarnation that started the processes. */
   readonly incarnation: number;
   /**
-   * True if the exit must not be reported, because the current daemon requested it or already knows
-   * about it.
+   * True if the exit of the processes must not be reported to the daemon, because it requested the
+   * exit or already knows about it.
    */
   quiet: boolean;
   /** True if the process ignores SIGTERM. */
@@ -25,7 +25,7 @@ export interface Proc {
    * if the daemon started a command directly.
    */
   readonly note: string | null;
-  /** The checksum of the definition with which a command was started; see `ProcessPort.sumOf`. */
+  /** Checksum of the resource definition with which the command was started. */
   sum: string | null;
   /** Why the monitor command fails; null if it succeeds. */
   sick: string | null;
@@ -47,8 +47,9 @@ export interface ProcMigration {
    */
   port: number;
   /**
-   * How many times the virtual machine had been started or resumed, on any host, when this copy
-   * received its memory; null if it received none.
+   * How many times the virtual machine had been started or resumed, on any host, when a migration
+   * delivered its memory to this host; null if no memory has arrived. Used to detect a virtual
+   * machine that resumes with outdated memory.
    */
   age: number | null;
   /**

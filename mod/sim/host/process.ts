@@ -37,8 +37,8 @@ export class SimProcesses implements ProcessPort {
   readonly #parts: ProcessParts;
   readonly #lanes = new Map<ResourceId, (() => void)[]>();
   /**
-   * For each resource for which `hold` was called: the value of `#kills` at that time. If `#kills`
-   * is higher now, all resources have been killed since.
+   * For each resource registered with `hold`, how many times this daemon had killed all resources
+   * at that time. If the count (`#kills`) is higher now, the resource has been killed since.
    */
   readonly #holdings = new Map<ResourceId, number>();
   readonly #listeners: ((id: ResourceId, how: string) => void)[] = [];

@@ -90,7 +90,7 @@ export class SimNetwork {
     return path;
   }
 
-  /** The host and the link to which this address belongs; null if no host has it. */
+  /** The host and the link to which `address` belongs; null if no host has it. */
   place(address: string): Place | null {
     const known = this.#places.get(address);
     if (known !== undefined) return known;
@@ -122,13 +122,13 @@ export class SimNetwork {
     return keyOf(names[link] ?? names[0] ?? "", port);
   }
 
-  /** Cuts these paths. The opposite direction is not affected. */
+  /** Cuts the network paths that `way` selects. The opposite direction is not affected. */
   cut(way: Way): void {
     for (const path of this.#onWay(way)) path.cut = true;
     this.#changed();
   }
 
-  /** Reconnects these paths; their other faults remain. */
+  /** Reconnects the network paths that `way` selects; their other faults remain. */
   mend(way: Way): void {
     for (const path of this.#onWay(way)) path.cut = false;
     this.#changed();

@@ -6,8 +6,9 @@
  * missing log entries are found. A stale row in the correct location is detected by the content
  * hash, which is kept beside the applied index.
  *
- * A lost write at the very end of the log does not count, because no software could tell it from an
- * entry that was never written. It counts only once another entry has been written after it.
+ * A lost write at the very end of the log does not count as damage, because no software could tell
+ * it from an entry that was never written. It counts only once another entry has been written after
+ * it.
  *
  * @module
  */
@@ -42,8 +43,8 @@ export class BadPlaces {
   }
 
   /**
-   * Makes the disk drop or misdirect the next batch of writes to which this fault can apply, while
-   * still acknowledging it.
+   * Makes the disk drop or misdirect the next suitable batch of writes, as `lie` specifies, but
+   * still acknowledge the batch.
    */
   arm(lie: Lie): void {
     this.#armed = lie;
@@ -77,8 +78,8 @@ export class BadPlaces {
   /** Called for each batch of writes that the disk acknowledges. */
   note(batch: DatabaseBatch, places: Places): void {
     this.#mend(batch);
-    // Never lose a batch that truncates the log: the old end of the log would then look as intact
-    // as the new one.
+    // Never lose a batch that truncates the log, because no reader could detect that: the entries
+    // that should have been removed would still look valid.
     const plain = batch.truncateFrom === undefined && batch.install === undefined;
     const entries = (batch.entries ?? []).map(({ index }) => index);
     const rows = (batch.applied?.rows ?? []).map(({ ino }) => ino);

@@ -106,7 +106,10 @@ export class Clients {
     return this.#jobs.filter(({ phase }) => phase === "create" || phase === "remove").length;
   }
 
-  /** Accepts the loss of all changes that this node does not have. Later changes must be kept. */
+  /**
+   * Called after a node was forced to continue alone. Acknowledged changes that this node lacks are
+   * no longer reported as lost; later changes are still checked.
+   */
   forgive({ runtime }: SimNode): void {
     this.#forgiving = true;
     for (const job of this.#jobs) {
@@ -116,7 +119,7 @@ export class Clients {
     }
   }
 
-  /** Checks, at the end of a run, that these nodes have every acknowledged change. */
+  /** Checks, at the end of a run, that all `nodes` have every acknowledged change. */
   verify(nodes: readonly SimNode[]): void {
     for (const node of nodes) {
       for (const { path, phase } of this.#jobs) {
@@ -157,8 +160,8 @@ export class Clients {
     job.node = null;
     if (outcome.ok) {
       this.acknowledged++;
-      // Run the callbacks once the node has finished reporting the answer, but before any later
-      // event.
+      // Run the callbacks that wait for an acknowledged change in a new simulation event, so that
+      // the node first finishes reporting its answer.
       for (const run of this.#onNext.splice(0)) this.#cluster.world.after(0, run);
       job.phase = job.phase === "create" ? "created" : "removed";
       if (job.phase === "removed" || this.#prng.chance(KEPT_RATIO)) return;
@@ -172,7 +175,7 @@ export class Clients {
     const { code, why } = outcome.problem;
     if (code === "config.expired-request") job.phase = "lost";
     else if (code === "config.exists" || code === "config.not-found") {
-      // After a forced recovery the path may be among the changes that were lost.
+      // After a forced recovery this error is not a bug: the client's earlier change may be lost.
       if (!this.#forgiving) {
         this.#checks.fail("a retry is applied once", `${job.phase} ${job.path}: ${code} ${why}`);
       }

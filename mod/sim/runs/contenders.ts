@@ -16,8 +16,7 @@ import type { SimCluster, SimNode } from "../cluster.ts";
 /** How long a client waits for an answer before it asks another node. */
 const PATIENCE_MS = 6000;
 /**
- * The longest pause after an answer. The next periodic check after the pause starts the client's
- * next write.
+ * Maximum time that a client pauses after an answer before it may start its next write.
  */
 const PAUSE_MS_MAX = 200;
 const FILES = ["n0", "n1"] as const;

@@ -81,11 +81,12 @@ class CopiesRun {
    */
   readonly #frozen = new Map<DrbdHost, { readonly key: string; readonly since: number }>();
   #takeovers = 0;
-  /** Whether the copies have diverged, and whether a daemon has reported that. */
+  /** True once the copies have diverged. */
   #isSplit = false;
   #isReported = false;
   /**
-   * The hosts that an administrator must restart, each with the number of its daemon incarnation.
+   * Nodes that have reported that their writes are blocked because the peer continued without them,
+   * so that an administrator must restart them. The value is the reporting incarnation's number.
    */
   readonly #replaced = new Map<SimNode, number>();
 
@@ -155,7 +156,9 @@ class CopiesRun {
     };
   }
 
-  /** Data may be damaged only if an administrator overrides pentad. */
+  /**
+   * Called when the copies diverge. Fails the run, unless an administrator overrides pentad in it.
+   */
   #onDamage(what: string): void {
     if (!this.#isSplit) this.#say("", `the copies diverge: ${what}`);
     this.#isSplit = true;

@@ -67,7 +67,8 @@ export function drawCopies(seed: number, shape: ClusterShape): CopyPlan {
   });
   const copyFaults = Array.from({ length: prng.between(0, 6) }, (): CopyFault => {
     const near = prng.pick(faults.map(({ at }) => at));
-    // A copy is most at risk while the cluster is still reacting to another fault.
+    // Place most faults close to another one, because a copy of the disk is most at risk while the
+    // cluster is still reacting to an earlier fault.
     const at = near !== undefined && prng.chance(0.6)
       ? Math.min(near + prng.between(0, 5000), safetyMs)
       : prng.between(window.from, window.to);

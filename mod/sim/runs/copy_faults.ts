@@ -21,7 +21,7 @@ const NOTICED_MS: Millis = 2600;
 /**
  * Duration of a long outage of the replication link. It is used, for example, after killing the
  * helper process through which DRBD asks the daemon whether it may continue without its peer: the
- * peer must stay away for longer than the daemon may take to notice that.
+ * peer must stay away for longer than the daemon may take to notice that the helper has died.
  */
 const AWAY_MS: Millis = 22_000;
 

@@ -178,8 +178,8 @@ export class Crowd {
   }
 
   /**
-   * True if this resource need not run at the end, because a resource that it is tied to by a rule
-   * has failed or should not run.
+   * True if the resource `id` need not be running at the end of the run, because a rule ties it to
+   * a resource that has failed or should not run.
    */
   excuses(id: ResourceId, shown: HaView["resources"]): boolean {
     const { ids } = this.#parts;
@@ -253,8 +253,8 @@ export class Crowd {
   #endMaintenance(): void {
     const { nodes, world } = this.#cluster;
     this.#parts.admin.order(nodes.map(({ name }) => `maintenance ${name} off`).join("\n"));
-    // Keep checking, because an earlier `maintenance on` command may still be committed after this
-    // one.
+    // Keep checking that no node is in maintenance, because an earlier `maintenance on` command may
+    // still be committed after `maintenance off`.
     const look = () => {
       const ha = nodes.find(({ runtime }) => runtime !== null)?.runtime?.node.ha.view();
       if (ha === undefined || ha.nodes.some((each) => each.maintenance)) this.#endMaintenance();

@@ -99,7 +99,7 @@ export function drawDcFault(
 /**
  * Chooses random properties for one resource. Some agents reject their parameters or cannot stop a
  * resource: see `agent.ts`. A resource that cannot be stopped is drawn only for hosts with a
- * watchdog, because without one it would have to wait for an administrator.
+ * watchdog, because without a watchdog only an administrator could recover the resource.
  */
 function drawProperties(
   prng: Prng,
@@ -164,7 +164,8 @@ function drawChases(
     const ids = [drawnResource(first), drawnResource(second)];
     return Array.from({ length: CHASES }, (_, at) => ({
       at: prng.between(CALM_MS, safetyMs),
-      // Alternate the order, because the manager may decide about either resource first.
+      // Alternate which resource of the pair moves away, because the manager may handle either
+      // resource first.
       order: `chase ${(at % 2 === 0 ? ids : ids.toReversed()).join(" ")}`,
     }));
   });

@@ -26,8 +26,8 @@ export type Fault =
     }
     /**
      * All hosts lose power as soon as the next write is acknowledged, and come back at
-     * different times. Only this shows whether a majority had the acknowledged write on disk or
-     * merely in memory, because after single failures a majority still remembers it.
+     * different times. Only this fault shows whether a majority had the write on disk or merely in
+     * memory: if just one host fails, the others still have the write in memory.
      */
     | { readonly fault: "blackout" }
     | { readonly fault: "pause"; readonly node: number; readonly ms: Millis }
@@ -166,14 +166,14 @@ export function drawStoreFaults(prng: Prng, options: FaultOptions): Fault[] {
 
 /**
  * True if this node's database may be damaged now. Committed data must survive somewhere, so a
- * database is damaged only while all others are intact. In a pair, the seal file is not damaged
- * together with the database, because no other node knows how the node voted. In a pair with a
- * witness, only the follower's database is damaged, because the leader may have committed data
- * alone.
+ * database is damaged only while all others are intact. In a pair, the seal file (which keeps a
+ * copy of the node's term and vote) is not damaged together with the database, because the node
+ * could not find out from any other node how it had voted. In a pair with a witness, only the
+ * follower's database is damaged, because the leader may have committed data alone.
  */
 function maySpare(cluster: SimCluster, at: number, seal: boolean): boolean {
   const members = cluster.all.filter(({ spec }) => spec !== null);
-  // The data of a single node exists nowhere else.
+  // Never damage the database of a cluster's only member, because its data exists nowhere else.
   if (members.length < 2 || !members.every(({ host }) => host.store.isWhole)) return false;
   if (cluster.nodes.length > 2) return true;
   if (seal) return false;

@@ -63,9 +63,9 @@ export class Forced {
       return this.#admin.order(`confirm-dead ${name}`);
     }
     if (runtime.node.config.view().role === "leader") {
-      // The surviving node is the leader. If it is the only member (a power cut may have lost the
-      // answer to the request) or has the witness's vote, nothing is left to do. Otherwise it has
-      // not noticed yet that the others are gone.
+      // The surviving node is already the leader. It need not be forced if it has the witness's
+      // vote, or is the only member because an earlier `force-single` succeeded and only the reply
+      // was lost. Otherwise it has not noticed yet that the other nodes are gone.
       const alone = runtime.spec.members.length === 1;
       return alone || witnessVotes(runtime.spec) ? this.#end() : undefined;
     }

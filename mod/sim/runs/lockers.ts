@@ -20,7 +20,10 @@ const FILES = ["k0", "k1"] as const;
 const HOLD_MS_MAX = 700;
 const PAUSE_MS_MAX = 3000;
 const DIGITS = 8;
-/** Allows for clocks that run at slightly different rates. */
+/**
+ * Factor that shortens the time for which a silent node counts as still holding its locks, to allow
+ * for clock drift between hosts.
+ */
 const DRIFT = 0.98;
 
 interface Locker {

@@ -89,7 +89,7 @@ export class Membership {
     this.#stopping.empty = true;
   }
 
-  /** Continues with the current goal. Called periodically. */
+  /** Takes the next step in adding or removing the spare host. Called periodically. */
   nudge(): void {
     const [spare] = this.#cluster.spares;
     const runtime = this.#writable();
@@ -108,7 +108,9 @@ export class Membership {
     }
   }
 
-  /** The goal that has not been reached yet; null if there is none. */
+  /**
+   * Describes how the spare host's membership differs from the desired one; null if it does not.
+   */
   unrest(): string | null {
     const [spare] = this.#cluster.spares;
     const runtime = this.#writable();
@@ -160,8 +162,8 @@ export class Membership {
     const referred = (node: NodeId | null) =>
       runtime.node.ha.view().resources.some((each) => each.node === node && node !== null);
     if (id === null) {
-      // The host is no longer a member, but a resource may still be assigned to it. Switch the host
-      // off, so that its death can be confirmed.
+      // The spare host is no longer a member, but a resource may still be assigned to it. Switch
+      // the host off, so that its death can be confirmed.
       if (!referred(this.#lastId) || !this.#isTime()) return;
       if (spare.spec !== null) this.#cluster.dismiss(spare);
       this.#askedAt = world.now;

@@ -30,7 +30,8 @@ export function migrate(
       return;
     }
     plant.deliver(target);
-    // The whole memory has arrived, but the source reports a failure and keeps running.
+    // Simulate a migration that delivers all memory, but whose source reports a failure and keeps
+    // running.
     if (half) {
       migration.status = "failed";
       plant.outlive(proc.id);

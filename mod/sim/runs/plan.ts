@@ -131,8 +131,9 @@ export function drawPlan(seed: number, shape: ClusterShape): RunPlan {
     properties: Array.from({ length: resources }, () => ({ max_restart: "2", max_relocate: "2" })),
     policy: null,
   };
-  // A run without faults has no packet loss either. A lost TCP segment can take up to 400 ms to be
-  // retransmitted, and a two-node cluster has no majority during that time.
+  // Disable packet loss in a run without faults, because it would act as a fault: a lost TCP
+  // segment can take up to 400 ms to be retransmitted, and a two-node cluster has no majority
+  // during that time.
   return calm ? { ...rest, world: { netLoss: 0 }, faults: [] } : { ...rest, world, faults };
 }
 
@@ -241,8 +242,8 @@ function drawLog(prng: Prng): Partial<WorldOptions> {
   return {
     logTailBytes: prng.between(0, 1500),
     logTailEntries: prng.between(0, 8),
-    // With a lower maximum, a node would discard the log entries that follow a snapshot before a
-    // slow network has transferred the snapshot.
+    // Do not make the limit on the log's size any lower. On a slow network, the leader would
+    // discard the entries that follow a snapshot before the snapshot has reached the follower.
     logTailBytesMax: prng.between(20_000, 80_000),
     snapshotChunkBytes: prng.between(200, 2000),
   };

@@ -48,7 +48,7 @@ const LIVENESS_MS = 60_000;
  * a snapshot transfer to finish, because the simulation sends snapshots in hundreds of tiny chunks.
  */
 const HEALED_LOSS_MAX = 0.02;
-/** Number of clients that start once one node continues alone. */
+/** Number of additional clients to start after one node was forced to continue alone. */
 const CLIENTS_ALONE = 3;
 /** How often to check for clients that have waited too long. */
 const NUDGE_MS = 500;

@@ -131,9 +131,9 @@ export function drawTieBreak(seed: number, shape: TieBreakShape): TieBreakPlan {
   };
   const more = drawMore(new Prng(seed * 64 + nodes * 8 + disks + 32), { shape, ...window });
   const { lost } = more;
-  // A lost node is preempted immediately only if its resources rely on preemption for their
-  // takeover. That requires targets that keep their registrations, so a run with a lost node omits
-  // the faults that erase them.
+  // If the plan cuts a node off or makes it hang (`lost`), omit the faults that erase
+  // registrations. Such a node is preempted immediately only if its resources rely on preemption
+  // for their takeover, and that requires targets that keep their registrations.
   const kept = lost === null
     ? diskFaults
     : diskFaults.filter(({ fault }) => !WIPES.includes(fault));
@@ -162,7 +162,9 @@ function drawHabits(seed: number): Partial<WorldOptions> {
   };
 }
 
-/** How long a witness is gone in some runs: longer than the cluster takes to drop it. */
+/**
+ * Duration of a long witness outage, which is enough for the cluster to remove the witness's vote.
+ */
 const OUTAGE_MS = 80_000;
 
 /** Draws a plan for a two-node cluster whose witness is not a disk. */
@@ -234,10 +236,10 @@ interface More {
   readonly aborts: boolean;
   readonly flaws: readonly DiskFault[];
   /**
-   * A node that the others lose contact with; null if there is none. Either the node is cut off
-   * from the others, and for a shorter time from the disks, so that it reaches the disks first and
-   * finds the stop command that the others left there. Or it hangs while its resources keep
-   * running, so that only a preemption on the disks stops their writes.
+   * The faults that make the other nodes lose contact with one node; null if there are none. Either
+   * the node is cut off from the others, and for a shorter time from the disks, so that it reaches
+   * the disks first and finds the stop command that the others left there. Or it hangs while its
+   * resources keep running, so that only a preemption on the disks stops their writes.
    */
   readonly lost: { readonly fault: Fault; readonly ways: readonly DiskFault[] } | null;
 }

@@ -36,7 +36,7 @@ export class WitnessMoves {
   /** Continues the witness change. Called periodically. */
   nudge(): void {
     const wanted = this.#wanted;
-    // Ask any node, because an administrator does not know which one is the leader.
+    // Take turns among the nodes that accept writes: an administrator would not seek the leader.
     const found = this.#cluster.nodes.filter(({ runtime }) =>
       runtime?.board.position?.writable === true
     );

@@ -104,7 +104,7 @@ interface StageOptions {
   readonly aborts: boolean;
   /**
    * Option `facts`: the log also contains the reasons behind routine messages, and behind the
-   * notifications that the cores send each other. Each node logs the same kind of reason only once.
+   * notifications that the cores send each other. Each node logs each kind of reason only once.
    */
   readonly facts: boolean;
   /** Option `log=N`: a node keeps N applied log entries, and sends snapshots in small chunks. */
@@ -275,11 +275,12 @@ class Stage {
         network.cut({ from: this.#index(first), to: this.#index(second) });
         return null;
       case "mute":
-        // Datagrams are lost; data over TCP still arrives, because it is sent again.
+        // `mute FROM TO` drops all datagrams in one direction. TCP data is resent, and still
+        // arrives.
         network.degrade({ from: this.#index(first), to: this.#index(second) }, { loss: 1 });
         return null;
       case "lose":
-        // `lose FROM TO PERCENT`: a bad cable, in one direction.
+        // `lose FROM TO PERCENT` drops that percentage of packets in one direction.
         network.degrade(
           { from: this.#index(first), to: this.#index(second) },
           { loss: Number(args[2]) / 100 },
@@ -365,8 +366,8 @@ class Stage {
     if (!isResourceId(id)) return `"${id}" is not a resource id`;
     const pairs = properties.map((each) => each.split("=") as [string, string]);
     this.#admin.set(id, Object.fromEntries(pairs));
-    // If its takeover relies on preemption on the disks, the resource may still be running on its
-    // old node, where it can no longer write.
+    // Tell the checks that a resource with `recover_on=storage` may run on two nodes at once: after
+    // a takeover it may still be running on its old node, where it can no longer write.
     const recoverOn = new Map(pairs).get("recover_on");
     if (recoverOn === "storage") this.#checks.writers.add(id);
     else if (recoverOn !== undefined) this.#checks.writers.delete(id);

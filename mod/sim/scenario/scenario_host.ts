@@ -29,7 +29,7 @@ export class Hands {
   /** The sections that have been written to the fence device file. */
   readonly #switches: string[] = [];
 
-  /** The text of `ha/power`. */
+  /** The content of the file `ha/power`, which records the state of each node's power supply. */
   #power = "";
 
   constructor(parts: HandParts) {

@@ -35,9 +35,9 @@ export interface ComparisonCounts {
 }
 
 /**
- * Returns the outcome of a comparison that began when the counts were `before`. DRBD's state alone
- * is not enough: it is the same before the comparison starts, after it has finished, and after an
- * interruption.
+ * Returns the outcome of a comparison of the copies. `before` and `now` count the completed and
+ * interrupted comparisons at its start and at present. DRBD's state alone is not enough: it is the
+ * same before the comparison starts, after it has finished, and after an interruption.
  */
 export function comparisonOutcome(
   before: ComparisonCounts,

@@ -125,8 +125,9 @@ export function nextOfWriter(
       why: `${self} is accepting writes, but a majority has not made it the writer`,
     };
   }
-  // Invalidate the unanswered change first. If it were stored later, it could mark a follower as
-  // current after the writer has stopped waiting for that follower.
+  // If an earlier change to the database's record got no reply, invalidate it first. If it were
+  // stored later, it could mark a follower as current after the writer has stopped waiting for that
+  // follower.
   if (isUncertain) return { step: "renew" };
   const current = Object.keys(database.current).filter((node) => node !== self).toSorted();
   const lost = current.filter((node) => !isSame(database.current[node], followers.get(node)));
@@ -135,7 +136,8 @@ export function nextOfWriter(
     const next = { ...database, current: Object.fromEntries(left), at: now };
     return { step: "store", next, why: `${lost.join(" and ")} stopped following ${self}` };
   }
-  // An administrator may have changed an instance's durability settings.
+  // Update the record if an administrator has changed whether a current instance writes its
+  // transactions to disk.
   const held = Object.fromEntries(
     [[self, scene] as const, ...followers].filter(([node]) => node in database.current)
       .map(([node, identity]) => [node, heldBy(identity)]),
@@ -191,8 +193,8 @@ export type FollowerStep =
    */
   | { readonly step: "follow"; readonly isSecond: boolean }
   /**
-   * Keep the instance stopped. An administrator chose to continue without its newest transactions,
-   * but they must not be overwritten.
+   * Keep the instance stopped. It has transactions that an administrator chose to continue without,
+   * and following the writer would overwrite them.
    */
   | { readonly step: "keep-apart" };
 

@@ -126,7 +126,7 @@ export class CopyDecisions<Question extends CopyQuestion> {
   #answered = new Map<string, number>();
   /** When each pending request was first seen, by request id. */
   #since = new Map<string, number>();
-  /** The disks that have a pending request from a writer. */
+  /** The disks whose writer is waiting for permission to continue without its peer. */
   #asked: ReadonlySet<string> = new Set();
   /** The disks that need a drbdadm command, because DRBD will not make progress on its own. */
   readonly #idle = new Map<string, Idle>();
@@ -196,12 +196,16 @@ export class CopyDecisions<Question extends CopyQuestion> {
       const isStored = yield { step: "change", name, change: { version, disk: first, reason } };
       return isStored ? status : null;
     }
-    // A refusal must be based on the newest record, as confirmed by a majority.
+    // Before refusing a request, have a majority confirm that this node has read the newest record
+    // of the disk's current copies.
     yield { step: "barrier" };
     return this.#node.read(name).version === version ? status : null;
   }
 
-  /** Records what DRBD shows: that the copies are equal again, or that one is old. */
+  /**
+   * Updates the record of a disk's current copies when DRBD shows that the copies are equal again,
+   * or that one is old.
+   */
   *record(name: string): CopyDecision<Question> {
     const state = this.states.of(name);
     const { disk, version } = this.#node.read(name);
@@ -219,7 +223,7 @@ export class CopyDecisions<Question extends CopyQuestion> {
       return;
     }
     const seen = copiesSeen(disk, self, state, this.#node.now());
-    // The disk can be used as soon as one copy is complete.
+    // A new disk becomes usable, and stops counting as new, once this node's copy is complete.
     const isNew = disk.isNew && state.own !== "UpToDate";
     if (seen === null && isNew === disk.isNew) return;
     // DRBD's events can lag behind: they may still show a connection just after this node was
@@ -293,8 +297,9 @@ interface Shown {
 }
 
 /**
- * True if an administrator has chosen to use this node's old copy, but DRBD still refuses it. The
- * newer copy cannot be used until it has been overwritten, so the two cannot both be written to.
+ * True if an administrator has chosen to use this node's old copy, but DRBD still marks that copy
+ * as outdated, so it must be promoted by force. This is safe, because pentad does not use the
+ * rejected copy again until it has been overwritten.
  */
 function needsForce(
   { current, rejected }: ReplicatedDisk,

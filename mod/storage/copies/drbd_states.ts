@@ -50,7 +50,7 @@ export class DrbdStates {
     const { name } = fields;
     if (name === undefined || object === undefined) return null;
     const before = this.#resources.get(name) ?? new Map<string, Fields>();
-    // These lines report that a handler was called, and what it returned.
+    // A `helper` line reports that DRBD called a handler. Only the `split-brain` handler matters.
     if (object === "helper") {
       if (event !== "call" || fields.helper !== "split-brain") return null;
       this.#resources.set(name, new Map([...before, [SPLIT, fields]]));

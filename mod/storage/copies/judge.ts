@@ -17,8 +17,9 @@ export const ANSWERS = { goOn: 4, beOld: 6 } as const;
 export type CopyAnswer = typeof ANSWERS[keyof typeof ANSWERS];
 
 /**
- * A reply to DRBD, to be sent only once a majority has stored `first`; the answer is null if DRBD
- * must wait until the disk's record changes.
+ * A reply to DRBD. If `first` is set, it is an updated record of the disk's current copies, which a
+ * majority must store before `answer` is sent. `answer` is null if DRBD must wait until the record
+ * changes.
  */
 export interface Judgement<Copies, Answer> {
   readonly first: Copies | null;
@@ -48,9 +49,10 @@ export function judgeAlone<Copies extends DiskCopies>(
 }
 
 /**
- * Answers pentad itself, before it makes the node `self` the writer. DRBD calls no handler while
- * both nodes are connected, and would promote a copy that has only just become complete. If the
- * peer of such a writer disconnected cleanly and the writer then died, neither copy could be used.
+ * Decides whether pentad may make the node `self` the writer. pentad has to check this itself,
+ * because DRBD calls no handler while both nodes are connected, and would promote a copy that has
+ * only just become complete. If the peer of such a writer disconnected cleanly and the writer then
+ * died, neither copy could be used.
  *
  * Returns null if the promotion must wait: the copies are equal, and the other node is about to
  * record that. A refusal would count as a failed start, and leave the disk with no node to run on.
@@ -67,21 +69,22 @@ export function judgePromotion(
 
 /**
  * Replies to DRBD on the node `self`, which is about to overwrite the copy of `target` with the
- * other one. From the first block to the last, that copy is unusable, and the writer continues
- * without asking if it loses the target in the meantime. So the record is first changed to name
- * only the source.
+ * other one. The target's copy is unusable until this resynchronization is complete, and if the
+ * connection is lost in the meantime, the writer continues without asking pentad. So the record of
+ * current copies is first changed to name only the source.
  *
  * DRBD may overwrite a copy that is current. This happens after a writer crashes, when the copies
  * differ only in writes that were never acknowledged. The node with that copy then records the
  * source as current instead of itself.
  *
- * A copy that an administrator has abandoned is never the source. After a restart, its node
- * connects it before learning of that decision; any reply but `true` makes DRBD drop the
- * connection.
+ * A copy that an administrator has abandoned is never the source. This has to be checked, because a
+ * restarted node connects such a copy before it learns of the administrator's decision. Any reply
+ * but `true` makes DRBD drop the connection.
  *
  * A source that is not current waits until the target has recorded it as current. The target never
- * does so if its handler was killed, which DRBD treats as a yes. So a request that `isOverdue` is
- * refused, and both nodes ask again with the next connection.
+ * does so if its handler script was killed, which DRBD treats as permission to proceed. So a
+ * request that has waited too long (`isOverdue`) is refused, and both nodes ask again with the next
+ * connection.
  */
 export function judgeResync<Copies extends DiskCopies & { readonly rejected?: readonly string[] }>(
   copies: Copies | null,
@@ -135,8 +138,9 @@ export function copiesSeen<Copies extends DiskCopies>(
 ): Copies | null {
   const peer = copies.nodes.find((name) => name !== self);
   if (peer === undefined || !copies.current.includes(self)) return null;
-  // If the peer disconnected cleanly, it marked its copy as old, and this node continues without
-  // asking. DRBD reports the same state after a forced promotion here, whatever the peer is doing.
+  // A peer that disconnects cleanly marks its copy `Outdated`, and DRBD on this node continues
+  // without asking pentad. This state is not proof that the peer's copy is old, because DRBD also
+  // reports it after a forced promotion of this node.
   const isLeft = !isConnected && theirs === "Outdated";
   if (!isLeft && !isConnected) return null;
   const current = [

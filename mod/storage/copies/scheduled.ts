@@ -101,7 +101,7 @@ function nextOfSource(copy: ScheduledCopy, scene: CopyScene): ScheduledStep | nu
   const { self, now, runsOn, data, start } = scene;
   const own = copy.snapshots[self] ?? null;
   if (data === "none") {
-    // This node was interrupted while taking over.
+    // If this node was interrupted while taking over, finish restoring the data from its snapshot.
     if (own !== null && own.id === copy.origin) return { step: "restore", id: own.id };
     const why = `"${copy.path}" is gone, although this node has the current data`;
     return { step: "fail", why };
@@ -219,8 +219,9 @@ function isTakenOver({ origin, isWhole }: ScheduledCopy, { data, snapshots }: Co
 }
 
 /**
- * The snapshots on this host, oldest first, that were newer than the snapshot that another node
- * took over from. Their source may be gone for good, in which case no other node has their content.
+ * Returns this host's snapshots, oldest first, that were abandoned because another node took over
+ * from an older snapshot. The node that took them may be gone for good, in which case no other node
+ * has their content.
  */
 function abandonedHere(copy: ScheduledCopy, { self, snapshots }: CopyScene): readonly SnapshotId[] {
   const own = copy.snapshots[self] ?? null;
@@ -245,8 +246,8 @@ export function withTaken(
 
 /**
  * Returns the time of a received snapshot by this node's clock, so that clock skew does not matter.
- * `askedAt`: when this node asked for it. The source's clock is used only for the snapshot's age at
- * that time.
+ * The result is the time at which this node requested the snapshot (`askedAt`), minus the
+ * snapshot's age by the source's clock (`sourceNow - takenAt`).
  */
 export function timeHere(
   { askedAt, sourceNow, takenAt }: {

@@ -25,7 +25,7 @@ import type { Procedure, Procedures } from "../procedure.ts";
 import { opponent } from "../tie_break/arbiter.ts";
 import type { Lun } from "./lun.ts";
 
-/** What this node has done on one disk. */
+/** The distress messages that this node has read from and written to one disk. */
 interface DiskState {
   isBusy: boolean;
   /** True once the disk has been checked for a message from an earlier incarnation of this node. */
@@ -33,7 +33,7 @@ interface DiskState {
   /** The latest message that was written to the disk, and when. */
   written: Uint8Array | null;
   writtenAt: Instant;
-  /** The silent nodes whose messages this node has already checked for. */
+  /** The silent nodes whose distress messages this node has already checked for. */
   readonly heard: Set<NodeId>;
 }
 
@@ -132,9 +132,10 @@ export class DistressMessages {
   }
 
   /**
-   * True if less than a third of the lease is left. With two voters that would be too late, because
-   * the tie-break begins earlier and locks the loser out of the disk. The message is then written
-   * up to two heartbeat intervals before the tie-break, but never during it or just before it.
+   * True if it is time to write the distress message, which is normally when less than a third of
+   * the lease is left. With two voters that would be too late, because the tie-break begins earlier
+   * and locks the loser out of the disk. The message is then due two heartbeat intervals before the
+   * tie-break, but is never written during the tie-break or in the last half interval before it.
    */
   #isShort(): boolean {
     const { content: { guardMarginMs: leftMs }, timing: { leaseMs, deadMs, beatMs }, inTieBreak } =

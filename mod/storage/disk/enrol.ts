@@ -75,9 +75,9 @@ export type Opening =
 
 /** Opens the disk at `path` and reads its label. */
 export function* openDisk(path: string, context: StorageContext): Procedure<Opening> {
-  // Accept a witness's content as it is only if the witness has no vote and this node has peers. A
-  // lone node needs no witness, and after a restore from a backup it may still point to the witness
-  // of another cluster.
+  // `anew` makes this node accept a witness even if it was rolled back or replaced. That is allowed
+  // only while the witness has no vote and this node has peers. A lone node needs no witness, and
+  // after a restore from a backup it may still point to the witness of another cluster.
   const anew = context.spec.witness === null && context.peers().length > 0;
   const opened = yield { call: "open", path, anew };
   if (opened.result !== "opened") return failed(failureText(opened));
@@ -122,19 +122,22 @@ export interface EnrolOptions {
   /** The key under which this daemon was registered before, or null. */
   readonly old: string | null;
   /**
-   * True if, at some point since the key `old` was last seen, no resource was running here. The
-   * removal of that key then does not affect the resources that are running now.
+   * True if, at some point since this daemon's previous key (`old`) was last seen, no resource was
+   * running here. The removal of that key then does not affect the resources that are running now.
    */
   readonly outlived: boolean;
-  /** Why the key `old` is missing; null if that is not known yet. */
+  /**
+   * Why this daemon's previous key (`old`) is missing from the disk; null if that is not known yet.
+   */
   readonly gone: Absence | null;
   /**
-   * Further facts that decide whether this node may register again; read right before it registers.
+   * Returns when this node's key was removed, and whether the witness disks kept it. Called right
+   * before registering, to decide whether this node may register again.
    */
   readonly loss: () => Pick<Loss, "lostAt" | "kept">;
-  /** The last reservation state that contained `old`. */
+  /** The last reservation state that contained this daemon's previous key (`old`). */
   readonly before: ReservationState | null;
-  /** The new key gets the next free generation after this one. */
+  /** The new reservation key gets the next unused generation number after this value. */
   readonly generation: number;
   readonly uuid: string;
   /** Called as soon as the registration is confirmed; later steps on the disk may still fail. */
@@ -169,10 +172,10 @@ export function* enrol(context: StorageContext, ask: EnrolOptions): Procedure<En
 }
 
 /**
- * Replaces a key of ours that this host still holds. If that succeeds, no other node had removed it
- * up to that moment, whatever else happened to the disk since it was last read. Returns null if
- * only other nexuses (of an earlier session or process) hold our key, or if it was removed just
- * now.
+ * Registers by replacing a key of this node that is still on the disk. Success proves that no other
+ * node had removed that key, whatever else happened to the disk since it was last read. Returns
+ * null if the key cannot be replaced, because it belongs to an earlier SCSI session or process, or
+ * was removed just now.
  */
 function* stay(
   context: StorageContext,
@@ -225,8 +228,8 @@ function* enter(
   const { idle } = context.standing;
   if (gone !== null && gone !== "there") {
     // Once we are registered again, the target accepts writes that the kernel sends late. They
-    // could overwrite what other nodes have written since, so wait for them now, while the target
-    // still refuses them.
+    // could overwrite what other nodes have written since, so wait for these writes to finish now,
+    // while the target still refuses them.
     const drained = yield { call: "drain" };
     if (drained.result !== "done") return failed(failureText(drained));
   }
@@ -235,7 +238,8 @@ function* enter(
   const state = yield* readReservations();
   if (!isState(state)) return failed(failureText(state));
   if (!state.keys.includes(key)) return failed("the disk did not keep this node's registration");
-  // Check again: the target may have carried out the registration long after the first check.
+  // Check again that this node is allowed to register, because the target may have carried out the
+  // command long after the first check.
   if (gone !== null && gone !== "there") {
     const may = context.mayRegister({ ...ask.loss(), absence: gone });
     if (!may) return yield* waits(context, { absence: gone, state });
@@ -294,9 +298,10 @@ function* waits(
 }
 
 /**
- * Removes any key of ours while this node may not register, because only a delayed command can have
- * registered it. A key that holds the reservation stays: another node that preempted us would have
- * taken the reservation over, and without a reservation every host could write.
+ * Removes keys of this node that appear on the disk while it is not allowed to register; only a
+ * delayed command can have registered them. A key that holds the reservation is not removed:
+ * another node that preempted us would have taken the reservation over, and without a reservation
+ * every host could write.
  */
 export function* removeLateKeys(
   context: StorageContext,
@@ -330,7 +335,8 @@ function* absenceOf(
   if (gone !== null) return gone;
   if (old !== null) {
     if (isLossOfAll(before, first, { recent: false, own: old })) return "forgotten";
-    // Check again a beat later: a key that is being replaced is missing for a moment.
+    // Read the keys again a beat later, because a key that is being replaced is missing for a
+    // moment.
     yield { call: "pause", ms: context.timing.beatMs };
     const again = yield* readReservations();
     if (!isState(again)) return null;

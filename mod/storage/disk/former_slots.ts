@@ -13,9 +13,9 @@ import type { Procedure } from "../procedure.ts";
 import { slotRanges } from "./pulse.ts";
 
 /**
- * The nodes that were removed from the cluster, in ascending order. Ids are assigned in ascending
- * order too, so an id above those of all members may belong to a node that joined after this
- * cluster spec was written.
+ * Returns the ids of nodes that were removed from the cluster, in ascending order. Ids above the
+ * highest member's are left out: ids are assigned in ascending order, so such an id may belong to a
+ * node that joined after this cluster spec was written.
  */
 function formerMembers({ members }: ClusterSpec): NodeId[] {
   const ids = new Set<number>(members.map(({ id }) => id));
@@ -26,8 +26,8 @@ function formerMembers({ members }: ClusterSpec): NodeId[] {
 }
 
 /**
- * Clears the slots, which no member reads any more. If a call fails, the next pulse cycle notices and
- * reports it, so this procedure just returns.
+ * Clears the pulse slots of former members, which no member reads any more. If a call fails, the
+ * next pulse cycle notices and reports it, so this procedure just returns.
  */
 export function* clearFormerSlots(spec: ClusterSpec): Procedure<void> {
   for (const { offset, length, nodes } of slotRanges(formerMembers(spec))) {

@@ -18,9 +18,9 @@ export class Kept {
 
   /**
    * Called when this daemon registered a key on a disk where it had none; `seenAt` is when its
-   * previous key was last seen there. If the target had lost its registrations, the new key counts
-   * as older than this node's resources if the previous key did and the other nodes heard from us
-   * throughout, because then none of them declared us dead.
+   * previous key was last seen there. Also records whether the key predates all resources running
+   * here. If the target had merely lost its registrations, the new key inherits that property from
+   * the previous key, provided that no other node can have declared this node dead since `seenAt`.
    */
   begin(
     end: { readonly antedates: boolean; readonly forgot: boolean },

@@ -61,7 +61,7 @@ export interface LunListener {
   onEjected(lun: Lun, raced: boolean): void;
   /** True if the witness disks show that no other node took over this node's resources. */
   isKept(lostAt: Instant): boolean;
-  /** Called for each valid slot of another node that was read. */
+  /** Called for each valid pulse slot of another node that is read from the disk. */
   onSlot(slot: PulseSlot): void;
   /**
    * Called when the disk does not answer, or lost all registrations: a tie-break won on this disk
@@ -173,7 +173,7 @@ export class Lun {
     return this.#aborts && !this.#test.isOpen;
   }
 
-  /** The latest self-test. */
+  /** The result of this disk's latest self-test. */
   get test(): SelfTest["last"] {
     return this.#test.last;
   }
@@ -279,8 +279,8 @@ export class Lun {
   }
 
   /**
-   * When the next pulse cycle is due. The other voter may have gone silent since the last one; then
-   * the witness is polled at every beat.
+   * When the next pulse cycle is due. If the other voter has gone silent since the last cycle, the
+   * witness is polled at every beat instead of at its slower idle interval.
    */
   get #cycleDue(): Instant {
     if (!this.isWitness || this.#state !== "ready") return this.#due;
@@ -332,7 +332,8 @@ export class Lun {
     if (!this.#context.mayRegister({ absence, lostAt, kept })) {
       const { busy, clearedAt } = this.#context.standing;
       if (absence !== "ejected" || !busy || this.#mournedAt > clearedAt) return;
-      // Another node may have started the resources that run here, so they must stop.
+      // Another node removed this node's key and may have taken over its resources, so tell the
+      // storage core that they must stop here.
       this.#mournedAt = this.#context.now();
       return this.#listener.onEjected(this, false);
     }
@@ -480,8 +481,8 @@ export class Lun {
     yield* this.#judge(state, refused);
     if (landed && this.#state === "ready" && isProtected(state, this.#key)) {
       this.#words = words;
-      // The other nodes do not count a `presence` pulse as a sign of life, so it must not renew our
-      // lease either.
+      // A `presence` pulse only shows that this node can reach the witness. The other nodes do not
+      // count it as a sign of life, so it must not renew this node's lease either.
       if (!isPresence) this.#listener.onPulsed(this, issuedAt);
     }
   }

@@ -3,9 +3,10 @@
  *
  * A slot that was already there when it was first read says nothing about the present; only a
  * *change* does. So its first content is remembered but not reported. A shutdown marker is the
- * exception. It is reported once the slot has stayed unchanged for `settleMs`, and dated to when it
- * was first read: after that long, a newer incarnation of that node that could not write here would
- * have lost its lease as well.
+ * exception. It is reported, with the time at which it was first read, once the slot has stayed
+ * unchanged for `settleMs`. The wait is needed because the marker's node may have restarted since
+ * and be unable to write to this disk; after `settleMs`, that newer incarnation would have lost its
+ * lease too.
  *
  * @module
  */
@@ -80,7 +81,10 @@ export class DiskPulse {
     return { node: this.#self, boot: this.#boot, seq: this.#seq, ...content, echoes };
   }
 
-  /** Processes a valid slot of another node; returns what it proves. */
+  /**
+   * Processes a valid pulse slot of another node. Returns the facts to publish: a new pulse of that
+   * node, or its acknowledgement of one of ours.
+   */
   read(slot: PulseSlot, now: Instant, settleMs: Millis): StorageFact[] {
     const facts: StorageFact[] = [];
     const seen = this.#seen.get(slot.node);

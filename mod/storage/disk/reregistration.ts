@@ -72,12 +72,16 @@ export class Standing {
    * outside of such a period.
    */
   #soundSince: Instant = NEVER;
-  /** Until this time, the majority that heard us may have been only this node and the witness. */
+  /**
+   * When this node last held the witness vote. A majority that heard a heartbeat sent before then
+   * may have consisted only of this node and the witness, so it proves nothing about the peer.
+   */
   #votedUntil: Instant = EPOCH;
 
   /**
-   * True if no resource runs on this node. If a resource exited on its own, this also requires that
-   * no other node can have taken it over in the meantime, because it is restarted here.
+   * True if no resource runs on this node. A resource that exited on its own will be restarted
+   * here, so in that case the result is true only if no other node can have taken the resource
+   * over.
    */
   get idle(): boolean {
     return this.#isBare || (this.#cleared && this.#busy === 0 && this.#unbroken);
@@ -160,9 +164,9 @@ export class Standing {
     if (this.idle) return !inTieBreak || this.#clearedAt >= lostAt;
     if (!this.isSound(now, timing)) return false;
     if (absence !== "ejected") return true;
-    // The node that removed the key did not win the tie-break, or removed the key before anything
-    // that runs here now was started. Either way, the removal does not affect the resources that
-    // are running now, because no other node can have declared this one dead since.
+    // Another node removed this node's key. Registering again is safe if that node did not win the
+    // tie-break (`kept`). It is also safe if all resources now running here were started after the
+    // removal, and no other node can have declared this one dead since.
     return kept || (this.#clearedAt >= lostAt && this.#unbroken);
   }
 
@@ -172,10 +176,10 @@ export class Standing {
   }
 
   /**
-   * True if no other node can have declared this one dead. Either a majority without the witness
-   * heard a heartbeat that we sent recently enough; a node that had declared us dead withdrew that
-   * when it heard this heartbeat. Or the witness register lets only this node commit, and without a
-   * commit none of our resources can be moved.
+   * True if no other node can be treating this node as dead. This holds if a majority, not counting
+   * the witness, has heard a recent heartbeat from this node, because a node that hears from it no
+   * longer considers it dead. It also holds if the witness register lets only this node commit,
+   * because no resource can be moved without a commit.
    */
   isSound(now: Instant, timing: Timing): boolean {
     return now - this.#soundAt < timing.deadMs - ALIVE_BEATS_MIN * timing.beatMs;

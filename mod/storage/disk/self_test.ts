@@ -26,7 +26,7 @@ import {
 } from "../procedure.ts";
 import { isProtected, isReserved } from "../reservation_keys.ts";
 
-/** How long a result remains valid. */
+/** How long the result of a disk's self-test remains valid. */
 export const TEST_AGAIN_MS: Millis = 24 * 60 * 60 * 1000;
 /** Number of heartbeat intervals from registering on a disk to its first test. */
 export const TEST_FIRST_BEATS = 10;
@@ -37,7 +37,10 @@ const REFUSES = "it refuses writes from hosts that are not registered";
 const STRANGER_NEEDED = "only a node that joins a disk in use by other nodes can test this";
 const UNSEEN: TestStep = { what: REFUSES, seen: "unseen", detail: STRANGER_NEEDED };
 
-/** A result, when it was obtained, and whether an earlier incarnation of this node obtained it. */
+/**
+ * The result of a self-test, when it was obtained, and whether an earlier incarnation of this node
+ * obtained it.
+ */
 interface LastTest {
   readonly at: Instant;
   readonly test: DiskTest;
@@ -81,7 +84,10 @@ export class SelfTest {
     return this.#due;
   }
 
-  /** Called when the path leads to the disk `uuid`. Results for another disk do not apply to it. */
+  /**
+   * Called once the disk's label has identified it as `uuid`. Loads the result that an earlier
+   * incarnation stored for this disk, and discards any result for another disk.
+   */
   recall(context: StorageContext, uuid: string): void {
     if (uuid === this.#uuid) return;
     this.#uuid = uuid;
@@ -110,7 +116,8 @@ export class SelfTest {
     const aborts = yield* asksAbort(context, { key, taken: state.keys });
     if (typeof aborts === "string") return null;
     const told = yield { call: "traits" };
-    // Try again soon, unless the target cannot report its capabilities at all.
+    // If the query for the target's capabilities failed, record no result, so that the test is
+    // retried soon. A target that does not support the query at all still gets a result.
     if (told.result !== "traits" && !isUnsupported(told)) return aborts;
     const steps = [
       this.#refusal,

@@ -25,7 +25,7 @@ import {
 export const HEAD_BYTES = AREA_BYTES;
 /**
  * Bytes that {@link inspect} needs from the end of the disk: an old RAID superblock can be 128 KiB
- * before it.
+ * before the end.
  */
 export const TAIL_BYTES = 256 * 1024;
 /** Minimum size of a disk; smaller ones are refused. */
@@ -116,8 +116,8 @@ export function inspect(head: Uint8Array, tail: Uint8Array): Content {
       }
     }
   }
-  // Near the end of a disk, a superblock of version 0.90 is at a multiple of 64 KiB, and one of
-  // version 1.0 at a multiple of 4 KiB, so check every multiple of 4 KiB.
+  // Near the end of a disk, a Linux RAID superblock of version 0.90 is at a multiple of 64 KiB, and
+  // one of version 1.0 at a multiple of 4 KiB, so check every multiple of 4 KiB.
   const raid = Uint8Array.from(LINUX_RAID, (each) => each.charCodeAt(0));
   for (let at = 0; at < tail.length; at += BLOCK_BYTES) {
     if (equalBytes(tail.subarray(at, at + raid.length), raid)) {

@@ -65,8 +65,8 @@ export interface Label {
 }
 
 /**
- * Confirms that the writer has read pulse `seq` of `node`. `boot` holds the first 4 bytes of that
- * node's boot id.
+ * Confirms that the owner of a pulse slot has read pulse `seq` of `node`. `boot` holds the first 4
+ * bytes of that node's boot id.
  */
 export interface Echo {
   readonly node: NodeId;
@@ -79,16 +79,16 @@ export interface Letter {
   readonly to: NodeId;
   readonly boot: BootId;
   /**
-   * Number of pills that the writer has sent so far, this one included. It distinguishes pills from
-   * one writer to the same daemon.
+   * Sequence number of this poison pill (an order to stop all resources) among those of its sender.
+   * It lets the recipient tell a new pill from one that it has already obeyed.
    */
   readonly seq: number;
 }
 
 /**
- * The `cause` of a pulse on a witness whose vote the writer does not hold. It shows that the writer
- * reaches the witness, but is not a sign of life. If it counted as one, nodes would have to poll
- * the witness at every beat so as not to miss it.
+ * The value of a pulse's `cause` field when a node writes to a witness without holding its vote.
+ * Such a pulse shows that the node can reach the witness, but is not a sign of life. If it counted
+ * as one, nodes would have to poll the witness at every beat so as not to miss it.
  */
 export const PRESENCE = "presence";
 
@@ -119,8 +119,9 @@ export interface Distress {
 }
 
 /**
- * Orders the writes to a register that spans several disks: each holder of the vote starts a higher
- * epoch and adds its key. A register on a single disk has epoch 0.
+ * Orders the writes to a witness register that spans several disks. Each node that wins the witness
+ * vote marks its writes with a higher epoch and with its own reservation key. A register on a
+ * single disk has epoch 0.
  */
 export interface Ballot {
   readonly epoch: number;

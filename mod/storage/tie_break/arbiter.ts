@@ -39,7 +39,7 @@ import {
 /** How many times a claim preempts the other nodes and then reads the registrations again. */
 export const CLAIM_ROUNDS = 3;
 
-/** What both sides knew before they lost contact. */
+/** The inputs of a tie-break, as both nodes knew them before they lost contact. */
 export interface Scales {
   readonly self: NodeId;
   readonly peer: NodeId;
@@ -150,7 +150,8 @@ export function* claim(context: StorageContext, ask: ClaimOptions): Procedure<Cl
   let { aborts } = ask;
   /**
    * The target's generation counter when this node began to wait for the preempted nodes' pending
-   * writes; null until that wait is over. If it is unchanged, no node has registered since.
+   * writes; null before any such wait. If the counter is the same after the wait, no node has
+   * registered in the meantime.
    */
   let waited: number | null = null;
   for (let round = 0; round <= CLAIM_ROUNDS; round++) {
@@ -174,8 +175,8 @@ export function* claim(context: StorageContext, ask: ClaimOptions): Procedure<Cl
         const { state } = looked;
         const isFinal = aborts && !ask.pending.any;
         if (isFinal || waited === state.generation) return { end: "held", state, ejected };
-        // A node that this or an earlier incarnation preempted may still have writes pending in the
-        // target.
+        // Wait before treating the disk as won: a node that was preempted, even by an earlier
+        // incarnation of this one, may still have writes pending in the target.
         const ms = context.timing.fenceWaitMs;
         context.say(`claim: waiting ${ms} ms`, reason("storage.no-abort", { disk: ask.path }));
         waited = state.generation;

@@ -1,7 +1,8 @@
 /**
  * The race for the witness vote across all witness disks. All nodes claim the disks in the same
  * order and stop at the first one that they lose, so two racing nodes never end up with some disks
- * each. If both reach a majority, the first disk that both reach decides for both.
+ * each. If each node can reach a majority of the disks, the first disk that both can reach decides
+ * the race.
  *
  * With several witness disks, the winner then reads the register from a majority of them, to which
  * no other node can write any more, and picks a ballot (a number that orders writes) higher than
@@ -44,9 +45,9 @@ export type RaceEnd =
   | { readonly end: "failed"; readonly why: string };
 
 /**
- * Claims the vote. `seats` are the witness disks that answer, in claim order. `epochs` returns a
- * number that is higher than the given one and that this daemon has not used before. `wanted`
- * returns false once the other node is heard from again.
+ * Claims the vote. `seats` are the witness disks that answer, in claim order. `epochs` returns the
+ * epoch for a new ballot: a number that is higher than its argument, and that this daemon has not
+ * used before. `wanted` returns false once the other node is heard from again.
  */
 export function* race(
   context: StorageContext,

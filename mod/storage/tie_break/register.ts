@@ -162,7 +162,10 @@ function* writeBlock(
   return equalBytes(again.bytes, bytes) ? null : "another node wrote the register";
 }
 
-/** Replaces the register. `isHeld` is called right before the first write. */
+/**
+ * Performs a compare-and-swap on the witness register. If the request needs the witness vote,
+ * checks right before the first write that this node still holds it.
+ */
 export function* swap(ask: SwapRequest, place: SwapPlace): Procedure<SwapEnd> {
   const { seats, needed } = place;
   const read: SeatRegister[] = [];

@@ -34,7 +34,7 @@ export class Witness {
   #epoch = 0;
   #heardAt: Instant = EPOCH;
   #register: WitnessRegister | null = null;
-  /** The other voter, to which `#peerState` applies. */
+  /** The other voter, whose health is tracked in `#peerState`. */
   #peer: NodeId | null;
   #peerState: MemberState = "unknown";
   #silentSince: Instant = EPOCH;
@@ -52,7 +52,8 @@ export class Witness {
   #said = "";
 
   /**
-   * `lose` is called when this node lost a race on a disk and nothing else has reported that loss.
+   * The callback `lose` is called when this node has lost the tie-break on a disk, unless the
+   * disk's own monitoring reports the loss.
    */
   constructor(
     parts: { readonly context: StorageContext; readonly procedures: Procedures },
@@ -164,7 +165,7 @@ export class Witness {
     const peer = opponent(this.#context);
     if (partner(this.#context) === null) this.#context.calm = true;
     if (peer !== this.#peer) {
-      // The silence of a former voter says nothing about its successor.
+      // The other voter has changed, so forget whether the previous one was silent.
       this.#peer = peer;
       this.#peerState = "unknown";
       this.#context.inTieBreak = false;
@@ -257,8 +258,9 @@ export class Witness {
     const scales = this.#scales();
     const idle = this.#retired || this.#claiming;
     if (scales === null || this.#peerState !== "down" || idle) return NEVER;
-    // Do not claim a vote that this node already holds. The peer gains nothing by registering
-    // again, because the witness register determines which nodes may commit.
+    // Do not claim the vote again while this node holds it, even if the peer has registered again.
+    // A registration alone does not help the peer, because the witness register determines which
+    // nodes may commit.
     if (this.#held) return NEVER;
     const panel = this.panel();
     if (panel === null) return NEVER;

@@ -55,7 +55,7 @@ export class Attendance {
 
   /**
    * Checks the witness of a two-node cluster whose other voter is `partner`, and requests a change
-   * if needed. `luns` are all disks of this node, and that witness if there is one.
+   * if needed. `luns` are all disks of this node, plus the non-disk witness if one is configured.
    */
   tick(luns: readonly Lun[], partner: NodeId | null): void {
     const now = this.#context.now();
@@ -71,9 +71,9 @@ export class Attendance {
     // names, for example because an administrator restored an older location.
     const isOther = named !== null && home.uuid !== null && home.uuid !== named;
     this.#look(home, partner, isOther);
-    // A shared disk that acts as the witness is left alone, because an administrator chose it. A
-    // disk that this node has not been able to read since it started may be that witness, so it is
-    // treated the same way.
+    // Change nothing if the cluster spec names a shared disk as the witness, because an
+    // administrator chose it. The same applies if this node has a disk whose label it has not been
+    // able to read yet, because that disk may be the witness.
     if (luns.some((lun) => lun !== home && named !== null && (lun.uuid ?? named) === named)) return;
     if (named !== null && !isOther) this.#votedAt = now;
     if (now < this.#notBefore) return;
@@ -108,8 +108,9 @@ export class Attendance {
   }
 
   /**
-   * True if the witness may have its vote. If it had one before, there is a delay, because an
-   * administrator who is replacing the witness first removes this one's vote.
+   * True if the witness may be given its vote now. A witness that had a vote before must wait for
+   * `BACK_MS`. Otherwise it would regain its vote immediately when an administrator removes the
+   * vote in order to replace the witness.
    */
   #isBack(): boolean {
     if (this.#reachedSince === NEVER) return false;
