@@ -1,11 +1,11 @@
 /**
  * `deno run -A scripts/bare_roots.ts [--suite NAME]... [--way deb|npm|file]... [--folder PATH]`:
- * installs pentad on bare Debian systems in each way that the documentation names, forms a pair of
+ * installs pentad on bare Debian systems by each documented method, forms a pair of
  * them, runs a service, removes everything again, and lists the files that are left.
  *
- * It needs root, a systemd that starts in a namespace, debootstrap, and the packages that `deno task
- * build` makes. Debian is loaded into `--folder` (by default a temporary one) and stays there if the
- * folder is named, because that takes minutes.
+ * It needs root, a systemd that starts in a namespace, debootstrap, and the packages that `deno
+ * task build` creates. Debian is downloaded into `--folder` (by default a temporary one) and is
+ * kept if the directory was given, because the download takes minutes.
  *
  * @module
  */
@@ -16,13 +16,13 @@ import { Host } from "../tests/daemon/installed_host.ts";
 import { SystemdHost } from "../tests/support/systemd_host.ts";
 
 const DIST = new URL("../dist", import.meta.url).pathname;
-/** The packages lie below a folder whose name has blanks, and letters that are not ASCII. */
+/** The path of the packages contains spaces and non-ASCII letters. */
 const GIVEN = "/given/mit Leerzeichen, äöü";
-/** npm installs for all users in this folder. */
+/** npm installs global packages in this directory. */
 const PREFIX = "/usr/local";
 const NODE_PATH = "/given/node/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/** A way to install pentad on a host, and to remove it; each is a command for a shell. */
+/** The shell commands that install pentad on a host and remove it. */
 interface Way {
   readonly install: string;
   readonly remove: string;
@@ -58,7 +58,7 @@ async function run(program: string, ...args: readonly string[]): Promise<string>
   return decoder.decode(stdout).trim();
 }
 
-/** Copies what the hosts are given: the packages, and this machine's Node.js with npm. */
+/** Copies the files for the hosts: the packages, and this machine's Node.js with npm. */
 async function give(folder: string): Promise<void> {
   const place = `${folder}${GIVEN.slice("/given".length)}`;
   await run("mkdir", "-p", place, `${folder}/node/bin`, `${folder}/node/lib/node_modules`);
@@ -70,7 +70,7 @@ async function give(folder: string): Promise<void> {
   await run("ln", "-s", "../lib/node_modules/npm/bin/npm-cli.js", `${folder}/node/bin/npm`);
 }
 
-/** Two hosts in one network, and the files that each had in the beginning. */
+/** Two hosts on one network, and the files that each had initially. */
 class Pair {
   readonly hosts: readonly Host[];
   #before: readonly ReadonlySet<string>[] = [];
@@ -96,7 +96,7 @@ class Pair {
     if (a === undefined || b === undefined) throw new Error("A pair has two hosts");
     const both = (command: string) => Promise.all(this.hosts.map((it) => shell(it, command)));
     await Promise.all([shell(a, "hostname nodeA"), shell(b, "hostname nodeB")]);
-    // An image for containers forbids packages to start services.
+    // A container image does not allow packages to start services.
     await both("rm -f /usr/sbin/policy-rc.d");
     this.#before = await Promise.all(this.hosts.map(files));
     await both(`cd "${GIVEN}"; ${install}`);
@@ -126,7 +126,7 @@ async function shell(it: Host, command: string): Promise<string> {
   return await it.host.must("sh", "-ec", command);
 }
 
-/** Loads a bare Debian, unless it is there already. */
+/** Downloads a bare Debian system, unless it is already present. */
 async function load(folder: string, suite: string): Promise<string> {
   const root = `${folder}/${suite}`;
   const marker = `${root}.complete`;

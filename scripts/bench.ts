@@ -2,12 +2,13 @@
  * `deno task bench [cost | config | database | mount | growth | load | disks [lab] | witness | takeover]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
- * `cost`: the table of processor, disk and memory beside etcd and an empty program;
+ * `cost`: a table of CPU, disk and memory usage, compared with etcd and an empty program;
  * `config`: the config core alone, in more detail; `database`: its database alone; `mount`: the
- * mount alone; `growth`: the mount with many files; `load`: a node under everything that clients and
- * files can do to it; `disks`: shared disks alone, with `lab` also reservations of a real target,
- * and replicated disks; `witness`: a witness server with 100 clusters; `takeover`: how long a
- * service is down when its node dies (more words select, as in `takeover quiet disk 10`).
+ * mount alone; `growth`: the mount with many files; `load`: a node under the worst load that
+ * clients and files can cause; `disks`: shared disks alone, with `lab` also reservations of a real
+ * target, and replicated disks; `witness`: a witness server with 100 clusters; `takeover`: how long
+ * a service is down when its node dies (further arguments select cases, as in `takeover quiet disk
+ * 10`).
  *
  * It measures what users run: the single executable, built for this run, or the one that
  * PENTAD_EXECUTABLE names. With `--sources` it measures the sources under `deno run`.

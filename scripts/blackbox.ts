@@ -5,7 +5,7 @@
  * executable with `deno run`: size, start time, and a daemon's memory.
  *
  * `--quick`: only the tests of functions that differ between the executable and the sources.
- * `--file`: uses an executable that exists already. The bare host needs root; without root the same
+ * `--file`: uses an existing executable. The bare host needs root; without root the same
  * tests run on this host.
  *
  * @module

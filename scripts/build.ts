@@ -1,16 +1,16 @@
 /**
- * `deno task build [--unpacking] [--target TARGET] [--runtime FILE] [--output FILE]`: makes
- * `dist/pentad`, one executable file for this host's architecture, or for TARGET (then
- * `dist/pentad-MACHINE`). Next to it go its SHA-256, its bill of materials, the systemd unit,
- * completions and the manual, and, without `--output`, packages for Debian, RPM and npm. With the index
- * that is made there, too, apt can use the directory as a repository.
+ * `deno task build [--unpacking] [--target TARGET] [--runtime FILE] [--output FILE]`: builds
+ * `dist/pentad`, a single executable for this host's architecture, or for TARGET (then
+ * `dist/pentad-MACHINE`). The same directory receives its SHA-256, its bill of materials, the
+ * systemd unit, completions and the manual, and, without `--output`, packages for Debian, RPM and
+ * npm. An index is also written, so that apt can use the directory as a repository.
  *
  * The executable is linked by `deno compile`, which needs the bare runtime `denort`: deno fetches
  * it if it can, or DENORT_BIN names it. Without it (or with --unpacking), the file unpacks itself
  * at its first start (`build/unpacking.ts`). It then contains the deno that builds it, or the deno
  * that `--runtime` (or DENO_BIN) names. For another architecture, one of these must name a deno. A
- * position in the unpacked program (`chunk-….js:47:11`) leads to a function that has the same name
- * in the sources.
+ * position in the unpacked program (`chunk-….js:47:11`) can be traced through the function's name,
+ * which is the same in the sources.
  *
  * @module
  */
@@ -90,7 +90,7 @@ async function starts(file: string): Promise<boolean> {
 }
 
 /**
- * Returns the path of the deno to pack into the executable that unpacks itself. Throws an Error if
+ * Returns the path of the deno to pack into the self-extracting executable. Throws an Error if
  * there is none for the target architecture.
  */
 function runtime(named: string | null): string {
@@ -127,8 +127,8 @@ function write(path: string, content: string | Uint8Array, mode = 0o644): void {
 }
 
 /**
- * Makes the executable and the files next to it. If linking fails, prints the reason, and makes the
- * executable that unpacks itself.
+ * Creates the executable and its accompanying files. If linking fails, prints the reason and
+ * creates the self-extracting executable.
  */
 async function build(): Promise<void> {
   const old = await Deno.stat(PLACE).catch(() => null);
@@ -169,7 +169,7 @@ async function build(): Promise<void> {
       seconds,
     });
     for (const [name, content] of made) write(name, content);
-    // The packages of other architectures may be there, too.
+    // The directory may also contain packages for other architectures.
     const names = [...Deno.readDirSync(FOLDER)].map(({ name }) => name).sort()
       .filter((name) => name.endsWith(".deb"));
     const debs = names.map((name) => ({ name, data: Deno.readFileSync(`${FOLDER}/${name}`) }));

@@ -1,6 +1,6 @@
 /**
  * `deno task mutants [TEXT…]` runs all mutants, or those whose name contains one of the texts.
- * `--every N`: only each Nth of them, for a run that has other things to do as well.
+ * `--every N`: only every Nth mutant, to save time in a larger test run.
  *
  * A mutant is pentad's own code with one known way to break a guarantee. Each mutant must be
  * caught, either by the simulator within a stated number of seeds, or by a test. A mutant that
@@ -20,7 +20,8 @@ const [flag, nth] = Deno.args;
 const every = flag === "--every" ? Number(nth) : 1;
 if (!Number.isSafeInteger(every) || every < 1) throw new Error("--every takes a whole number");
 const wanted = flag === "--every" ? Deno.args.slice(2) : Deno.args;
-// Mutants of the same core are next to each other in the list, so each Nth mutant covers all cores.
+// Mutants of the same core are next to each other in the list, so running every Nth mutant covers
+// all cores.
 const chosen = MUTANTS.filter(({ name }) =>
   wanted.length === 0 || wanted.some((text) => name.includes(text))
 ).filter((_, at) => at % every === 0);

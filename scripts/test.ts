@@ -51,8 +51,8 @@ function script(name: string, file: string, ...words: readonly string[]) {
 }
 
 /**
- * One mutant in this many is run, because running all of them takes as long as everything else
- * together.
+ * One mutant in this many is run, because running all of them takes as long as all other steps
+ * combined.
  */
 const MUTANTS_EVERY = 16;
 const JUDGEMENT = "tests/lab/judgement_test.ts";
@@ -92,7 +92,7 @@ const waiting = [
   { ...loadedStep({ name: "lab: two machines and a witness", files: TRIO }), needsMinutes: 16 },
   { ...testStep("lab: the one file", MACHINES), needsMinutes: 6 },
 ].map((step) => ({ ...step, clock: true, show: true, minutesMax: 25 }));
-/** Steps that only compute get the processor time that all others leave. */
+/** Steps that only compute get the processor time that the other steps leave unused. */
 const computing = [
   ...STATIC_STEPS,
   ...UNIT_STEPS,
@@ -126,7 +126,7 @@ async function inOrder(steps: (Step & { readonly needsMinutes?: number })[]): Pr
 try {
   Deno.env.set(BUILT_VARIABLE, await buildFile(BUILT, { flags: UNPACKING }));
   const background = Array.from({ length: PROCESSORS }, () => inOrder(computing));
-  // Two steps with clusters keep two processors busy, and need no more than lab hosts that wait leave.
+  // Two cluster steps keep two processors busy; the waiting lab hosts leave them enough CPU time.
   await Promise.all([inOrder(clusters), inOrder(clusters), inOrder(waiting)]);
   await Promise.all([inOrder(labs), inOrder(labs)]);
   await Promise.all(background);

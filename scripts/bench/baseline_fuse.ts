@@ -1,7 +1,7 @@
 /**
- * A mount that answers at once and stores nothing. It shows how long the kernel, the runtime and
- * the codec take in every call, whatever program answers it. Only other processes may use it,
- * because this process has to answer them.
+ * A mount that replies immediately and stores nothing. It shows how long the kernel, the runtime
+ * and the codec take in every call, whichever program serves the mount. Only other processes may
+ * use it, because this process has to answer them.
  *
  * @module
  */

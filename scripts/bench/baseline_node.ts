@@ -2,7 +2,8 @@
  * An empty cluster, as a baseline: everything that a commit passes through, without any decisions.
  * There is HTTP, a connection to each follower, and on every node one durable write to a preallocated
  * file, but no log, no tree, no keys and no checks. The nodes also exchange as many packets as those of
- * an idle cluster do. No program that uses this runtime and waits for two disks needs less on this host.
+ * an idle cluster do. On this host, this is the lower bound for any program that uses this runtime
+ * and waits for two disks.
  *
  * @module
  */
@@ -58,7 +59,7 @@ export async function startEmpty(
   };
 }
 
-/** Stores groups of writes in a preallocated file, each in blocks of its own. */
+/** Stores groups of writes in a preallocated file, each in separate blocks. */
 class Disk {
   readonly #file: number;
   readonly #block = new Uint8Array(BLOCKS * BLOCK_BYTES);
@@ -139,7 +140,10 @@ async function follow(folder: string): Promise<void> {
   }
 }
 
-/** Connects to a follower, and sends heartbeats. Returns a function that has the follower store bytes. */
+/**
+ * Connects to a follower, and sends heartbeats. Returns a function that makes the follower store
+ * bytes.
+ */
 async function connect(
   ports: string,
   { beatMs, raftBeatMs }: Timing,

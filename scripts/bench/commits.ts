@@ -1,6 +1,6 @@
 /**
- * Measures how long a commit takes, with one client or many at once, and how much CPU time and how
- * many disk writes it costs the leader.
+ * Measures how long a commit takes, with one client or many concurrent clients, and how much CPU
+ * time and how many disk writes it costs the leader.
  *
  * @module
  */
@@ -17,7 +17,7 @@ const LOAD_SECONDS = 5;
 const IDLE_SECONDS = 5;
 export const VALUE = new Uint8Array(200).fill(120);
 
-/** A client that writes over a connection of its own. */
+/** A client that writes over its own connection. */
 export interface Writer {
   put(path: string): Promise<boolean>;
   close(): void;
@@ -74,8 +74,8 @@ export async function alone(writer: Writer, prefix: string): Promise<number[]> {
 }
 
 /**
- * Returns the duration of each write by `count` clients at once, in milliseconds, and the number of
- * writes per second.
+ * Returns the duration of each write by `count` concurrent clients, in milliseconds, and the number
+ * of writes per second.
  */
 export async function crowd(
   connect: () => Writer,
@@ -172,8 +172,8 @@ export async function commits(
 }
 
 /**
- * Measures the writes of one client: the first writes to a node that has just started, and writes
- * some thousands later, when the runtime has compiled the code in use.
+ * Measures the writes of one client: the first writes to a node that has just started, and later
+ * ones, after a few thousand writes, when the runtime has compiled the code in use.
  */
 async function lone(leader: LocalNode, { of, fsync }: { of: string; fsync: number }) {
   const limit = { ms: fsync, name: "the fsync" };

@@ -1,7 +1,7 @@
 /**
- * Replicated disks, on lab hosts with DRBD: a durable write beside that to a disk for which DRBD has
- * the same options and pentad has no part, what happens to writes when the other node dies, and how
- * fast its copy is brought up to date.
+ * Replicated disks, on lab hosts with DRBD: durable writes, compared with a plain DRBD disk that
+ * has the same options, what happens to writes when the other node dies, and how fast its copy is
+ * brought up to date.
  *
  * @module
  */
@@ -15,13 +15,13 @@ const WRITER = new URL("../lab/sync_writes.pl", import.meta.url).pathname;
 const ROUNDS = 12;
 const WRITES = 60;
 const DISK_MIB = 64;
-/** How much the other copy lacks when its node is back, in MiB. */
+/** How far behind the other copy is when its node returns, in MiB. */
 const MISSED_MIB = 32;
 const PLAIN = "/dev/drbd1";
 const PLAIN_PORT = 7788;
 /** How often the other node dies, and comes back. */
 const DEATHS = 3;
-/** Interval of the writes during which the other node loses power, and for how many it goes on. */
+/** Interval and number of the writes during which the other node loses power. */
 const FREEZE = { pauseMs: 10, writes: 1500, beforeMs: 3000 };
 
 interface Write {
@@ -51,7 +51,7 @@ export async function measure(trio: Pick<Trio, "lab" | "nodes">): Promise<void> 
     `${pentad} --wait 300 disk add bench --from /dev/loop3 --no-resource`,
   )).trim();
   await untilCurrent(a, 2);
-  // At night, it would be compared by itself during the measurement.
+  // Verify the disk now, so that the nightly verification does not start during the measurement.
   await a.host.must(`${pentad} --wait 300 disk verify bench && drbdadm primary bench`);
   await makePlain(trio);
   const [local, plain, own] = [[], [], []] as [Write[], Write[], Write[]];
@@ -85,13 +85,13 @@ export async function measure(trio: Pick<Trio, "lab" | "nodes">): Promise<void> 
   );
 }
 
-/** Makes block devices of files, also at each boot. */
+/** Sets up files as block devices, now and at each boot. */
 const LOOPS = "modprobe loop; " + [1, 2, 3].map((at) => {
   const file = `/disk/bench${at}.img`;
   return `truncate -s ${DISK_MIB}M ${file}; losetup /dev/loop${at} ${file}`;
 }).join("; ");
 
-/** Makes a disk with DRBD alone, and with the options that pentad gives to its own. */
+/** Creates a plain DRBD disk with the options that pentad uses for its own disks. */
 async function makePlain({ nodes, lab }: Pick<Trio, "lab" | "nodes">): Promise<void> {
   const hosts = nodes.map((_, at) =>
     `floating ipv4 10.77.1.${
@@ -131,10 +131,10 @@ async function untilCurrent(node: LabNode, copies: number): Promise<void> {
   });
 }
 
-/** How long the writes stood still because the other node died, in milliseconds. */
+/** How long the writes were blocked because the other node died, in milliseconds. */
 interface Freeze {
   readonly total: number;
-  /** Until DRBD gives up the other node, and until pentad has answered its question. */
+  /** Time until DRBD gives up on the other node, and until pentad has answered DRBD's request. */
   readonly missed: number;
   readonly answered: number;
 }
@@ -156,7 +156,7 @@ async function freeze(node: LabNode, other: LabNode, device: string): Promise<Fr
   return { total, missed: total - (resumed - frozen), answered: answered - frozen };
 }
 
-/** Boots the other node, and returns how fast its copy gets what it has missed, in MiB/s. */
+/** Boots the other node, and returns how fast its copy catches up, in MiB/s. */
 async function resync(node: LabNode, other: LabNode, device: string): Promise<number> {
   await node.host.must(`dd if=/dev/urandom of=${device} bs=1M count=${MISSED_MIB} oflag=direct`);
   await other.boot();
@@ -173,7 +173,7 @@ async function kernelLog({ host }: LabNode, device: string): Promise<readonly st
   return (await host.must(`dmesg | grep -E 'drbd bench|${name}:' | tail -n 60`)).split("\n");
 }
 
-/** When the kernel logged the last message like this, in milliseconds since it began. */
+/** When the kernel logged the last matching message, in milliseconds since boot. */
 function lastOf(log: readonly string[], message: RegExp): number {
   const line = log.findLast((each) => message.test(each)) ?? "";
   return 1000 * Number(/^\[ *([\d.]+)\]/.exec(line)?.[1] ?? NaN);

@@ -24,7 +24,10 @@ const SECONDS = 1.5;
 const CLIENTS = 64;
 /** Time after which a new cluster does nothing but send heartbeats. */
 const SETTLE_MS = 20_000;
-/** The kernel counts processor time in steps of 10 ms, so an idle process is watched for long. */
+/**
+ * The kernel counts processor time in steps of 10 ms, so an idle process is observed for a long
+ * time.
+ */
 const IDLE_MS = 40_000;
 const STATUS_RUNS = 15;
 
@@ -44,7 +47,7 @@ function compare(name: string, digits: number, values: readonly (number | null)[
   ]);
 }
 
-/** What one round has measured of one side. */
+/** One round's measurements for one side. */
 interface Round {
   readonly commitMs: number;
   readonly cpuMs: number;
@@ -82,7 +85,7 @@ async function commits(nodes: number, sides: Sides): Promise<void> {
   compare(`  commits per second, ${CLIENTS} clients`, 0, medians("rate"));
 }
 
-/** Returns the part of one processor that each side uses while it is idle, in percent. */
+/** Returns the share of one processor that each side uses while it is idle, in percent. */
 async function idleShares(sides: Sides): Promise<readonly (number | null)[]> {
   const before = sides.map((side) => side && spentBy(side.pid).cpuMs);
   await pause(IDLE_MS);
@@ -99,7 +102,7 @@ function memoryOf(sides: Sides): readonly (number | null)[] {
 async function timeOf([program = "", ...args]: readonly string[]): Promise<number> {
   const started = performance.now();
   const { stdout } = await new Deno.Command(program, { args }).output();
-  // The exit code of `status` tells how the cluster is, and this one has no watchdogs.
+  // The exit code of `status` reflects the cluster's health, and this cluster has no watchdogs.
   if (stdout.length === 0) throw new Error(`${program} ${args.join(" ")} printed nothing`);
   return performance.now() - started;
 }

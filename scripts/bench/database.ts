@@ -12,10 +12,10 @@ import type { Database, DatabaseBatch, StoredHistory, StoredRow } from "../../mo
 const BODY = new Uint8Array(300).fill(120);
 const DATA = new Uint8Array(200).fill(120);
 const ROUNDS = 20;
-/** Number of commits in a round. What they contain is applied once, at the end of the round. */
+/** Number of commits in a round. Their entries are applied once, at the end of the round. */
 const COMMITS = 30;
 
-/** Measures commits of one log entry, as of a lone client, and of 15, as of 64 clients. */
+/** Measures commits of one log entry (as with a single client) and of 15 (as with 64 clients). */
 export async function benchDatabase(): Promise<void> {
   const fsyncs = measureFsync();
   row("limit: fsync of a preallocated 4 KiB block", milliseconds(fsyncs));

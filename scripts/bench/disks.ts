@@ -58,7 +58,7 @@ export async function benchDisks({ lab }: { readonly lab: boolean }): Promise<vo
 
 /**
  * Repeats the measurement of a heartbeat cycle on a loop device over the same file, if a loop
- * device can be made.
+ * device can be created.
  */
 async function onLoop(file: string): Promise<void> {
   const name = "pulse on a loop device";
@@ -117,7 +117,7 @@ async function pulse(path: string, what: string): Promise<void> {
 /**
  * Measures the time from the loss of all links, and of one node's path to the disk, until the other
  * node has the witness vote. The loss of the links alone causes no tie-break, because the
- * heartbeats on the disk go on.
+ * heartbeats on the disk continue.
  */
 async function judgement(): Promise<void> {
   const names = ["nodeA", "nodeB"];

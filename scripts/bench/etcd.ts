@@ -1,4 +1,4 @@
-/** An etcd cluster and its client, as the peer with which pentad's commits are compared. @module */
+/** An etcd cluster and its client, as a reference for pentad's commits. @module */
 import { encodeText } from "../../mod/base/codec/bytes.ts";
 import { type Measured, VALUE, type Writer } from "./commits.ts";
 import { LeanHttp } from "./http_client.ts";
@@ -94,7 +94,7 @@ class EtcdCluster {
         const { leader, header } = await response.json();
         if (leader !== undefined && leader === header.member_id) return client;
       } catch {
-        // This member does not listen yet.
+        // This member is not listening yet.
       }
     }
     return null;

@@ -29,7 +29,7 @@ with ThreadPoolExecutor(16) as pool: list(pool.map(write, range(count)))
 `;
 
 /**
- * Shell commands that read a directory on the mount ($1), as programs of users do; $2 is a
+ * Shell commands that read a directory on the mount ($1), as user programs do; $2 is a
  * directory on a local disk.
  */
 const READERS = {
@@ -79,7 +79,7 @@ async function costs(node: LocalNode, count: number): Promise<Costs> {
   const local = Deno.makeTempDirSync({ prefix: "pentad-growth-" });
   const folder = `${node.mount}/many`;
   // Repeat the measurement with few files until it has covered as many files as the one with many,
-  // so that both are equally exact.
+  // so that both are equally precise.
   const rounds = MANY / count;
   const measure = async (what: string, times: number, work: () => Promise<void>) => {
     const before = processorTime(node.pid);
@@ -118,7 +118,7 @@ function processorTime(pid: number): number {
       const text = Deno.readTextFileSync(`/proc/${pid}/task/${name}/schedstat`);
       sum += Number(text.split(" ")[0]) / 1000;
     } catch {
-      // The thread has just ended.
+      // The thread has just exited.
     }
   }
   return sum;

@@ -1,8 +1,8 @@
 /**
- * Measures a node under the worst that clients and files can do to it: thousands of resources whose
- * commands fail, clients that request events and do not read them, files that take long to parse,
- * connections without a token, a backup. Measures answers of `/livez` and heartbeats as they reach
- * the other node, and compares both with nodes at rest.
+ * Measures a node under the worst load that clients and files can cause: thousands of resources
+ * whose commands fail, clients that request events and do not read them, files that are slow to
+ * parse, connections without a token, a backup. Measures answers of `/livez` and heartbeats as they
+ * reach the other node, and compares both with idle nodes.
  *
  * @module
  */
@@ -40,7 +40,7 @@ interface Measured {
   readonly answers: number[];
   readonly beats: number[];
   /**
-   * Delays of a timer in this process. They show how late the host itself makes heartbeats and
+   * Delays of a timer in this process. They show how much the host itself delays heartbeats and
    * answers.
    */
   readonly timer: number[];
@@ -100,8 +100,8 @@ function print(name: string, { answers, beats, timer }: Measured): void {
 }
 
 /**
- * Puts a node under load, and waits until the load is over. The clients that make the load
- * represent other hosts, which have processors of their own, so here they run only while the nodes
+ * Puts a node under load, and waits until the load is over. The clients that generate the load
+ * represent other hosts, which have their own processors, so here they run only while the nodes
  * leave a processor idle.
  */
 async function load(what: Load): Promise<void> {
@@ -113,7 +113,7 @@ async function load(what: Load): Promise<void> {
   if (!success) throw new Error("The clients of the load failed");
 }
 
-/** Measures heartbeats and answers at rest and under the whole load. */
+/** Measures heartbeats and answers when idle and under full load. */
 export async function benchLoad(): Promise<void> {
   // Without a high priority, this process would run late and measure its own delays.
   goFirst();

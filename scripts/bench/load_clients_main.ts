@@ -1,6 +1,6 @@
 /**
  * Puts a node under load: many failing resources, idle connections, clients that do not read, files
- * that take long to parse. `load.ts` starts this program as a separate process, and passes it the
+ * that are slow to parse. `load.ts` starts this program as a separate process, and passes it the
  * numbers as JSON; it exits when the load is over.
  *
  * @module

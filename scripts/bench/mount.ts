@@ -10,7 +10,7 @@ import type { LocalCluster, LocalNode } from "../../tests/support/local_cluster.
 
 /**
  * A Python program that measures file operations and prints their durations in milliseconds, as one
- * JSON object of lists. It runs in a process of its own, because the daemon must not use its own
+ * JSON object of lists. It runs in a separate process, because the daemon must not use its own
  * mount. If the second argument is "files" instead of the other node's directory, it measures
  * single files only.
  */
@@ -67,8 +67,8 @@ for at in range(int(sys.argv[2])):
 `;
 
 /**
- * A Python program in which several processes write small files at once. It prints how many files
- * were written per second.
+ * A Python program in which several processes write small files concurrently. It prints how many
+ * files were written per second.
  */
 const LOAD = `
 import os, sys, time, multiprocessing
@@ -122,7 +122,7 @@ interface Times {
 }
 
 /**
- * Number of samples of each file operation. Only `ls` has ten, because each of them starts a
+ * Number of samples of each file operation. `ls` has only ten, because each sample starts a
  * process.
  */
 const SAMPLES = 300;
@@ -217,8 +217,7 @@ async function benchBytes(nodes: number, leader: LocalNode): Promise<void> {
 }
 
 /**
- * Measures how long a single write takes at most while another node dies: a follower, or the
- * leader.
+ * Measures the longest time that a write takes while another node (a follower or the leader) dies.
  */
 async function benchDeaths(cluster: LocalCluster, first: LocalNode): Promise<void> {
   const longest: Record<string, number[]> = { "a follower": [], "the leader": [] };

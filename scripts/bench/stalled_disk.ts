@@ -1,6 +1,6 @@
 /**
  * Measures the heartbeats of a node whose disk accepts no writes for seconds: its state directory
- * is on a file system of its own, which is frozen (fsfreeze(8)). What counts is when the heartbeats
+ * is on a separate file system, which is frozen (fsfreeze(8)). What counts is when the heartbeats
  * reach the other node.
  *
  * @module

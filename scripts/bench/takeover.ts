@@ -36,9 +36,9 @@ esac
 `;
 const LOOK_MS = 5;
 /**
- * How long the pair must have been healthy before a death. Until a node has read on the witness
- * that the other node no longer relies on the witness vote, a takeover takes longer. And for ten
- * seconds after a node has switched the other one on, it does not use the fence device.
+ * How long the pair must have been healthy before a node is killed. Until a node has read on the
+ * witness that the other node no longer relies on the witness vote, a takeover takes longer. And
+ * for ten seconds after a node has switched the other one on, it does not use the fence device.
  */
 const CALM_MS = 12_000;
 
@@ -166,7 +166,7 @@ async function measure({ profile, proof, deaths }: Part): Promise<void> {
 
 /**
  * Measures takeovers with all profiles and proofs. `words` may select profiles and proofs by name, and
- * give the number of deaths.
+ * give the number of node failures.
  */
 export async function benchTakeover(words: readonly string[]): Promise<void> {
   const chosen = <Name extends string>(names: readonly Name[]) =>

@@ -17,7 +17,7 @@ import { pentad } from "../../tests/support/pentad_command.ts";
 const CLUSTERS = 100;
 const BLOCK_BYTES = 4096;
 const ROUNDS = 12;
-/** Time at rest after which the server has given memory back. */
+/** Idle time after which the server has released memory. */
 const REST_MS = 12_000;
 
 /** Measures a witness server, and an empty program as a baseline, and prints the results. */

@@ -1,7 +1,7 @@
 /**
  * A bare host that has nothing but the single executable: namespaces of the real host with no
  * network but loopback, no runtimes in PATH, an empty home and a read-only working directory.
- * Everything that is started there is killed when the bare host ends.
+ * Everything that is started there is killed when the bare host shuts down.
  *
  * @module
  */
@@ -38,7 +38,7 @@ if "$here/runtime/deno" "$@"; then code=0; else code=$?; fi
 exit $code
 `;
 
-/** Returns what this host lacks to run {@link bareMachine}; null if it lacks nothing. */
+/** Returns the missing prerequisite for {@link bareMachine}; null if none is missing. */
 export async function bareMissing(): Promise<string | null> {
   if (Deno.uid() !== 0) return "not root";
   const { code, stderr } = await unshare(["-c", "ip link set lo up"], {}).output();

@@ -136,7 +136,7 @@ function purlOf(key: string): string {
 }
 
 /**
- * Describes a licence by its SPDX identifier; a text that is no such identifier is given as a name.
+ * Describes a licence by its SPDX identifier; any other text is given as a name.
  */
 function licence(id: string) {
   return { license: /^[A-Za-z0-9.+-]+$/.test(id) ? { id } : { name: id || "unknown" } };

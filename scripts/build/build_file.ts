@@ -8,7 +8,7 @@ const ROOT = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");
  */
 export const BUILT_VARIABLE = "PENTAD_BUILT";
 /**
- * Flags that build the executable that unpacks itself. It can be built even where linking does not
+ * Flags that build the self-extracting executable. It can be built even where linking does not
  * work.
  */
 export const UNPACKING: readonly string[] = ["--unpacking"];

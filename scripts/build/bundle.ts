@@ -1,7 +1,7 @@
 /**
- * Bundles the program into few files without types, and then removes comments and indentation, so
- * that less is read at each start and a running daemon keeps less text in memory. The same sources always make the same
- * files, wherever they are, because the files contain no path of this host.
+ * Bundles the program into a few files without types, and then removes comments and indentation, so
+ * that less is read at each start and a running daemon keeps less text in memory. The same sources
+ * always produce the same files, wherever they are, because the files contain no path of this host.
  *
  * @module
  */
@@ -16,7 +16,7 @@ export const BUNDLE_MAIN = "main.js";
 /** The entry file for `witness serve`. */
 export const BUNDLE_WITNESS = WITNESS_ENTRY.replace(/\.ts$/, ".js");
 const PLAIN = 0o644;
-/** The length after which a line of the bundled files ends where it can. */
+/** Line length in the bundled files; longer lines are broken where possible. */
 const LINE_LENGTH = 200;
 
 /**
@@ -53,9 +53,9 @@ export async function bundle(root: string): Promise<readonly TarFile[]> {
 }
 
 /**
- * Bundles what one entry file needs. Each has a bundle of its own, although they share much: the
- * bundler puts what several entries import into common files as a whole, and a thread would read
- * and keep all of it.
+ * Bundles what one entry file needs. Each entry has its own bundle, although they share a lot of
+ * code: the bundler puts what several entries import into common files as a whole, and a thread
+ * would read and keep all of it.
  */
 async function bundleOne(
   program: string,
@@ -75,10 +75,10 @@ async function bundleOne(
 }
 
 /**
- * Makes deno load a module only when its import() is carried out. At each start, deno reads and
- * parses every file that an import() names by a literal text, although most commands carry out none
- * of them; that takes half of the time of a command. If the name is computed, deno cannot read the
- * file before. The same holds for the modules of Node.js that Commander imports.
+ * Makes deno load a module only when its import() is executed. At each start, deno reads and
+ * parses every file that an import() names with a string literal, although most commands execute
+ * none of them; that takes half of a command's run time. If the name is computed, deno cannot read
+ * the file in advance. The same holds for the modules of Node.js that Commander imports.
  */
 function withLateImports(file: TarFile): TarFile {
   const text = withLateBuiltins(new TextDecoder().decode(file.data))
@@ -88,7 +88,7 @@ function withLateImports(file: TarFile): TarFile {
 
 /**
  * Removes comments and indentation from bundled files: half of their text. The thread that runs a
- * file keeps all of its text in memory, and two bytes for each character if one of them is not in
+ * file keeps all of its text in memory, at two bytes per character if any character is not in
  * Latin-1, so such characters are escaped. All names stay, for the stack traces of bugs.
  */
 export async function compacted(files: readonly TarFile[]): Promise<readonly TarFile[]> {

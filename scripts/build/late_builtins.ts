@@ -1,7 +1,7 @@
 /**
- * Keeps Node.js's modules out of the start of a command. Deno needs longer to load those that
- * Commander imports than to run most commands, and pentad's commands use none of what they are for:
- * Commander writes, exits and starts programs only if nobody else does.
+ * Avoids loading Node.js's modules when a command starts. Loading the modules that Commander
+ * imports takes longer than running most commands, and pentad's commands do not need them:
+ * Commander uses them only by default, to write output, exit and start programs.
  *
  * @module
  */
@@ -10,7 +10,7 @@
 const COMMANDER = /^\/\/ node_modules\/\S*\/commander\/lib\/command\.js$/m;
 const IMPORT = /^import (?:(\w+)|\{ (\w+)(?: as (\w+))? \}) from "(node:[\w/]+)";$/gm;
 
-/** What Commander uses of Node.js's class with this name. */
+/** The subset of Node.js's EventEmitter that Commander uses. */
 export class EventEmitter {
   readonly #listeners = new Map<string, ((...values: unknown[]) => void)[]>();
 

@@ -1,7 +1,7 @@
 /**
- * Makes an executable that unpacks itself: a script, followed by the whole runtime and program. It
- * unpacks once, into a directory that only its user may write (PENTAD_CACHE names another), and
- * runs from there. The same sources and the same deno always make the same bytes.
+ * Builds a self-extracting executable: a script, followed by the whole runtime and program. It
+ * unpacks once, into a directory that only its user may write to (PENTAD_CACHE names another), and
+ * runs from there. The same sources and the same deno always produce the same bytes.
  *
  * @module
  */
@@ -32,14 +32,14 @@ const LENGTH = "@LENGTH@";
  */
 const LOCK_SECONDS = 5;
 /**
- * Number of tasks after which the runtime looks for new packets. By default it does so after 61
+ * Number of tasks after which the runtime polls for new packets. By default it does so after 61
  * tasks if it is never idle, and on a busy node that can take longer than a heartbeat's period.
  */
 const EVENT_INTERVAL = 1;
 /**
  * Number of arenas (mallopt(3)) from which the program's threads allocate, unless the caller has set
  * one. By default each thread gets its own, with free memory that no other thread can use: 9 MiB in
- * an idle daemon. The C library reads this variable only when a program begins.
+ * an idle daemon. The C library reads this variable only when a program starts.
  */
 const ARENAS = 2;
 const PLAIN = 0o644;
@@ -52,11 +52,11 @@ const PROGRAM = 0o755;
  * The lock is held until the program runs, so that no other process removes the directory in
  * between; the program must then release the lock and remove old versions
  * (`mod/host/linux/system/unpacked_versions.ts`). If neither the lock nor the file `used` can be
- * written (a full disk, a read-only cache), the program runs all the same, because nothing can be
+ * written (a full disk, a read-only cache), the program runs anyway, because nothing can be
  * removed there either. The program gets PATH and umask unchanged.
  *
- * Each process that the script starts costs every command some milliseconds, so it uses what the
- * shell has built in where it can, and other programs load no locale.
+ * Each process that the script starts costs every command some milliseconds, so it uses shell
+ * builtins where it can, and other programs load no locale.
  */
 const SCRIPT = `#!/bin/sh
 set -eu

@@ -12,7 +12,7 @@ export const WORKERS: readonly string[] = [
 ];
 
 /**
- * The entry module for `witness serve` in the file that unpacks itself: a program that contains
+ * The entry module for `witness serve` in the self-extracting executable: a program that contains
  * only what a witness server needs.
  */
 export const WITNESS_ENTRY = "mod/cli/witness/main.ts";

@@ -8,7 +8,7 @@
 /** Directories of `mod/` that may do I/O. */
 export const OUTSIDE: readonly string[] = ["host", "daemon", "api", "cli", "demo"];
 /**
- * Parts of these directories that must be pure nevertheless: interfaces, and the encoding of SCSI
+ * Parts of these directories that must still be pure: interfaces, and the encoding of SCSI
  * commands.
  */
 export const PURE_INSIDE: readonly string[] = ["host/ports.ts", "host/disk_port.ts", "host/scsi/"];
@@ -109,7 +109,7 @@ const plugin: Deno.lint.Plugin = {
     },
     "short-function": {
       create(context) {
-        // A test may be long, because it tells one scenario from beginning to end.
+        // A test may be long, because it runs one scenario from beginning to end.
         if (context.filename.replaceAll("\\", "/").includes("/tests/")) return {};
         const look = (node: Deno.lint.Node) => {
           const [from, to] = node.range;

@@ -2,8 +2,8 @@
  * Finds the files that depend on what has changed since the main branch, so that `deno task ok` runs
  * only the tests that can fail because of it.
  *
- * A file depends on everything that it imports, and on the files and folders that it names: with
- * `new URL()`, or by their path from the root.
+ * A file depends on everything that it imports, and on the files and directories that it names:
+ * with `new URL()`, or by their path from the root.
  *
  * @module
  */
@@ -11,14 +11,14 @@ import type { Source } from "./tidy.ts";
 
 const RELATIVE = [
   /\b(?:from|import)\s*\(?\s*["'](\.[^"']+)["']/g,
-  // A name that ends with an expression stands for the whole folder.
+  // A path that ends with an expression stands for the whole directory.
   /new URL\(\s*["'`](\.[^"'`$]*)[^"'`]*["'`],\s*import\.meta\.url/g,
 ];
 const FROM_ROOT = /"((?:mod|tests|scripts|docs)\/[^"\s]*)"/g;
 /** All code depends on these files. */
 const EVERYWHERE = ["deno.json", "deno.lock"];
 
-/** Returns the paths that a file names, from the root, without a slash at the end. */
+/** Returns the paths that a file names, from the root, without a trailing slash. */
 export function referencesOf({ path, text }: Source): string[] {
   const relative = RELATIVE.flatMap((pattern) => [...text.matchAll(pattern)])
     .map(([, target = ""]) => new URL(target, `file:///${path}`).pathname.slice(1));
@@ -42,25 +42,25 @@ export function relatedTo(
       else known.push(source.path);
     }
   }
-  // Who reads a folder depends on its files, but not on what they import.
+  // Code that reads a directory depends on its files, but not on their imports.
   const readers = changed.flatMap(foldersOf).flatMap((folder) => users.get(folder) ?? []);
   const related = new Set([...changed, ...readers]);
-  // A set also yields what is added to it meanwhile.
+  // Iterating over a set also yields the elements that are added during the iteration.
   for (const path of related) {
     for (const user of users.get(path) ?? []) related.add(user);
   }
   return related;
 }
 
-/** Returns the folders that contain a path, up to the root, which is "". */
+/** Returns the directories that contain a path, up to the root, which is "". */
 function foldersOf(path: string): string[] {
   const parts = path.split("/").slice(0, -1);
   return [...parts.map((_, at) => parts.slice(0, at + 1).join("/")), ""];
 }
 
 /**
- * Returns the paths of all files that differ from the main branch as it was when the current branch
- * left it, committed or not; null if git does not know.
+ * Returns the paths of all files that differ from the main branch at the merge base, committed or
+ * not; null if git cannot determine them.
  */
 export function changedFiles(): readonly string[] | null {
   const from = (branch: string) => git("merge-base", "HEAD", branch)?.[0];

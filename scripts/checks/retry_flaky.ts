@@ -1,11 +1,11 @@
 /**
- * Repeats failed tests that run complete clusters. Such tests depend on real clocks: if the host
+ * Retries failed tests that run complete clusters. Such tests depend on real clocks: if the host
  * suspends a process for longer than the dead time, the cluster reacts as it must, and the test
- * sees an election that it did not cause. So a step that failed while others were running is
- * repeated alone, twice, and counts as passed only if it passes both times. It is then reported as
- * unsteady, with its first output above.
+ * sees an election that it did not cause. So a step that failed while others were running is rerun
+ * alone, twice, and counts as passed only if it passes both times. It is then reported as unsteady,
+ * with its first output above.
  *
- * Never repeated: steps that only compute, because they cannot depend on time; a broken guarantee;
+ * Never retried: steps that only compute, because they cannot depend on time; a broken guarantee;
  * and more than a few failures at once, because that is no coincidence.
  *
  * @module
@@ -14,16 +14,16 @@ import { BROKEN } from "../../tests/support/promised.ts";
 import { failedTests, runStep, type Step, type StepResult } from "./steps.ts";
 
 /**
- * If more steps than this have failed, of some twenty that depend on clocks, the cause is a real
- * fault and not a delay of the host, and no step is repeated.
+ * If more steps than this fail, out of about twenty that depend on clocks, the cause is a real bug
+ * rather than a slow host, and no step is retried.
  */
 const AGAIN_MAX = 8;
-/** If more tests than this have failed in one step, the step is not repeated. */
+/** If more tests than this have failed in one step, the step is not retried. */
 const TESTS_AGAIN_MAX = 3;
-/** How often a failed step is repeated; it must pass each time. */
+/** How many times a failed step is rerun; it must pass each time. */
 const LOOKS = 2;
 
-/** Returns the step that repeats the failed tests of a step; null if the failure is final. */
+/** Returns the step that reruns the failed tests of a step; null if the failure is final. */
 export function againOf(step: Step, output: string): Step | null {
   if (!step.clock || output.includes(BROKEN)) return null;
   if (!step.tests) return step;
@@ -44,7 +44,7 @@ function escaped(text: string): string {
   return text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 }
 
-/** Repeats the failed steps that may be repeated, and returns the results that count in the end. */
+/** Retries the failed steps that are eligible, and returns the final results. */
 export async function lookAgain(results: readonly StepResult[]): Promise<readonly StepResult[]> {
   if (results.filter(({ failed }) => failed > 0).length > AGAIN_MAX) return results;
   const counted: StepResult[] = [];
@@ -60,7 +60,7 @@ async function passesAlone({ step, output }: StepResult): Promise<boolean> {
   if (again === null) return false;
   for (let look = 0; look < LOOKS; look++) {
     const { passed, failed } = await runStep(again);
-    // If no test ran, the repetition proves nothing.
+    // If no test ran, the retry proves nothing.
     if (failed > 0 || passed === 0) return false;
   }
   console.log(

@@ -16,7 +16,7 @@ export interface Step {
   readonly minutesMax?: number;
   /** The step only computes, so steps that depend on clocks take precedence on the processors. */
   readonly computes?: boolean;
-  /** The step depends on real clocks, so a failure may be repeated: `retry_flaky.ts`. */
+  /** The step depends on real clocks, so it may be retried after a failure: `retry_flaky.ts`. */
   readonly clock?: boolean;
 }
 
@@ -26,7 +26,7 @@ const MINUTES_MAX = 10;
 /**
  * The prefix of a command that gets only the processor time that other steps leave. If the kernel
  * shares time by sessions (sched_autogroup_enabled, sched(7)), a low priority counts only within a
- * session, so the step gets a session of its own and lowers the priority of that too.
+ * session, so the step gets its own session and lowers that session's priority too.
  */
 const LEFTOVERS = [
   ...["setsid", "chrt", "-i", "0", "sh", "-c"],
@@ -67,7 +67,7 @@ export function readSummary(
   return { passed: count("passed"), failed: count("failed"), skipped: count("ignored") };
 }
 
-/** Returns the names of the failed tests, without repetitions. */
+/** Returns the names of the failed tests, without duplicates. */
 export function failedTests(output: string): string[] {
   // The output ends with a list of failures. Each line holds the name of a test, an arrow, and a
   // position, for example `./tests/daemon/x_test.ts:12:6`. The file may be one that only helps to
@@ -97,7 +97,7 @@ export function slowest(output: string): string[] {
     .map(({ name, seconds }) => `${seconds} s  ${name}`);
 }
 
-/** Processor time of all steps that have ended, in seconds. */
+/** Processor time of all steps that have finished, in seconds. */
 let counted = 0;
 
 /** Runs `deno` with the step's arguments; prints the output if the step failed or has `show`. */
@@ -114,11 +114,11 @@ export async function runStep(step: Step): Promise<StepResult> {
     stdout: "piped",
     stderr: "piped",
   }).spawn();
-  // A step that hangs must fail by its name, and not block the whole run.
+  // A step that hangs must be reported as failed by name, and must not block the whole run.
   const timer = setTimeout(() => child.kill("SIGKILL"), (step.minutesMax ?? MINUTES_MAX) * 60_000);
   const { code, stdout, stderr } = await child.output();
   clearTimeout(timer);
-  // The kernel adds a child's time when the child has ended, so the difference is this step's.
+  // The kernel adds a child's time when the child has exited, so the difference is this step's.
   const before = counted;
   counted = processorTime(Deno.pid).ended;
   const busy = (counted - before).toFixed(0);
@@ -181,8 +181,8 @@ export const CROWD_SEEDS: Step = {
 };
 
 /**
- * Simulates many resources under rules on five nodes, where some nodes may hear a node that others
- * do not hear.
+ * Simulates many resources under rules on five nodes, where a node may be reachable from only some
+ * of the others.
  */
 export const LARGE_CROWD_SEEDS: Step = {
   ...simStep(10),
@@ -229,16 +229,16 @@ export const COPY_SEEDS: Step = {
   arguments: [...RUN_SEEDS, "scripts/sim/copies.ts", "--seed", "1", "--count", "60"],
 };
 
-/** Makes a step that is one run of `deno test` over some directories. */
+/** Creates a step that is one run of `deno test` over some directories. */
 export function testStep(name: string, ...folders: readonly string[]): Step {
   return { name, arguments: ["test", "-A", "--no-check", ...folders], tests: true };
 }
 
-/** Directories under tests/ with steps of their own. */
+/** Directories under tests/ that have their own steps. */
 const OTHER_FOLDERS: readonly string[] = ["api", "cli", "daemon", "host", "lab", "sim"];
 /**
  * All other directories under tests/: their tests need nothing from the machine, no sockets, no
- * mounts, no root. A new directory belongs to them, so no test is forgotten.
+ * mounts, no root. New directories are included automatically, so no test is forgotten.
  */
 const UNIT_FOLDERS: readonly string[] = [
   ...Deno.readDirSync(new URL("../../tests", import.meta.url)),
@@ -257,7 +257,7 @@ export interface Part {
   readonly files: readonly string[];
 }
 
-/** Makes a step that runs all these test files in one process; see `load_tests.ts`. */
+/** Creates a step that runs all these test files in one process; see `load_tests.ts`. */
 export function loadedStep({ name, files }: Part, flags: readonly string[] = []): Step {
   const { arguments: [test = "", ...rest] } = testStep(name, "scripts/checks/load_tests.ts");
   return { name, arguments: [test, ...flags, ...rest, "--", ...files], tests: true };

@@ -21,7 +21,7 @@ const ENTRY_FILES: ReadonlySet<string> = new Set([
   "daemon/history/archive_worker.ts",
   // Loaded as a Worker by api/thread/api_thread.ts.
   "api/thread/api_worker.ts",
-  // Started by the file that unpacks itself, see scripts/build/unpacking.ts.
+  // Started by the self-extracting executable; see scripts/build/unpacking.ts.
   "cli/witness/main.ts",
 ]);
 

@@ -1,7 +1,7 @@
 /**
- * Stops and continues all processes of a lab host at once, with a control group of its own: the
+ * Suspends and resumes all processes of a lab host together, using a dedicated control group: the
  * freezer hierarchy (cgroup v1), or `cgroup.freeze` (v2). SIGSTOP would not work: the host's kernel
- * is a process that traces its children, and it ends if one of them gets this signal.
+ * is a process that traces its children, and it exits if one of them gets this signal.
  *
  * @module
  */
@@ -34,7 +34,7 @@ export async function freeze(cage: string, pid: number): Promise<void> {
       try {
         Deno.writeTextFileSync(`${folder}/cgroup.procs`, String(each));
       } catch {
-        // The process has ended in the meantime.
+        // The process has exited in the meantime.
       }
     }
     await Deno.writeTextFile(`${folder}/${file}`, word);
@@ -48,7 +48,7 @@ export async function freeze(cage: string, pid: number): Promise<void> {
 }
 
 /**
- * Makes a frozen host continue, and removes its control group. Does nothing if the host is not
+ * Resumes a frozen host and removes its control group. Does nothing if the host is not
  * frozen.
  */
 export async function thaw(cage: string): Promise<void> {
@@ -60,7 +60,7 @@ export async function thaw(cage: string): Promise<void> {
       try {
         if (pid !== "") Deno.writeTextFileSync(`${root}/cgroup.procs`, pid);
       } catch {
-        // The process has ended in the meantime.
+        // The process has exited in the meantime.
       }
     }
     await until("the control group is empty", EMPTY_SECONDS, () => {

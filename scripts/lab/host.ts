@@ -1,6 +1,6 @@
 /**
  * One host of the lab: a Linux kernel that runs as a process of this machine (user-mode-linux),
- * with a disk of its own. The whole host is one pid namespace, so a single SIGKILL is a power cut.
+ * with its own disk. The whole host is one pid namespace, so a single SIGKILL is a power cut.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import { must, type Ran, ran, until } from "./shell.ts";
 const BOOT_SECONDS = 120;
 /** Maximum time that a command over the serial line takes. */
 const ORDER_SECONDS = 60;
-/** Maximum time until a killed kernel has ended. */
+/** Maximum time until a killed kernel has exited. */
 const GONE_SECONDS = 20;
 
 /**
@@ -50,7 +50,7 @@ export class LabHost {
     this.#memory = memory;
   }
 
-  /** Makes the host's disk, keys and network interfaces. */
+  /** Creates the host's disk, keys and network interfaces. */
   async make(diskBytes: number): Promise<void> {
     await Deno.mkdir(`${this.#own}/kernel`, { recursive: true });
     await Deno.mkdir(this.#box);
@@ -217,7 +217,7 @@ export class LabHost {
       ...[`uml_dir=${this.#own}/kernel`, "noreboot", "panic=-1", "quiet", "root=/dev/root"],
       ...["rootfstype=hostfs", "rootflags=/", "ro", `init=${this.#share}/host.sh`],
       ...["con=null", "con0=null,fd:1", "ssl0=fd:9,null", `ubda=${this.#own}/disk`],
-      // The kernel would measure for almost a second which code computes RAID 6 fastest.
+      // Otherwise the kernel would spend almost a second benchmarking its RAID 6 algorithms.
       "initcall_blacklist=raid6_select_algo",
       ...this.#interfaces(),
       ...[`LABDIR=${this.#folder}`, `LABHOST=${this.name}`, `LABNICS=${this.#network.nics}`],
@@ -292,7 +292,7 @@ function kill(pid: number): void {
   try {
     Deno.kill(pid, "SIGKILL");
   } catch {
-    // The process has already ended.
+    // The process has already exited.
   }
 }
 

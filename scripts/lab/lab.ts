@@ -20,7 +20,7 @@ export interface LabOptions {
   readonly nics?: number;
   readonly memory?: string;
   readonly diskBytes?: number;
-  /** The lab's directory; default a new temporary one. */
+  /** The lab's directory; by default a new temporary one. */
   readonly folder?: string;
 }
 
@@ -56,7 +56,7 @@ export class Lab {
     });
   }
 
-  /** Makes a lab and boots all of its hosts. */
+  /** Creates a lab and boots all of its hosts. */
   static async make(options: LabOptions): Promise<Lab> {
     const { hosts, nics = 2, memory = "256M", diskBytes = DISK_BYTES } = options;
     if (!(hosts >= 1 && hosts <= HOSTS_MAX)) {
@@ -76,7 +76,7 @@ export class Lab {
     return lab;
   }
 
-  /** Opens the lab in `folder`, which another process made. */
+  /** Opens the lab in `folder`, which another process created. */
   static async open(folder: string): Promise<Lab> {
     const saved = JSON.parse(await Deno.readTextFile(`${folder}/lab.json`)) as Saved;
     return new Lab(await Deno.realPath(folder), saved);
@@ -99,8 +99,8 @@ export class Lab {
     const file = `${this.share}/pentad`;
     this.#executable ??= (async () => {
       await buildFile(file, { flags: UNPACKING });
-      // Unpack it here, and start it once so that its compiled code is stored: both take long on a lab
-      // host, where system calls are slow.
+      // Unpack it here, and start it once so that its compiled code is stored: both are slow on a
+      // lab host, where system calls are slow.
       await must("env", `PENTAD_CACHE=${this.share}/cache`, file, "--version");
     })();
     await this.#executable;
@@ -137,7 +137,7 @@ export class Lab {
 
   async #bundle(entry: string, name: string): Promise<void> {
     const output = `${this.share}/${name}`;
-    // deno bundle makes different code for other file extensions, so the file is renamed
+    // deno bundle generates different code for other file extensions, so the file is renamed
     // afterwards.
     const made = `${output}.js`;
     await must(Deno.execPath(), ...["bundle", "--platform", "deno", "--quiet", "-o", made, entry]);

@@ -53,7 +53,10 @@ export class LabNetwork {
     }
   }
 
-  /** Drops what `from` sends to `to` in one subnet, in that direction only; "any" is every host. */
+  /**
+   * Drops the packets that `from` sends to `to` in one subnet, in that direction only; "any" means
+   * every host.
+   */
   async block(from: string, to: string, nic = 1): Promise<void> {
     const source = from === "any" ? "" : `iifname ${from}.${nic} `;
     const target = to === "any" ? "" : `oifname ${to}.${nic} `;

@@ -3,19 +3,19 @@
 /** Clock ticks per second in `/proc`, on every Linux system that Deno runs on. */
 const TICKS_SECOND = 100;
 
-/** Processor time in seconds: of a process itself, and of its children that have ended. */
+/** Processor time in seconds: of a process itself, and of its children that have exited. */
 export interface ProcessorTime {
   readonly own: number;
   readonly ended: number;
 }
 
-/** Returns the processor time of a process; zeros if it has ended. */
+/** Returns the processor time of a process; zeros if it has exited. */
 export function processorTime(pid: number): ProcessorTime {
   let stat = "";
   try {
     stat = Deno.readTextFileSync(`/proc/${pid}/stat`);
   } catch {
-    // The process has ended.
+    // The process has exited.
   }
   // The process name, which comes before these fields, may itself contain `) `, so the fields start
   // after the last `) `.

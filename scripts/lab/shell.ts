@@ -8,7 +8,7 @@ export interface Ran {
   readonly err: string;
 }
 
-/** Runs a program to its end. */
+/** Runs a program to completion. */
 export async function ran(command: readonly string[]): Promise<Ran> {
   const [program = "", ...args] = command;
   const { code, stdout, stderr } = await new Deno.Command(program, { args, stdin: "null" })

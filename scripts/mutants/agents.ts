@@ -7,7 +7,7 @@ import type { Mutant } from "./mutant.ts";
 
 export const AGENT_MUTANTS: readonly Mutant[] = [
   {
-    name: "a resource is taken over while its former manager runs on another node",
+    name: "a resource is adopted while its former manager runs on another node",
     file: "ha/manager/discovery.ts",
     find: "if (former === undefined) return there;",
     put: "return there;",
@@ -15,7 +15,7 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a resource is taken over while its former manager runs on this node",
+    name: "a resource is adopted while its former manager runs on this node",
     file: "ha/node/action_driver.ts",
     find: "if (status === NONE_RUNS) return next();",
     put: "if (status !== null) return next();",
@@ -23,7 +23,7 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "any number of stops at a time",
+    name: "concurrent stops are not limited",
     file: "ha/node/agent.ts",
     find: "isStuck ? STOPS_REPEATED_MAX : STOPS_MAX",
     put: "99 * STOPS_MAX",
@@ -31,7 +31,7 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "any number of starts at a time",
+    name: "concurrent starts are not limited",
     file: "ha/node/agent.ts",
     find: "maxWorkers - this.#count",
     put: "maxWorkers * 99 - this.#count",
@@ -63,7 +63,7 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a stop that fails never fences",
+    name: "a failed stop never fences the node",
     file: "ha/node/agent.ts",
     find: 'onStopFailure === "fence"',
     put: 'onStopFailure === "block"',
@@ -95,7 +95,7 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "the proof of another node's death releases a virtual machine",
+    name: "the proof of an unrelated node's death releases a virtual machine",
     file: "ha/manager/plan.ts",
     find: 'if (node === old.node && (proof !== null || old.state === "relocate")) {',
     put: 'if (proof !== null || old.state === "relocate") {',
@@ -111,7 +111,7 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a start that was called off is held in a later tenure",
+    name: "the keeper holds a cancelled start under a later lease",
     file: "ha/agents/agent_driver.ts",
     find: "if (spec.calledOff()) return done(CALLED_OFF);",
     put: "",
@@ -119,7 +119,7 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a current MariaDB removes transactions that it has confirmed",
+    name: "a current MariaDB copy discards transactions that it has acknowledged",
     file: "ha/agents/ocf/promotable.ts",
     find: 'operation === "start" && writer !== null',
     put: 'operation === "start"',
@@ -143,7 +143,7 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a killed client proves that its work has ended",
+    name: "killing a client counts as proof that its work has stopped",
     file: "ha/agents/exec_driver.ts",
     find: "if (killed) this.#orphaned.add(id);",
     put: "",
@@ -159,7 +159,7 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a node that boots alone starts what others may run",
+    name: "a node that boots alone starts resources that may be running elsewhere",
     file: "ha/node/agent.ts",
     find: "if (!permit.start && !local?.ranHere) continue;",
     put: "",

@@ -1,7 +1,7 @@
 /** Mutants: deliberate mistakes with the copies of replicated disks. @module */
 import { type Mutant } from "./mutant.ts";
 
-/** Flags of the simulator that plays clusters with a replicated disk. */
+/** Flags of the simulator for clusters with a replicated disk. */
 const SEEDS = { shape: [], simulator: "sim/copies.ts" } as const;
 const DECISIONS = "tests/storage/copies/decisions_test.ts";
 const decisions = "storage/copies/decisions.ts";
@@ -10,38 +10,38 @@ const file = "storage/copies/judge.ts";
 
 export const COPIES_MUTANTS: readonly Mutant[] = [
   {
-    name: "a copy goes on alone before the record says so",
+    name: "a copy continues alone before that is recorded",
     ...{ file, shape: JUDGE, seeds: 1 },
     find: "return { first: only(copies, self, now), answer: ANSWERS.goOn };",
     put: "return { first: null, answer: ANSWERS.goOn };",
   },
   {
-    name: "late events of DRBD make an old copy current",
+    name: "late DRBD events mark an old copy as current",
     ...{ file: decisions, shape: DECISIONS, seeds: 1 },
     find: 'if (gains && !(yield { step: "confirm", name })) return;',
     put: 'if (gains) yield { step: "confirm", name };',
   },
   {
-    name: "a copy that was given up overwrites the one in use",
+    name: "a rejected copy overwrites the copy in use",
     ...{ file, shape: DECISIONS, seeds: 1 },
     find: "if (copies.rejected?.includes(source)) return",
     put: "if (copies.rejected?.includes(target)) return",
   },
   {
-    name: "an old copy goes on alone",
+    name: "an old copy continues alone",
     ...{ file, shape: JUDGE, seeds: 1 },
     find: "if (copies?.current.includes(self)) {",
     put: "if (copies !== null) {",
   },
   {
-    name: "a record that already names the copy is not stored anew",
+    name: "a record that already lists the copy is not stored again",
     ...{ file, shape: DECISIONS, seeds: 1 },
     find: "if (copies?.current.includes(self)) {",
     put: "if (copies?.current.join() === self) return { first: null, answer: ANSWERS.goOn };\n" +
       "  if (copies?.current.includes(self)) {",
   },
   {
-    name: "both copies count as current on the word of the one that was overwritten",
+    name: "both copies count as current based on the overwritten copy's report",
     ...{ file, shape: DECISIONS, seeds: 1 },
     find: "if (peer === undefined || !copies.current.includes(self)) return null;",
     put: "if (peer === undefined || (!isConnected && !copies.current.includes(self))) return null;",
@@ -54,13 +54,13 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     put: "if (copies.current.includes(self)) return { first: null, answer: true };",
   },
   {
-    name: "a node that has lost its peer names the copy there current",
+    name: "a disconnected node records its peer's copy as current",
     ...{ file, shape: JUDGE, seeds: 1 },
     find: "...(isConnected && theirs === CURRENT ? [peer] : []),",
     put: '...(theirs !== "Inconsistent" ? [peer] : []),',
   },
   {
-    name: "DRBD is told that a copy is unreachable, not that it is in use",
+    name: "DRBD is told that the peer's copy is unreachable instead of in use",
     ...{ file, shape: JUDGE, seeds: 1 },
     find: "goOn: 4, beOld: 6",
     put: "goOn: 4, beOld: 5",
@@ -72,19 +72,19 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     put: "if (peer === undefined || (isConnected && !copies.current.includes(self))) return null;",
   },
   {
-    name: "a copy has its answer before the record is stored",
+    name: "DRBD gets its answer before the record is stored",
     ...{ file: decisions, ...SEEDS, seeds: 60 },
     find: "return isStored ? status : null;",
     put: "return status;",
   },
   {
-    name: "a copy is promoted without a look at the record",
+    name: "a copy is promoted without checking the record",
     ...{ file: decisions, shape: DECISIONS, seeds: 1 },
     find: "answer: judgePromotion(disk, self, state)",
     put: "answer: true as const",
   },
   {
-    name: "the answer to an earlier question about a copy serves for a new one",
+    name: "the answer to an earlier DRBD request is reused for a new one",
     ...{ file: decisions, shape: DECISIONS, seeds: 1 },
     find: "const { about, id } = question;",
     put: "const { about, event: id } = question;",
@@ -95,19 +95,19 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     }],
   },
   {
-    name: "a copy is overwritten before the record says so",
+    name: "a copy is overwritten before it is recorded as old",
     ...{ file: decisions, shape: DECISIONS, seeds: 1 },
     find: ": judgeResync(disk, { self, target, now, isOverdue });",
     put: ": { first: null, answer: true as const };",
   },
   {
-    name: "a copy is refused by a record that may be old",
+    name: "a copy is refused based on a possibly stale record",
     ...{ file: decisions, shape: DECISIONS, seeds: 1 },
     find: 'yield { step: "barrier" };\n    return this.#node.read(name).version',
     put: "return this.#node.read(name).version",
   },
   {
-    name: "the writer of a copy is not heard again if its question has died",
+    name: "a frozen writer is not reconnected after its DRBD request was lost",
     ...{ file: decisions, shape: DECISIONS, seeds: 1 },
     find: "const isForgotten = isFrozen && !this.#asked.has(name);",
     put: "const isForgotten = false;",
@@ -125,13 +125,13 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     put: "!isStandAlone && isForgotten",
   },
   {
-    name: "nobody says that two copies have gone apart",
+    name: "diverged copies are not reported",
     ...{ file: decisions, ...SEEDS, seeds: 60 },
     find: "if (this.#split.has(name)) return;",
     put: "if (!this.#split.has(name)) return;",
   },
   {
-    name: "a program starts away from the copy that it needs",
+    name: "a program starts on a different node than the copy that it needs",
     ...{ file: "ha/ordering/gate.ts", ...SEEDS, seeds: 100 },
     find: "const isOfUse = !strict || !(ends(view, other) || areParted(view, id, other));",
     put: "const isOfUse = true;",
@@ -143,7 +143,7 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     put: "return current.join() === self",
   },
   {
-    name: "a rejected copy has a say in the record",
+    name: "a rejected copy may change the record",
     ...{ file: decisions, shape: DECISIONS, seeds: 1 },
     find: "|| disk.rejected.includes(self)) return;",
     put: ") return;",

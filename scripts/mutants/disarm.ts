@@ -1,6 +1,6 @@
 /**
  * Mutants: deliberate mistakes in disarming the HA of a whole cluster and arming it again,
- * and in what is only done in between.
+ * and in operations that are allowed only while it is disarmed.
  *
  * @module
  */
@@ -45,7 +45,7 @@ export const MODE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a restored cluster does not know the cluster before it",
+    name: "a restored cluster has no record of the original cluster",
     file: "daemon/backup/restore.ts",
     find: "concat(known, formerLine(former))",
     put: "known",
@@ -53,7 +53,7 @@ export const MODE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a member that has just joined a restored cluster arms it without asking the former one",
+    name: "a new member arms a restored cluster without checking for the original one",
     file: "daemon/backup/former_members.ts",
     find: "await member.barrier();",
     put: "",
@@ -69,7 +69,7 @@ export const MODE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "arming clears the mark of every node",
+    name: "arming clears the unguarded flag of every node",
     file: "ha/manager/disarmed_plan.ts",
     find: "nodes.set(id, { ...entry, unguarded: true });",
     put: "nodes.set(id, { ...entry, unguarded: !arm });",
@@ -77,7 +77,7 @@ export const MODE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "lease suspended without a mark",
+    name: "lease suspended without the unguarded flag",
     file: "ha/node/lease_suspension.ts",
     find: "files.status.nodes.get(self)?.unguarded === true",
     put: "files.status.nodes.has(self)",
@@ -85,7 +85,7 @@ export const MODE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a daemon that restarts while disarmed takes a lease at once",
+    name: "a daemon that restarts while disarmed takes a lease immediately",
     file: "ha/core.ts",
     find: "if (this.#duty.waits) return;",
     put: "",
@@ -111,7 +111,7 @@ export const MODE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a silent node counts as known when decisions were lost while disarmed",
+    name: "a silent node's state counts as known after decisions were lost while disarmed",
     file: "ha/manager/discovery.ts",
     find: 'if (unguarded && state !== "dead") return situation.present(node) !== null;',
     put: "if (unguarded && state === null) return false;",
@@ -119,7 +119,7 @@ export const MODE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "disarmed while a node is silent",
+    name: "HA is disarmed while a node is silent",
     file: "ha/manager/disarmed_plan.ts",
     find: 'if (entry?.state !== "online" || heard !== "online") {',
     put: 'if (entry?.state !== "online") {',

@@ -5,7 +5,7 @@ const NODE = "tests/daemon/drill/node_test.ts";
 
 export const DRILL_MUTANTS: readonly Mutant[] = [
   {
-    name: "a drill disarms the watchdog although something still runs",
+    name: "a drill disarms the watchdog while a resource is still running",
     file: "daemon/drill/play_dead.ts",
     find: "if (failure !== null) return again.set(after(clock.now(), againMs));",
     put: "",
@@ -13,7 +13,7 @@ export const DRILL_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a node that was away carries out an old drill",
+    name: "a returning node runs an outdated drill",
     file: "daemon/drill/refusal.ts",
     find: "Math.abs(now.now - drill.at) > AGE_MS",
     put: "now.now < drill.at - AGE_MS",

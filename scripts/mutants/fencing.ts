@@ -15,7 +15,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a fence agent's success counts without a look at the power state",
+    name: "a fence agent's success is trusted without checking the power state",
     file: "ha/fencing/power_cycle.ts",
     find: 'answers.every(({ state }) => state === "off") &&',
     put: 'answers.every(({ state }) => state !== "failed") &&',
@@ -23,7 +23,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "one power supply that is off counts for both",
+    name: "switching off one of two power supplies is enough",
     file: "ha/fencing/power_cycle.ts",
     find: 'answers.every(({ state }) => state === "off") &&',
     put: 'answers.some(({ state }) => state === "off") &&',
@@ -31,7 +31,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "an unused outlet proves a death",
+    name: "switching off an unused outlet proves a node's death",
     file: "ha/fencing/power_cycle.ts",
     find: "devices.every((each) => this.#switches.of(each).shownOn);",
     put: "devices.length > 0;",
@@ -39,7 +39,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a manager without its majority switches a node off",
+    name: "a manager without a majority switches a node off",
     file: "ha/fencing/power_cycle.ts",
     find: "if (!ok) this.#rest(this.#context.timing.beatMs);",
     put: "if (!ok && !target.isAimed) this.#rest(this.#context.timing.beatMs);",
@@ -47,7 +47,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a node in maintenance switched off",
+    name: "a node in maintenance is switched off",
     file: "ha/fencing/fencing.ts",
     find: " && !entry.maintenance",
     put: "",
@@ -71,7 +71,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "some fence devices are used from a file with a fault",
+    name: "some fence devices are used although their file has an error",
     file: "ha/fencing/devices.ts",
     find: "all: faults.length === 0 ? all : []",
     put: "all",

@@ -27,7 +27,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a differing replica is rebuilt before it is known which one is wrong",
+    name: "a diverged replica is rebuilt before it is known which replica is wrong",
     file: "config/snapshot/senders.ts",
     find: "if (!confessed) return false;",
     put: "if (!confessed && divergedAt < 0) return false;",
@@ -35,7 +35,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a differing replica is overwritten as soon as the log no longer reaches it",
+    name: "a diverged replica is overwritten once it falls behind the start of the log",
     file: "config/snapshot/senders.ts",
     find: "if (progress.diverged && progress.transfer?.forced !== true) {",
     put: "if (progress.diverged && !progress.behind) {",
@@ -44,7 +44,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a replica that was away for long is overwritten without a comparison",
+    name: "a long-absent replica is overwritten without a comparison",
     file: "config/core.ts",
     find: "if (continues || raft.isSettledPair) this",
     put: "if (continues) this",
@@ -53,7 +53,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a replica that is told that it differs keeps its vote",
+    name: "a replica that is told that it has diverged keeps its vote",
     file: "config/raft/divergence_verdict.ts",
     find: "  if (isProven) condemn(raft,",
     put: "  if (isProven && index < 0) condemn(raft,",
@@ -69,7 +69,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "damage that returns is overwritten forever",
+    name: "recurring damage is overwritten indefinitely",
     file: "config/raft/verification.ts",
     find: "this.#damage = this.#mended ? null : damage;",
     put: "this.#damage = damage;",
@@ -77,7 +77,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "acknowledgements of a node that runs twice count",
+    name: "acknowledgements from a duplicated node are counted",
     file: "config/raft/replication.ts",
     find: "loss?.certain === true || raft.twins.has(id);",
     put: "loss?.certain === true;",
@@ -85,7 +85,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "votes are changed as if a node that runs twice counted",
+    name: "a change of voters counts a duplicated node",
     file: "config/raft/membership.ts",
     find: "!isBlind(raft, node, progress) &&",
     put: "!progress.diverged &&",
@@ -93,7 +93,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "the vote of a node that runs twice counts",
+    name: "the vote of a duplicated node is counted",
     file: "config/raft/election.ts",
     find: "if (!raft.electors.includes(from) || raft.twins.has(from)) return;",
     put: "if (!raft.electors.includes(from)) return;",
@@ -101,7 +101,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "the acknowledgements of a node's copy count for the node afterwards",
+    name: "acknowledgements from a node's duplicate later count for the node itself",
     file: "config/raft/divergence_verdict.ts",
     find: "  if (raft.progress.has(node)) raft.follow(node);\n",
     put: "",
@@ -109,7 +109,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a row that is missing altogether is not noticed at start",
+    name: "a missing row is not detected at startup",
     file: "host/linux/database/open.ts",
     find: "contentOf(rows, locks) !== meta.content)",
     put: "contentOf(rows, locks) < 0)",
@@ -117,7 +117,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a row that is missing altogether is not noticed when it is read back",
+    name: "a missing row is not detected during verification",
     file: "host/linux/database/verify.ts",
     find: "if (content === null || content === sum || this.#count > before) return;",
     put: "if (content === null || sum >= 0 || this.#count > before) return;",
@@ -141,7 +141,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a node with a damaged seal that continued alone votes for the other",
+    name: "a node with a damaged seal that continued alone votes for its peer",
     file: "config/raft/recovery.ts",
     find: "  raft.alone ||= others && raft.hasWitness;\n",
     put: "",
@@ -165,7 +165,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "memory that the loader changed is given back as if the file still had it",
+    name: "pages that the loader modified are released as if they were backed by the file",
     file: "host/linux/system/memory.ts",
     find: "if (/^Anonymous: +0 kB$/m.test(mapping)) found",
     put: "if (/^Anonymous: /m.test(mapping)) found",

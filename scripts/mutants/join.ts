@@ -14,7 +14,7 @@ export const JOIN_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "key used while it is offered",
+    name: "new key used while it is only being offered",
     file: "join/key_note.ts",
     find: 'if (stage === "offer") return { clusterKey: old, otherKey: next };',
     put: 'if (stage === "offer") return { clusterKey: next, otherKey: old };',
@@ -39,7 +39,7 @@ export const JOIN_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "the old key is accepted in handshakes that began before",
+    name: "the old key is accepted in handshakes that began before the renewal",
     file: "config/transport/listener.ts",
     find: 'if (!keys.some((key) => equalSecrets(key, psk))) return refuse(session, "rekeyed");',
     put: "",
@@ -63,7 +63,7 @@ export const JOIN_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a directory that its group may write to is used",
+    name: "a group-writable directory is used",
     file: "host/linux/fs/private_directory.ts",
     find: "if ((found & OTHERS_MAY_WRITE) !== 0) {",
     put: "if ((found & 0o002) !== 0) {",

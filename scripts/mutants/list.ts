@@ -107,7 +107,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a silence that ended before the fence proves a death",
+    name: "silence that ended before the fence decision proves a node's death",
     file: "ha/manager/death.ts",
     find: "if (health.silentUntil < fencedSince) return null;",
     put: "",
@@ -115,7 +115,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a confirmed death is believed although the node is alive",
+    name: "a death confirmation is accepted although the node is alive",
     file: "ha/manager/death.ts",
     find: "if (confirmed && !lives) return",
     put: "if (confirmed) return",
@@ -123,7 +123,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "the last sign of life that this node received counts as the last one of all",
+    name: "this node's last sign of life from a peer counts as the last in the cluster",
     file: "heartbeat/roster.ts",
     find: "const boot = isLost && !this.#isLast(peer) ? null : peer.boot;",
     put: "const boot = peer.boot;",
@@ -131,7 +131,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "less than a majority is enough to prove a silence",
+    name: "a minority is enough to prove a node's silence",
     file: "heartbeat/roster.ts",
     find: "return silenceOf(counted, neededVotes(spec));",
     put: "return silenceOf(counted, neededVotes(spec) - 1);",
@@ -139,7 +139,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a shutdown marker is believed within the lease of a newer incarnation",
+    name: "a shutdown marker is trusted during the lease of a newer incarnation",
     file: "ha/manager/death.ts",
     find: "if (silence < timing.leaseMs + timing.slackMs) return null;",
     put: "if (silence < 0) return null;",
@@ -180,7 +180,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "majority of the members that are online",
+    name: "quorum needs one vote too few",
     file: "heartbeat/quorum.ts",
     find: "return Math.floor(expectedVotes(spec) / 2) + 1;",
     put: "return Math.floor(expectedVotes(spec) / 2);",
@@ -206,7 +206,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "client told the outcome of another entry at the same index",
+    name: "client receives the result of another entry at the same index",
     file: "config/client/requests.ts",
     find: "if (asked.term !== term) return;",
     put: "if (asked.term < 0) return;",
@@ -218,7 +218,7 @@ export const MUTANTS: readonly Mutant[] = [
       put: "    this.#settle();",
     }, {
       // A follower normally answers before it applies the entries that it has received, and by then
-      // it has forgotten its clients. So this change makes it apply them at once.
+      // it has forgotten its clients. So this change makes it apply them immediately.
       file: "config/core.ts",
       find: "    if (raft.applyAt !== NEVER) return;\n",
       put: "",
@@ -262,7 +262,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOAD_MUTANTS,
   ...JOIN_MUTANTS,
   {
-    name: "witness register's set ignored, by the claim and by the vote",
+    name: "witness register's set ignored by both the claim and the vote",
     file: "config/raft/witness.ts",
     find: "if (!register.set.includes(node)) return",
     put: "if (register.set.length > 2) return",
@@ -283,7 +283,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 50,
   },
   {
-    name: "echo of an incarnation that was not accepted is a proof",
+    name: "echo for an unaccepted incarnation counts as proof",
     file: "heartbeat/core.ts",
     find: "if (echo?.accepted === true && sentAt !== null) {",
     put: "if (echo !== undefined && sentAt !== null) {",
@@ -300,7 +300,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a node that does not hear this one gets echoes that renew its lease",
+    name: "a node that cannot hear this node gets echoes that renew its lease",
     file: "heartbeat/core.ts",
     find: "!(peer.deaf && now - (peer.incarnations.current?.at ?? now) < leaseMs) &&",
     put: "",
@@ -308,7 +308,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "report counts up to its arrival",
+    name: "report counts as valid up to the time of its arrival",
     file: "heartbeat/core.ts",
     find: "after(sentAt, Math.max(0, echo.heldMs - 1))",
     put: "now",
@@ -316,7 +316,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "member reports on the time before its start",
+    name: "member reports on the time before it started",
     file: "heartbeat/peer.ts",
     find: "return latest(this.#firstHand, this.since);",
     put: "return this.#firstHand;",
@@ -332,7 +332,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "recording of an earlier incarnation accepted",
+    name: "replayed heartbeat of an earlier incarnation accepted",
     file: "heartbeat/core.ts",
     find: "if (!fresh || sentAt <= peer.incarnations.adoptedAt) {",
     put: "if (!fresh && sentAt !== null) {",

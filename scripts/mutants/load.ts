@@ -16,7 +16,7 @@ export const LOAD_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "read answered before what it must see is applied",
+    name: "read answered before the entries that it must see are applied",
     file: "config/client/requests.ts",
     find: "if (waiting.readIndex === null || waiting.readIndex > this.#parts.applied()) return;",
     put: "if (waiting.readIndex === null) return;",
@@ -57,7 +57,7 @@ export const LOAD_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "entries count as durable as soon as the derived data beside them is",
+    name: "entries count as durable once a concurrent write of derived data is",
     file: "config/persist/persist_driver.ts",
     find: "const reached = beside ? ",
     put: "const reached = newest < 0 ? ",
@@ -65,7 +65,7 @@ export const LOAD_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a vote is written beside derived data",
+    name: "a vote is written concurrently with derived data",
     file: "config/persist/persist_driver.ts",
     find: "if (isBusy && !this.#waiting.every(({ batch }) => isPlain(batch))) return;",
     put: "if (isBusy && this.#waiting.length === 0) return;",
@@ -97,7 +97,7 @@ export const LOAD_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "half a snapshot dropped when the leader is silent",
+    name: "partial snapshot dropped when the leader is silent",
     file: "config/snapshot/receiver.ts",
     find: "if (this.#incoming !== null && this.#incoming.term !== this.#raft.term) this.#incoming",
     put: "if (this.#raft.leader === null) this.#incoming",
@@ -105,7 +105,7 @@ export const LOAD_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "repeated answers to chunks treated as a gap",
+    name: "duplicate chunk replies treated as a gap",
     file: "config/snapshot/sender.ts",
     find: "if (arrived === 0 && next > this.#doubled) this.#repeat();",
     put: "if (arrived === 0) this.#repeat();",

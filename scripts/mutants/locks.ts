@@ -3,7 +3,7 @@ import type { Mutant } from "./mutant.ts";
 
 export const LOCK_MUTANTS: readonly Mutant[] = [
   {
-    name: "locks released of a node that was told to disarm its watchdog",
+    name: "locks released although their node was told to disarm its watchdog",
     file: "config/fuse/locks/dead_node_locks.ts",
     find: "wasReset(health, timing) && this.#hasLease(tree, node);",
     put: "wasReset(health, timing);",
@@ -69,7 +69,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "write under a former lock committed over that of the next holder",
+    name: "write under a lost lock overwrites the next holder's write",
     file: "config/client/requests.ts",
     find: "known?.incarnation === incarnation && !known.gone;",
     put: "known?.gone !== null;",
@@ -77,7 +77,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "locks of a former mount released before its writes",
+    name: "locks of a former mount released before its writes are committed",
     file: "config/fuse/mount_host.ts",
     find: "if (this.#former.length === 0) return true;",
     put: "if (this.#former.length >= 0) return true;",
@@ -85,7 +85,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "locks released before writes that wait for space",
+    name: "locks released while writes are still waiting for space",
     file: "config/client/requests.ts",
     find: "if (!this.#backlog.hasOf(node)) return",
     put: "if (node > 0) return",

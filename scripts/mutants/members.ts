@@ -32,7 +32,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a removal that only this node's log holds counts after a restart",
+    name: "a removal that is only in this node's log takes effect after a restart",
     file: "config/raft/replica_status.ts",
     find: "if (committedSpec.index > commit) return false;",
     put: "if (committedSpec.index < 0) return false;",
@@ -41,7 +41,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a restarted node counts by its newest cluster spec before it knows of the others",
+    name: "a restarted node counts votes by its newest cluster spec before loading the others",
     file: "config/raft/replica_status.ts",
     find: "    if (this.#specIndex < 0) this.#tellOpen();\n",
     put: "",
@@ -50,7 +50,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "silence judged by the present votes for a time with other votes",
+    name: "silence judged by the current votes for a period with different votes",
     file: "heartbeat/roster.ts",
     find: "since: latest(each.since, countedSince) }));",
     put: "since: countedSince < 0 ? now : each.since }));",
@@ -58,7 +58,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a member that uses old votes is helped to continue",
+    name: "a member that uses outdated votes is helped to keep running",
     file: "heartbeat/voting_specs.ts",
     find: "return committed > 0 && committed < this.#changed;",
     put: "return committed > 0 && committed < 0;",
@@ -66,7 +66,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "votes changed again before a majority uses the present ones",
+    name: "votes changed again before a majority uses the current ones",
     file: "config/raft/membership.ts",
     find: "return hasty(raft, whole) ?? carried",
     put: "return carried",
@@ -116,7 +116,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "leadership handed over before the target has the end of the log",
+    name: "leadership transferred before the target has caught up",
     file: "config/raft/leader_transfer.ts",
     find: "if (match < lastIndex) return;",
     put: "if (match < 0) return;",
@@ -169,7 +169,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a former member counts as gone as soon as the manager knows of it",
+    name: "a former member counts as gone as soon as the manager learns of its removal",
     file: "ha/context.ts",
     find: "latest(this.#goneAt.get(node) ?? this.#startedAt, this.#agreedAt)",
     put: "(this.#goneAt.get(node) ?? this.#startedAt)",
@@ -177,7 +177,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a former member's confirmed death is accepted before its lease has ended",
+    name: "a former member's confirmed death is accepted before its lease has expired",
     file: "ha/manager/node_plan.ts",
     find: "|| !confirmed || lives)",
     put: "|| !confirmed)",
@@ -191,7 +191,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a voter added to an even number without a majority of the voters before",
+    name: "a voter added to an even number of voters without a majority of the old ones",
     file: "config/raft/quorum.ts",
     find: "return changed > 1 || (changed === 1 && isEven);",
     put: "return changed > 1 || (changed < 0 && isEven);",
@@ -223,7 +223,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "members removed by force not recorded if a directory is in the place of their list",
+    name: "forced removals not recorded if a directory is in place of their file",
     file: "config/state/forced_entry.ts",
     find: 'if (before?.kind === "directory") {',
     put: 'if (before?.kind === "directory" && out.length === 0) {',

@@ -19,7 +19,7 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a broken hand-over is reported as done",
+    name: "a failed handover is reported as successful",
     file: "ha/node/migrations.ts",
     find: "if (failure === null) {\n      this.#handed",
     put: "if (failure !== undefined) {\n      this.#handed",
@@ -35,7 +35,7 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "the result of the arrival counts as that of the departure",
+    name: "the result of an incoming migration is taken for that of the outgoing one",
     file: "ha/agents/vm/qemu_migration.ts",
     find: "if (hasObject(objects, object)) {",
     put:

@@ -1,4 +1,4 @@
-/** Mutants: deliberate mistakes in witnesses that are a folder or a bucket. @module */
+/** Mutants: deliberate mistakes in witnesses that are a directory or a bucket. @module */
 import type { Mutant } from "./mutant.ts";
 
 const RACE = "tests/host/witness/shared_volume_test.ts";
@@ -8,7 +8,7 @@ const REMOTE = "tests/storage/remote_test.ts";
 
 export const PLACE_MUTANTS: readonly Mutant[] = [
   {
-    name: "change of a witness repeated after its answer was lost",
+    name: "witness update applied again after its reply was lost",
     file: "host/witness/shared_volume.ts",
     find: "if (copy.changes.includes(caller.change)) return",
     put: 'if (copy.changes.includes("")) return',
@@ -16,7 +16,7 @@ export const PLACE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "older copy of a witness believed",
+    name: "outdated copy of a witness trusted",
     file: "host/witness/shared_volume.ts",
     find: "if (revision < seen) {",
     put: "if (revision < 0) {",
@@ -24,7 +24,7 @@ export const PLACE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "revision of a witness forgotten where only a slot differs",
+    name: "witness revision not recorded if only a slot changed",
     file: "host/witness/shared_volume.ts",
     find: "if (same) this.#memory.note?.(volume.revision);",
     put: "if (same) this.#lasting = lasting;",
@@ -32,7 +32,7 @@ export const PLACE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "revision of a witness's folder replaced",
+    name: "existing revision in a witness directory overwritten",
     file: "host/witness/folder_home.ts",
     find: "Deno.linkSync(from, to);",
     put: "Deno.renameSync(from, to);",
@@ -40,7 +40,7 @@ export const PLACE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "change of a witness's folder counts though it came too late",
+    name: "late update of a witness directory counts as successful",
     file: "host/witness/folder_home.ts",
     find: "return follows && listed.revisions.at(-1) === revision;",
     put: "return follows || listed.revisions.length > 0;",
@@ -56,7 +56,7 @@ export const PLACE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "witness tested where it should be polled",
+    name: "witness self-test runs when a pulse cycle is due",
     file: "storage/disk/lun.ts",
     find: "if (key !== null && this.#context.now() < this.#cycleDue) {",
     put: "if (key !== null && this.#context.now() < this.#due) {",

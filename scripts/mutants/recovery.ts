@@ -18,7 +18,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "database that is gone treated as a new one",
+    name: "missing database treated as a new one",
     file: "host/linux/database/open.ts",
     find: "if (!isThere(path) && (mustExist || found !== null))",
     put: "if (!isThere(path) && path.length === 0)",
@@ -42,7 +42,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "recovery ends on the word of a leader that may already have been deposed",
+    name: "recovery ended by a leader that may already have been deposed",
     file: "config/raft/recovery.ts",
     find: "recovery.confirmed ||= isConfirmed(raft, node, recovery);",
     put: "recovery.confirmed = true;",
@@ -63,7 +63,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "answers count from a replica that may have voted otherwise",
+    name: "replies counted from a replica that may have voted differently",
     file: "config/raft/replication.ts",
     find: "return diverged || recovery?.known === false ||",
     put: "return diverged || recovery?.known === null ||",
@@ -135,7 +135,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a replica believes a leader that lacks what is committed here",
+    name: "a replica trusts a leader that lacks locally committed entries",
     file: "config/raft/divergence_verdict.ts",
     find: "const isProven = sure && raft.continuedIn === term;",
     put: "const isProven = sure;",
@@ -153,7 +153,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "leader with another committed log followed in silence",
+    name: "leader with a different committed log followed without a report",
     file: "config/raft/replication.ts",
     find: "if (prevIndex <= raft.commit) return contradicted(",
     put: "if (prevIndex < 0) return contradicted(",

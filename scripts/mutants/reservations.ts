@@ -9,7 +9,7 @@ const PATHS = "tests/host/disk/scsi_way_test.ts";
 
 export const DISK_MUTANTS: readonly Mutant[] = [
   {
-    name: "conflict of the block layer only where it is 18h",
+    name: "block layer conflict recognized only if the whole result is 18h",
     file: "host/scsi/pr_ioctl.ts",
     find: "if ((result & 0xff) === CONFLICT)",
     put: "if (result === CONFLICT)",
@@ -17,7 +17,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "status of the block layer treated as success",
+    name: "block layer error status treated as success",
     file: "host/scsi/pr_ioctl.ts",
     find: 'if (result === 0) return { end: "done" };',
     put: 'if (result >= 0 && (result & 0xff) !== CONFLICT) return { end: "done" };',
@@ -25,7 +25,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "command not repeated after a unit attention",
+    name: "command not retried after a unit attention",
     file: "host/scsi/execute.ts",
     find: "if (attentions.length <= ATTENTIONS_MAX) continue;",
     put: "if (attentions.length <= 0) continue;",
@@ -73,7 +73,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "fields without their alignment",
+    name: "struct fields not aligned",
     file: "host/ffi/struct.ts",
     find: "at = Math.ceil(at / size) * size;",
     put: "at = Math.ceil(at / 1) * 1;",
@@ -97,7 +97,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "preempted while a path returns, and registered again by it",
+    name: "a returning path registers a key again that was just preempted",
     file: "host/linux/disk/scsi_reservations.ts",
     find: "if (!isFailure(after) && rise >>> 0 === counted() - started) return after;",
     put: "if (!isFailure(after)) return after;",
@@ -121,7 +121,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "an ABORT believed of a target that has none",
+    name: "ABORT trusted on a target that does not support it",
     file: "host/linux/disk/scsi_reservations.ts",
     find: "const refusal = abort ? this.#whyNoAbort() : null;",
     put: "const refusal = null as DiskFailure | null;",

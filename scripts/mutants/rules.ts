@@ -1,6 +1,6 @@
 /**
- * Mutants: deliberate mistakes in rules and clean shutdowns, because of which the manager plans
- * something else than the administrator asked for.
+ * Mutants: deliberate mistakes in rules and clean shutdowns, which make the manager plan something
+ * other than what the administrator asked for.
  *
  * @module
  */
@@ -22,7 +22,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "kept apart only from the other resource's target",
+    name: "resource kept apart only from the other resource's target node",
     file: "ha/manager/eligibility.ts",
     find: 'const places = when === "now"',
     put: 'const places = when !== "now"',
@@ -30,7 +30,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "no longer kept apart while one of them moves, in a crowd",
+    name: "resources not kept apart while one of them moves (--crowd)",
     file: "ha/manager/eligibility.ts",
     find: 'const places = when === "now"',
     put: 'const places = when !== "now"',
@@ -158,7 +158,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "resource that is renamed and monitored in another way runs under both names",
+    name: "renamed resource with changed monitoring runs under both names",
     file: "ha/files/removed_resources.ts",
     find: 'JSON.stringify(["exec", action.command])',
     put: "JSON.stringify(action)",
@@ -166,7 +166,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a node that still obeys the removed decisions counts as empty",
+    name: "a node that still follows deleted decisions counts as empty",
     file: "ha/core.ts",
     find: "report !== null && this.#files.wasRemoved(report.status) ? null : report",
     put: "report",
@@ -174,7 +174,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a node that obeys the removed decisions counts as empty once there are new ones",
+    name: "a node that follows deleted decisions counts as empty once there are new ones",
     file: "ha/files/ha_files.ts",
     find: " || version < this.#createdAt)",
     put: ")",
@@ -222,7 +222,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a node starts a resource without the one that it needs",
+    name: "a node starts a resource without its dependency",
     file: "ha/node/agent.ts",
     find: "if (held !== null) this.#wait(id, held);",
     put: "if (held !== null && local !== undefined) this.#wait(id, held);",
@@ -238,7 +238,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a resource keeps running while the one that it needs restarts",
+    name: "a resource keeps running while its dependency restarts",
     file: "ha/ordering/gate.ts",
     find:
       'return entry.live === undefined ? state !== "running" && state !== "unknown" : ENDING.has(state);',
@@ -279,7 +279,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 50,
   },
   {
-    name: "a resource starts while the node of the one that it needs is being fenced",
+    name: "a resource starts while its dependency's node is being fenced",
     file: "ha/ordering/gate.ts",
     find: 'const unknown = state === "unknown" && entry?.state !== "fence";',
     put: 'const unknown = state === "unknown";',
@@ -287,8 +287,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name:
-      "a resource starts without the one that it needs, once that one's node was silent for long",
+    name: "a resource starts without its dependency after that node's long silence",
     file: "ha/ordering/local_order.ts",
     find: "(!blocker.unknown || blocker.strict || this",
     put: "(!blocker.unknown || this",
@@ -305,7 +304,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a node that comes back counts as running what it ran before",
+    name: "a returning node is assumed to still run its former resources",
     file: "ha/node/reports.ts",
     find: "return this.#outdated.has(node) ? null : this.present(node);",
     put: "return this.present(node);",
@@ -355,7 +354,7 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a failed check of a virtual machine counts as its absence",
+    name: "a virtual machine counts as absent if its check fails",
     file: "ha/node/unmanaged.ts",
     find: "else if (isAbsent(failure)) this.#absent.add(id);",
     put: "else if (failures >= 0) this.#absent.add(id);",

@@ -6,7 +6,7 @@ const file = "storage/copies/scheduled.ts";
 
 export const SCHEDULED_MUTANTS: readonly Mutant[] = [
   {
-    name: "a resource starts before its node has stored the record anew",
+    name: "a resource starts before its node has stored the record again",
     ...{ file, shape: MODEL, seeds: 1 },
     find: 'if (start === "claimed") return { step: "answer", refusal: null };',
     put: 'if (start !== "none") return { step: "answer", refusal: null };',
@@ -29,19 +29,19 @@ export const SCHEDULED_MUTANTS: readonly Mutant[] = [
     put: "return takenAt;",
   },
   {
-    name: "a source that starts again still counts as completely copied",
+    name: "a restarted source still counts as completely copied",
     ...{ file, shape: MODEL, seeds: 1 },
     find: "const opened = { ...copy, isFinal: false, accepted: null };",
     put: "const opened = { ...copy, accepted: null };",
   },
   {
-    name: "closed data counts as taken over, although the last snapshot was not",
+    name: "read-only data counts as taken over although its last snapshot was not",
     ...{ file, shape: MODEL, seeds: 1 },
     find: 'return isWhole && data === "read-only" && last !== undefined && last === origin;',
     put: 'return data === "read-only" && last !== undefined && last === origin;',
   },
   {
-    name: "a snapshot that nobody took over is used later",
+    name: "a snapshot with abandoned writes is used later",
     ...{ file, shape: MODEL, seeds: 1 },
     find: "return [node, isNewer ? null : held];",
     put: "return [node, held];",
@@ -53,7 +53,7 @@ export const SCHEDULED_MUTANTS: readonly Mutant[] = [
     put: "return partsOf(id).term > 0 && (own === null ||",
   },
   {
-    name: "a snapshot is removed while its record may be under way",
+    name: "a snapshot is removed while its record may still be in flight",
     ...{ file, shape: MODEL, seeds: 1 },
     find: "!named.includes(id) && compareSnapshots(id, own.id) < 0",
     put: "!named.includes(id)",

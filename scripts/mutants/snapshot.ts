@@ -76,7 +76,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "differing replica rebuilt by one that may be wrong itself",
+    name: "diverged replica rebuilt from a replica that may itself be wrong",
     file: "config/raft/divergence.ts",
     find: 'if (isOdd(raft)) condemn(raft, reason("config.odd", { node: raft.name(raft.self) }));',
     put: "if (isOdd(raft)) raft.effects.push();",

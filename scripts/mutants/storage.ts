@@ -43,7 +43,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a witness restored from a copy is believed",
+    name: "a witness restored from a copy is trusted",
     file: "storage/disk/enrol.ts",
     find: "const anew = context.spec.witness === null && context.peers().length > 0;",
     put: "const anew = true;",
@@ -51,7 +51,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "register written while an earlier write of it is on its way",
+    name: "register written while an earlier write to it is in flight",
     file: "storage/tie_break/register.ts",
     find: 'if (drained.result !== "done") return failureText(drained);',
     put: "",
@@ -67,7 +67,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "slot of a node that joined lately cleared on the witness",
+    name: "witness slot of a recently joined node cleared",
     file: "storage/disk/former_slots.ts",
     find: "Math.min(Math.max(...ids), DISK_NODE_MAX + 1)",
     put: "DISK_NODE_MAX + 1",
@@ -83,7 +83,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a witness that one node reaches counts",
+    name: "a witness counts although only one node can reach it",
     file: "storage/tie_break/witness_reachability.ts",
     find: "home.liveKey !== null && now - seen <= LOOKS_MAX * home.paceMs;",
     put: "home.liveKey !== null && seen <= now;",
@@ -107,7 +107,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a key that was registered again after the target forgot it counts as kept",
+    name: "a key registered again after the target lost it counts as never removed",
     file: "storage/disk/lun.ts",
     find: "if (!how.kept) this.#kept.begin",
     put: "if (this.#key === null) this.#kept.begin",
@@ -131,7 +131,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "new witness while the other node may use the old one",
+    name: "new witness added while the other node may still use the old one",
     file: "config/raft/witness_change.ts",
     find: "if (late === undefined) return null;",
     put: "if (late?.id !== raft.self) return null;",
@@ -171,7 +171,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "registered again because of what one disk kept",
+    name: "key registered again although only one disk had kept it",
     file: "storage/tie_break/witness.ts",
     find: "return this.#seated(panel).filter(kept).length >= panel.needed;",
     put: "return this.#seated(panel).filter(kept).length >= 1;",
@@ -235,7 +235,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "fencing ended while the earlier incarnation may write",
+    name: "fencing considered complete while the earlier incarnation may still write",
     file: "storage/disk/reregistration.ts",
     find: 'if (absence !== "ejected") return true;',
     put: "if (absence !== null) return true;",
@@ -251,7 +251,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "registered again although the key was removed at that moment",
+    name: "key registered again although it was removed at the same moment",
     file: "storage/disk/enrol.ts",
     find: 'const result = yield { call: "replace", old, key };',
     put: 'const result = yield { call: "register", key };',
@@ -259,7 +259,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "preemption believed although the target did not carry it out",
+    name: "preemption trusted although the target did not perform it",
     file: "storage/disk/preempt.ts",
     find: "if (!state.keys.includes(victim)) return",
     put: "if (state.keys.includes(key)) return",
@@ -275,7 +275,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "registered again without a majority while resources run",
+    name: "key registered again without a majority while resources are running",
     file: "storage/disk/reregistration.ts",
     find: "if (!this.isSound(now, timing)) return false;",
     put: "if (now < 0 && !this.isSound(now, timing)) return false;",
@@ -283,7 +283,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "witness counts as a peer that hears this node",
+    name: "witness counts as a peer that hears from this node",
     file: "storage/disk/reregistration.ts",
     find: "if (provenAt > this.#votedUntil) this",
     put: "if (provenAt > EPOCH) this",
@@ -323,7 +323,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "proof by one disk of three",
+    name: "one disk of three accepted as proof",
     file: "storage/tie_break/witness.ts",
     find: "const heardAt = issues[panel.needed - 1] ?? EPOCH;",
     put: "const heardAt = issues[0] ?? EPOCH;",
@@ -339,7 +339,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "vote of a target without ABORT counts at once",
+    name: "vote of a target without ABORT counts immediately",
     file: "storage/tie_break/arbiter.ts",
     find: "if (isFinal || waited === state.generation) return",
     put: "if (isFinal || round >= 0) return",
@@ -381,7 +381,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "removal from all disks of one node counts for disks that it lacks",
+    name: "removal from all of one node's disks also counts for disks that it lacks",
     file: "ha/manager/fenced_disks.ts",
     find: "if (luns.length > 0) return",
     put: "if (luns.length > 0 && !this.#all.has(node)) return",

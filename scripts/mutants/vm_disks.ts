@@ -8,13 +8,13 @@ const START = "ha/agents/vm/qemu_start.ts";
 
 export const VM_DISK_MUTANTS: readonly Mutant[] = [
   {
-    name: "a virtual machine starts from a copy without asking whether it is old",
+    name: "a virtual machine starts from a copy without checking whether it is old",
     ...{ file: DISKS, ...RULES },
     find: "else this.#drbd.ask(spec, name, next);",
     put: "else next(null);",
   },
   {
-    name: "a virtual machine takes a disk that somebody uses on this node",
+    name: "a virtual machine takes a disk that is in use on this node",
     ...{ file: DISKS, ...RULES },
     find: 'if (role === "Primary" && !isShared) {',
     put: 'if (role === "" && !isShared) {',
@@ -26,7 +26,7 @@ export const VM_DISK_MUTANTS: readonly Mutant[] = [
     put: "if (user === null) {",
   },
   {
-    name: "a virtual machine gives away the disk of a resource",
+    name: "a virtual machine releases a disk that belongs to a resource",
     ...{ file: DISKS, ...RULES },
     find: "return places.filter(({ isShared }) => !isShared).map(",
     put: "return places.map(",
@@ -39,13 +39,13 @@ export const VM_DISK_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a guest leaves for a node whose copy is old",
+    name: "a guest migrates to a node whose copy is old",
     ...{ file: DISKS, ...RULES },
     find: "if (result.status === 0 && result.output.trim() === BOTH_CURRENT) return next(null);",
     put: "if (result.status === 0) return next(null);",
   },
   {
-    name: "a guest that has arrived can run without its disk",
+    name: "a migrated guest can run without its disk",
     ...{ file: "ha/agents/vm/late_disks.ts", ...RULES },
     find: '"read-only": "on" }',
     put: '"read-only": "off" }',
@@ -57,19 +57,19 @@ export const VM_DISK_MUTANTS: readonly Mutant[] = [
     put: "",
   },
   {
-    name: "a guest whose disk became old elsewhere is given up",
+    name: "a guest is not resumed when the target's copy becomes old",
     ...{ file: "ha/agents/vm/qemu_migration.ts", ...MACHINES, only: "a guest stays" },
     find: 'this.#start.talk(id, [command("cont")], () => done(failure));',
     put: "done(failure);",
   },
   {
-    name: "a virtual machine that has ended keeps its disk",
+    name: "a stopped virtual machine keeps its disk",
     ...{ file: "ha/agents/vm/qemu_driver.ts", ...MACHINES, only: "moves live" },
     find: "if (disks === undefined) return endHeld(processes, id, done);",
     put: "if (disks !== null) return endHeld(processes, id, done);",
   },
   {
-    name: "a kill of everything leaves the disk with this node",
+    name: "killing all resources does not release the disk",
     ...{ file: START, ...MACHINES, only: "a killed daemon" },
     find: "undo: this.disks.demotions(places), note }",
     put: "undo: [], note }",

@@ -1,11 +1,11 @@
 /**
  * `deno run -A scripts/sim/copies.ts --seed N --count N [--quiet] [--verbose]`: simulates clusters with a
- * replicated disk, whose copies DRBD keeps on two of the nodes.
+ * replicated disk, which DRBD mirrors between two of the nodes.
  *
- * Two of three seeds have a pair with a witness, the others three nodes. In one of five, somebody
- * overrules pentad, and the copies may go apart; then a daemon must report that. A seed that fails is
- * printed with the fewest faults that still make it fail; with --quiet the first failure is printed in
- * one line and ends the run.
+ * Two of three seeds have a pair with a witness, the others three nodes. In one seed of five, an
+ * administrator overrides pentad, and the copies may diverge; then a daemon must report that. A
+ * seed that fails is printed with the fewest faults that still make it fail; with --quiet the first
+ * failure is printed in one line and ends the run.
  *
  * @module
  */

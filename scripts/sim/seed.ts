@@ -60,7 +60,7 @@ const TWICE = 25;
  */
 const TRULY = 12;
 
-/** Draws the plan that a seed determines. */
+/** Generates the plan for a seed. */
 export function planOf({ seed, shape, crowd, groups }: SeedAsk): RunPlan {
   if (groups === true) return drawGroups(seed, shape);
   return crowd ? drawCrowd(seed, shape) : drawPlan(seed, shape);

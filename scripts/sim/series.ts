@@ -1,4 +1,4 @@
-/** Plays the seeds of one kind of simulated run, and prints which of them fail, and why. @module */
+/** Runs the seeds of one kind of simulated run, and prints which of them fail, and why. @module */
 import type { Violation } from "../../mod/sim/mod.ts";
 
 /** One seed in this many runs twice, because the same seed must give the same history. */
@@ -6,12 +6,12 @@ const TWICE = 10;
 /** After this many failed seeds, the others are skipped, because they would show nothing new. */
 const FAILED_MAX = 3;
 
-/** How to draw, describe and play the plans of one kind of run. */
+/** How to generate, describe and run the plans of one kind of simulation. */
 export interface SeedKind<Plan, Result> {
   readonly draw: (seed: number) => Plan;
   readonly describe: (plan: Plan) => string;
   readonly play: (plan: Plan, hear?: (line: string) => void) => Result;
-  /** Returns the plan without one of its faults, for each of them, the last one first. */
+  /** Returns one variant of the plan per fault, with that fault removed, last fault first. */
   readonly smaller: (plan: Plan) => readonly ((plan: Plan) => Plan)[];
   /** Receives the result of each seed. */
   readonly onResult: (result: Result) => void;
@@ -20,7 +20,7 @@ export interface SeedKind<Plan, Result> {
 export interface SeriesOptions {
   readonly first: number;
   readonly count: number;
-  /** Print the first failure in one line, and end with it. */
+  /** Print the first failure in one line, and stop. */
   readonly quiet: boolean;
   readonly verbose: boolean;
 }

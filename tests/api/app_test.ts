@@ -15,7 +15,7 @@ function setUp() {
 
 const CREATE = { "If-None-Match": "*" };
 
-Deno.test("GET /v1/status answers the document, and every answer says who gave it", async () => {
+Deno.test("GET /v1/status returns the document, and every response identifies the node", async () => {
   const { node, send } = setUp();
   for (const path of ["/v1/status", "/v1/nothing", "/v1/config/none", "/v1/events?follow=false"]) {
     const response = await send("GET", path);
@@ -27,7 +27,7 @@ Deno.test("GET /v1/status answers the document, and every answer says who gave i
   assert.deepEqual(await (await send("GET", "/v1/status")).json(), node.document);
 });
 
-Deno.test("/readyz refuses without membership, quorum or leader; /livez does not", async () => {
+Deno.test("/readyz fails without membership, quorum or a leader; /livez does not", async () => {
   const { node, send } = setUp();
   assert.equal((await send("GET", "/readyz")).status, 200);
   node.document.leader = null;
@@ -39,7 +39,7 @@ Deno.test("/readyz refuses without membership, quorum or leader; /livez does not
   assert.equal((await send("GET", "/livez")).status, 200);
 });
 
-Deno.test("PUT creates with If-None-Match, changes with If-Match, and answers the new ETag", async () => {
+Deno.test("PUT creates with If-None-Match, updates with If-Match, and returns the new ETag", async () => {
   const { node, send } = setUp();
   const made = await send("PUT", "/v1/config/a%20b.txt", { body: "one", headers: CREATE });
   assert.equal(made.status, 201);
@@ -64,7 +64,7 @@ Deno.test("PUT creates with If-None-Match, changes with If-Match, and answers th
   assert.equal(node.tree.size, 0);
 });
 
-Deno.test("PUT does not write what the manager decided; DELETE removes it", async () => {
+Deno.test("PUT cannot write the manager's decisions; DELETE can remove them", async () => {
   const { node, send } = setUp();
   const path = "/v1/config/ha/manager_status";
   await refused(await send("PUT", path, { body: "{}", headers: CREATE }), "config.decided");
@@ -97,7 +97,7 @@ Deno.test("PUT and DELETE refuse a wrong, missing, weak, listed or contradictory
   assert.equal((await put({ "If-Match": "*" })).status, 200);
 });
 
-Deno.test("a retry with its Idempotency-Key gets the first answer, though the path exists by now", async () => {
+Deno.test("a retry with the same Idempotency-Key gets the original response, not a conflict", async () => {
   const { node, send } = setUp();
   const headers = { ...CREATE, "Idempotency-Key": "00000000000000aa" };
   const first = await (await send("PUT", "/v1/config/f", { body: "x", headers })).json();
@@ -114,7 +114,7 @@ Deno.test("a retry with its Idempotency-Key gets the first answer, though the pa
   );
 });
 
-Deno.test("an X-Request-Id is no fault, and two changes may share one", async () => {
+Deno.test("an X-Request-Id is accepted, and two changes may share one", async () => {
   const { node, send } = setUp();
   for (const id of ["550e8400-e29b-41d4-a716-446655440000", "00000000000000aa"]) {
     const headers = { "X-Request-Id": id };
@@ -127,7 +127,7 @@ Deno.test("an X-Request-Id is no fault, and two changes may share one", async ()
   }
 });
 
-Deno.test("directories are made with ?type=directory, listed as JSON and removed when empty", async () => {
+Deno.test("directories are created with ?type=directory, listed as JSON and removed when empty", async () => {
   const { node, send } = setUp();
   assert.equal((await send("PUT", "/v1/config/d?type=directory")).status, 201);
   node.put("d/f", "12");
@@ -144,7 +144,7 @@ Deno.test("directories are made with ?type=directory, listed as JSON and removed
   assert.equal(node.asks.at(-1)?.operations[0]?.op, "rmdir");
 });
 
-Deno.test("without quorum reading works, writing and ?read=quorum get the no-quorum problem", async () => {
+Deno.test("without quorum, reads work, but writes and ?read=quorum fail with no-quorum", async () => {
   const { node, send } = setUp();
   node.put("f", "x");
   node.document.quorate = false;
@@ -177,7 +177,7 @@ Deno.test("path escapes, control characters and oversized names are refused", as
   await refused(await send("GET", "/v1/history?path=a/../b"), "config.bad-path");
 });
 
-Deno.test("a body of 10 MB is refused while it comes in, with or without its length told", async () => {
+Deno.test("a 10 MB body is refused during upload, with or without a declared length", async () => {
   const { send } = setUp();
   const large = new Uint8Array(10_000_000);
   await refused(
@@ -201,7 +201,7 @@ Deno.test("a body of 10 MB is refused while it comes in, with or without its len
   assert.equal((await send("PUT", "/v1/config/f", { body: most, headers: CREATE })).status, 201);
 });
 
-Deno.test("malformed bodies, unknown fields and wrong types are refused, and a near name is offered", async () => {
+Deno.test("malformed bodies, unknown fields and wrong types are refused, with a suggestion", async () => {
   const { node, send } = setUp();
   const init = (body: BodyInit) => send("POST", "/v1/init", { body });
   await refused(await init("{"), "api.bad-request", /not JSON/);
@@ -227,7 +227,7 @@ Deno.test("malformed bodies, unknown fields and wrong types are refused, and a n
   }]);
 });
 
-Deno.test("a TCP app demands the token, and tells a stranger nothing", async () => {
+Deno.test("over TCP, the app requires the token and reveals nothing without it", async () => {
   const node = new FakeNode();
   const app = createApp(node, { token: "0123456789abcdef" });
   const ask = (authorization?: string) =>
@@ -244,7 +244,7 @@ Deno.test("a TCP app demands the token, and tells a stranger nothing", async () 
   assert.equal((await app.request("/v1/nothing")).status, 401);
 });
 
-Deno.test("an exception in the node is the problem bug, without a stack", async () => {
+Deno.test("an exception in the node is reported with the code bug, without a stack trace", async () => {
   const { node, send } = setUp();
   node.timing = () => {
     throw new TypeError("Broken");
@@ -253,7 +253,7 @@ Deno.test("an exception in the node is the problem bug, without a stack", async 
   await refused(response, "bug", /^TypeError: Broken$/);
 });
 
-Deno.test("GET /v1/openapi.json describes every route that the app has, and no other", async () => {
+Deno.test("GET /v1/openapi.json describes exactly the routes of the app", async () => {
   const { app, send } = setUp();
   const document = await (await send("GET", "/v1/openapi.json")).json();
   assert.equal(document.openapi, "3.1.0");
@@ -272,7 +272,7 @@ Deno.test("GET /v1/openapi.json describes every route that the app has, and no o
   assert.ok(document.paths["/v1/init"].post.responses["409"]);
 });
 
-Deno.test("GET never answers a content with the version of another one, whoever writes meanwhile", async () => {
+Deno.test("GET returns content with its matching ETag despite concurrent writes", async () => {
   const { node, send } = setUp();
   node.put("f", "0");
   const versions = new Map([["0", node.index]]);
@@ -296,7 +296,7 @@ Deno.test("GET never answers a content with the version of another one, whoever 
   }
 });
 
-Deno.test("a change on a node that has failed is refused for that, and at once", async () => {
+Deno.test("a change on a failed node goes straight to the node, even without quorum", async () => {
   const { node, send } = setUp();
   node.document.quorate = false;
   node.document.failed = "node.disk-full";

@@ -21,7 +21,7 @@ const MONTHLY: DrillSchedule = {
   ...{ every: "month", day: 1, minute: 240, since: at(11, 22, 9), last: null },
 };
 
-Deno.test("parseSchedule() reads what printSchedule() writes, and no damaged file", () => {
+Deno.test("parseSchedule() reads what printSchedule() writes, and rejects damaged files", () => {
   const last = {
     ...{ at: at(12, 1, 4), node: "nodeB", result: "worked" as const },
     said: "would have worked, 61 s",
@@ -43,7 +43,7 @@ Deno.test("parseSchedule() reads what printSchedule() writes, and no damaged fil
   assert.deepEqual(read(/nodeB/, "../nodeB"), MONTHLY);
 });
 
-Deno.test("nextRehearsal(): on the day that was chosen, and a day later if it was skipped", () => {
+Deno.test("nextRehearsal() returns the scheduled day, or the next day after a skip", () => {
   const worked = { at: at(12, 1, 4), node: "nodeB", result: "worked", said: "x" } as const;
   const skipped = { ...worked, result: "skipped" } as const;
   const weekly: DrillSchedule = { ...MONTHLY, every: "week", day: 3 };
@@ -61,14 +61,14 @@ Deno.test("nextRehearsal(): on the day that was chosen, and a day later if it wa
   for (const [schedule, next] of cases) assert.equal(nextRehearsal(schedule), next);
 });
 
-Deno.test("minuteOf() and timeText() are each other's inverse", () => {
+Deno.test("minuteOf() and timeText() are inverses", () => {
   for (const text of ["00:00", "04:05", "23:59"]) {
     assert.equal(timeText(minuteOf(text) ?? -1), text);
   }
   for (const text of ["", "4:00", "24:00", "12:60", "noon"]) assert.equal(minuteOf(text), null);
 });
 
-Deno.test("one node after the other is rehearsed, by a node that would live on", () => {
+Deno.test("nodes are rehearsed in turn, each by a node that would survive", () => {
   const names = ["nodeC", "nodeA", "nodeB"];
   const turns = [null, "nodeA", "nodeB", "nodeC", "nodeX"].map((last) => nextInTurn(names, last));
   assert.deepEqual(turns, ["nodeA", "nodeB", "nodeC", "nodeA", "nodeA"]);

@@ -37,7 +37,7 @@ Deno.test("GET /v1/events resumes after Last-Event-ID and after since", async ()
   assert.deepEqual(texts(await all(`since=${LIFE}.3`)), []);
 });
 
-Deno.test("GET /v1/events says that there is a gap where lines are gone or the life is another", async () => {
+Deno.test("GET /v1/events reports a gap after dropped lines or a daemon restart", async () => {
   const { node, all } = setUp();
   node.dropped = 10;
   node.say("eleven");
@@ -51,7 +51,7 @@ Deno.test("GET /v1/events says that there is a gap where lines are gone or the l
   assert.ok((await all("since=10")).every((event) => event.event !== "gap"));
 });
 
-Deno.test("GET /v1/events folds routine lines and filters by stream", async () => {
+Deno.test("GET /v1/events hides routine lines by default and filters by stream", async () => {
   const { node, all } = setUp();
   node.say("beat", { routine: true });
   node.say("diff", { stream: "config" });
@@ -60,7 +60,7 @@ Deno.test("GET /v1/events folds routine lines and filters by stream", async () =
   assert.deepEqual(texts(await all("routine=true&stream=heartbeat")), ["beat"]);
 });
 
-Deno.test("GET /v1/events goes on as it happens, and ends when the server closes", async () => {
+Deno.test("GET /v1/events streams live events and ends when the server closes", async () => {
   const { node, app, stopping } = setUp();
   const response = await app.request("/v1/events");
   const events = readEvents(response.body as ReadableStream<Uint8Array>);
@@ -75,7 +75,7 @@ Deno.test("GET /v1/events goes on as it happens, and ends when the server closes
   assert.equal(node.listeners, 0);
 });
 
-Deno.test("GET /v1/events comments while nothing happens", async () => {
+Deno.test("GET /v1/events sends keepalive comments while idle", async () => {
   const { app } = setUp(1);
   const response = await app.request("/v1/events");
   const reader = (response.body as ReadableStream<Uint8Array>).getReader();
@@ -84,7 +84,7 @@ Deno.test("GET /v1/events comments while nothing happens", async () => {
   await reader.cancel();
 });
 
-Deno.test("GET /v1/events refuses more readers than it bears, and forgets those that left", async () => {
+Deno.test("GET /v1/events limits the number of readers and forgets disconnected ones", async () => {
   const { node, app } = setUp();
   const open = await Promise.all(
     Array.from({ length: STREAMS_MAX }, () => app.request("/v1/events")),
@@ -99,7 +99,7 @@ Deno.test("GET /v1/events refuses more readers than it bears, and forgets those 
   await again.body?.cancel();
 });
 
-Deno.test("GET /v1/events refuses an id that is none", async () => {
+Deno.test("GET /v1/events refuses a malformed id", async () => {
   const { app } = setUp();
   for (
     const id of [

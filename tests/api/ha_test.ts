@@ -1,4 +1,4 @@
-/** HA resources and orders through the API. */
+/** HA resources and commands through the API. */
 import assert from "node:assert/strict";
 import { createApp } from "../../mod/api/mod.ts";
 import { UPDATE_TRIES_MAX } from "../../mod/api/transact.ts";
@@ -18,7 +18,7 @@ function setUp() {
 const WEB = { id: "exec:web", command: "/usr/bin/env sleep 1" };
 const FILE = "ha/resources.cfg";
 
-Deno.test("POST, PATCH and DELETE of a resource change its section and leave the others", async () => {
+Deno.test("POST, PATCH and DELETE of a resource change only its own section", async () => {
   const { node, send } = setUp();
   assert.equal((await send("POST", "/v1/ha/resources", WEB)).status, 201);
   assert.equal(
@@ -39,7 +39,7 @@ Deno.test("POST, PATCH and DELETE of a resource change its section and leave the
   assert.deepEqual(body.resources.map((each: { id: string }) => each.id), ["exec:db"]);
 });
 
-Deno.test("a resource that is there, unknown, foreign, or could break out of its line is refused", async () => {
+Deno.test("duplicate, unknown and invalid resources, and injected line breaks, are refused", async () => {
   const { send } = setUp();
   await send("POST", "/v1/ha/resources", WEB);
   const code = async (...ask: Parameters<typeof send>) => (await send(...ask)).body.code;
@@ -54,7 +54,7 @@ Deno.test("a resource that is there, unknown, foreign, or could break out of its
   assert.equal(await code("POST", "/v1/ha/resources", early), "api.bad-request");
 });
 
-Deno.test("an image is written with its digest, and not at all if there is no such image", async () => {
+Deno.test("an image is stored with its digest, and refused if it does not exist", async () => {
   const { node, send } = setUp();
   const shop = { id: "container:shop", image: "nginx:1" };
   assert.equal((await send("POST", "/v1/ha/resources", shop)).status, 201);
@@ -71,7 +71,7 @@ const FAULTY =
   "# ours\nexec: web\n\tcommand new\n\tstaet stopped\n\n# why\nexec db\n\tcommand db\n\n" +
   "lxc: 101\n\nexec: ok\n\tcommand x\n\tnote y\n";
 
-Deno.test("GET of resources tells what holds, and names file and line of what does not", async () => {
+Deno.test("GET lists the resources in force, and the file and line of each error", async () => {
   const { node, send } = setUp();
   node.put(FILE, FAULTY);
   node.put("ha/resources.good", RECORD);
@@ -96,7 +96,7 @@ Deno.test("GET of resources tells what holds, and names file and line of what do
   );
 });
 
-Deno.test("a change beside a faulty line is made and keeps that line; a removal would have no effect", async () => {
+Deno.test("a change preserves an invalid line elsewhere; an ineffective removal is refused", async () => {
   const { node, send } = setUp();
   node.put(FILE, FAULTY);
   node.put("ha/resources.good", RECORD);
@@ -116,7 +116,7 @@ Deno.test("a change beside a faulty line is made and keeps that line; a removal 
   assert.equal((await send("DELETE", "/v1/ha/resources/exec:db")).status, 200);
 });
 
-Deno.test("a file that a failed save emptied is not overwritten, and names what stays in force", async () => {
+Deno.test("a file emptied by a failed save is not overwritten; the error lists what is in force", async () => {
   const { node, send } = setUp();
   node.put("ha/resources.good", RECORD);
   for (const text of ["", "\n"]) {
@@ -135,7 +135,7 @@ Deno.test("a file that a failed save emptied is not overwritten, and names what 
   assert.deepEqual((await send("GET", "/v1/ha/resources")).body.resources, []);
 });
 
-Deno.test("a file that a save cut off is not completed without what it lacks", async () => {
+Deno.test("a file truncated by a save is not rewritten without its missing sections", async () => {
   const { node, send } = setUp();
   node.put("ha/resources.good", RECORD);
   const cut = RECORD.slice(0, RECORD.indexOf("\n", RECORD.indexOf("command")) - 1);
@@ -154,7 +154,7 @@ Deno.test("a file that a save cut off is not completed without what it lacks", a
   assert.equal((await send("DELETE", "/v1/ha/resources/exec:db")).status, 200);
 });
 
-Deno.test("a removal holds though a slip in the file may hide what is missing", async () => {
+Deno.test("a removal takes effect although a typo in the file may hide other sections", async () => {
   const { node, send } = setUp();
   node.put("ha/resources.good", RECORD);
   node.put(FILE, `${RECORD}exce: new\n\tcommand x\n`);
@@ -170,7 +170,7 @@ Deno.test("a removal holds though a slip in the file may hide what is missing", 
   assert.deepEqual(await ids(), ["exce:web"]);
 });
 
-Deno.test("a change that another client overtakes is made again on the new content, within bounds", async () => {
+Deno.test("a change that loses a race is retried on the new content, up to a limit", async () => {
   const { node, send } = setUp();
   node.put(FILE, "");
   let rivals = 2;
@@ -187,7 +187,7 @@ Deno.test("a change that another client overtakes is made again on the new conte
   assert.equal(node.asks.length, UPDATE_TRIES_MAX);
 });
 
-Deno.test("nothing is lost that another client writes right after the file was read", async () => {
+Deno.test("another client's write right after the file was read is not lost", async () => {
   const { node, send } = setUp();
   const read = node.read.bind(node);
   const rival = "exec: rival\n\tcommand x\n";
@@ -211,7 +211,7 @@ Deno.test("nothing is lost that another client writes right after the file was r
   }
 });
 
-Deno.test("the retry of an addition whose answer was lost is done, not refused", async () => {
+Deno.test("retrying an addition whose response was lost succeeds", async () => {
   const { node, send } = setUp();
   const key = { "Idempotency-Key": "00000000000000bb" };
   await send("POST", "/v1/ha/resources", WEB, key);
@@ -222,7 +222,7 @@ Deno.test("the retry of an addition whose answer was lost is done, not refused",
   assert.equal((await send("POST", "/v1/ha/resources", other, key)).body.code, "ha.exists");
 });
 
-Deno.test("the retry of a removal whose answer was lost is done, not refused", async () => {
+Deno.test("retrying a removal whose response was lost succeeds", async () => {
   const { node, send } = setUp();
   const device = {
     name: "pdu",
@@ -247,7 +247,7 @@ Deno.test("the retry of a removal whose answer was lost is done, not refused", a
       assert.equal((await send("DELETE", `${path}/${id}`, undefined, second)).status, status, path);
     }
     assert.equal((await send("DELETE", `${path}/${id}`)).body.code, code);
-    // A replica that lags behind does not take a resource for removed that was just added.
+    // A lagging replica does not treat a newly added resource as removed.
     const { barrier } = node;
     node.barrier = async () => {
       node.barrier = barrier;
@@ -279,7 +279,7 @@ Deno.test("a device keeps its parameters when an error in its section is correct
   assert.equal(node.text(file), before);
 });
 
-Deno.test("migrate and maintenance append one order each; unfit targets are refused", async () => {
+Deno.test("migrate and maintenance append one command each; ineligible targets are refused", async () => {
   const { node, send } = setUp();
   await send("POST", "/v1/ha/resources", WEB);
   const move = (id: string, to: string) =>
@@ -320,7 +320,7 @@ Deno.test("migrate and maintenance append one order each; unfit targets are refu
   assert.deepEqual(node.calls.at(-1), { dead: "nodeB" });
 });
 
-Deno.test("a resource is refused as the manager would refuse it, with the kinds that there are", async () => {
+Deno.test("resources are validated as the manager would, and errors list the known kinds", async () => {
   const { node, send } = setUp();
   const post = async (json: unknown) => (await send("POST", "/v1/ha/resources", json)).body;
   const why = async (json: unknown) => {
@@ -351,7 +351,7 @@ Deno.test("a resource is refused as the manager would refuse it, with the kinds 
   assert.equal(node.text(FILE), "ip: 10.0.0.5\n\tstate started\n");
 });
 
-Deno.test("what a resource printed is told by the node that is asked", async () => {
+Deno.test("a resource's output is returned by the queried node", async () => {
   const { send } = setUp();
   await send("POST", "/v1/ha/resources", WEB);
   const { body } = await send("GET", "/v1/ha/resources/exec:web/output");
@@ -364,7 +364,7 @@ Deno.test("what a resource printed is told by the node that is asked", async () 
   );
 });
 
-Deno.test("more resources than the manager can decide about are refused, with the number", async () => {
+Deno.test("resources beyond the manager's limit are refused, and the limit is stated", async () => {
   const { node, send } = setUp();
   const names = Array.from({ length: 10_000 }, (_, at) => `exec: r${at}\n\tcommand x\n`);
   node.put(FILE, names.join("\n"));
@@ -377,7 +377,7 @@ Deno.test("more resources than the manager can decide about are refused, with th
   assert.equal(node.text(FILE), names.join("\n"));
 });
 
-Deno.test("a client whose work would outlive it needs a cleanup; an old definition may still be changed", async () => {
+Deno.test("a command whose work outlives it needs a cleanup; old definitions stay editable", async () => {
   const { node, send } = setUp();
   const shop = { id: "exec:shop", command: "docker compose up" };
   const refused = await send("POST", "/v1/ha/resources", shop);
@@ -397,7 +397,7 @@ Deno.test("a client whose work would outlive it needs a cleanup; an old definiti
   assert.equal(await change({ cleanup }), 200);
 });
 
-Deno.test("a name that differs only in letter case leads to the right one, or makes a pair that is named", async () => {
+Deno.test("a name in the wrong letter case gets a suggestion, or is added with a warning", async () => {
   const { send } = setUp();
   await send("POST", "/v1/ha/resources", WEB);
   const why = async (...ask: Parameters<typeof send>) => {

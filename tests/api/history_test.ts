@@ -1,4 +1,7 @@
-/** The past through the API: pages, one transaction, diffs, undo, export, backup, restore. */
+/**
+ * Configuration history through the API: pages, one transaction, diffs, undo, export, backup,
+ * restore.
+ */
 import assert from "node:assert/strict";
 import { createApp } from "../../mod/api/mod.ts";
 import { FakeNode, TEXT_DIFF } from "./fakes/fake_node.ts";
@@ -12,7 +15,7 @@ function setUp() {
   return { node, send };
 }
 
-Deno.test("GET /v1/history pages with after, and names the next page in Link", async () => {
+Deno.test("GET /v1/history paginates with after, and links to the next page", async () => {
   const { node, send } = setUp();
   const first = await send("GET", "/v1/history?limit=1&path=ha");
   assert.equal(
@@ -37,7 +40,7 @@ Deno.test("GET /v1/history/{txn} shows one transaction, by either form of its nu
   assert.deepEqual(node.calls, [{ transaction: 0x7f3e }, { transaction: 32574 }]);
 });
 
-Deno.test("what is no transaction and no point is refused before anybody looks", async () => {
+Deno.test("invalid transaction numbers and times are refused before the node is queried", async () => {
   const { node, send } = setUp();
   for (const txn of ["0", "x", "-1", "1e3", "0x", "0xg", "9".repeat(16), "1.5", "now", "%00"]) {
     await refused(
@@ -59,7 +62,7 @@ Deno.test("what is no transaction and no point is refused before anybody looks",
   assert.deepEqual(node.calls, []);
 });
 
-Deno.test("GET /v1/config-diff takes transactions, times and now", async () => {
+Deno.test("GET /v1/config-diff accepts transactions, times and now", async () => {
   const { node, send } = setUp();
   const body = await (await send("GET", "/v1/config-diff?from=0x7&path=web.conf")).json();
   assert.equal(body.schema, "pentad.diff/1");
@@ -72,7 +75,7 @@ Deno.test("GET /v1/config-diff takes transactions, times and now", async () => {
   ]);
 });
 
-Deno.test("POST /v1/history/{txn}/undo says what it changed; a dry run changes nothing", async () => {
+Deno.test("POST /v1/history/{txn}/undo reports its changes; a dry run changes nothing", async () => {
   const { node, send } = setUp();
   const headers = { "Idempotency-Key": "00000000000000aa", "Pentad-Reason": "a mistake" };
   const done = await (await send("POST", "/v1/history/0x7/undo", { headers })).json();
@@ -88,7 +91,7 @@ Deno.test("POST /v1/history/{txn}/undo says what it changed; a dry run changes n
   assert.equal(second?.undo.dryRun, true);
 });
 
-Deno.test("GET /v1/config-export is JSON lines; HEAD asks for nothing", async () => {
+Deno.test("GET /v1/config-export returns JSON lines; HEAD does not start an export", async () => {
   const { node, send } = setUp();
   node.exported = '{"end":true}\n';
   const answer = await send("GET", "/v1/config-export?at=0x7");
@@ -98,7 +101,7 @@ Deno.test("GET /v1/config-export is JSON lines; HEAD asks for nothing", async ()
   assert.deepEqual(node.calls, [{ exportTree: { at: "txn", index: 7 } }]);
 });
 
-Deno.test("POST /v1/backups and /v1/restore take absolute paths of files only", async () => {
+Deno.test("POST /v1/backups and /v1/restore accept only absolute file paths", async () => {
   const { node, send } = setUp();
   const post = (path: string, body: unknown) => send("POST", path, { body: JSON.stringify(body) });
   const made = await post("/v1/backups", { file: "/mnt/b.db" });

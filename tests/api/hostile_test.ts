@@ -49,7 +49,7 @@ Deno.test("no request makes the API fail: each refusal is a problem that is know
         return;
       }
       const response = await app.fetch(request);
-      // An event stream does not end by itself.
+      // An event stream never ends on its own.
       if (response.headers.get("content-type")?.startsWith("text/event-stream")) {
         return await response.body?.cancel();
       }

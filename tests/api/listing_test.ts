@@ -1,4 +1,4 @@
-/** Clients read the tree in small pieces, and all readers of events share theirs. */
+/** Clients read the tree in small chunks, and all event readers share their chunks. */
 import assert from "node:assert/strict";
 import { decodeText } from "../../mod/base/codec/bytes.ts";
 import { EventPieces } from "../../mod/api/http/event_pieces.ts";
@@ -10,7 +10,7 @@ function entryOf(path: string): TreeEntry {
   return { path, kind: "file", size: 1, version: 1, mtime: 0, writer: "nodeA" };
 }
 
-Deno.test("a large listing comes in pieces, each made when it is asked for, and ends up by path", async () => {
+Deno.test("a large listing is streamed lazily in chunks, and read back sorted by path", async () => {
   let made = 0;
   const entries = Array.from({ length: 3000 }, (_, at) => `f${(at * 7) % 3000}`);
   const stream = () =>
@@ -28,7 +28,7 @@ Deno.test("a large listing comes in pieces, each made when it is asked for, and 
   assert.deepEqual(await readEntries(streamItems([])), []);
 });
 
-Deno.test("readers of events that are equally far along cost the node one question", async () => {
+Deno.test("event readers at the same position share one query to the node", async () => {
   const node = new FakeNode();
   let asked = 0;
   const eventsAfter = node.eventsAfter.bind(node);

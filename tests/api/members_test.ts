@@ -21,7 +21,7 @@ function setUp(token?: string) {
 
 const FORCE = "/v1/config-force-single";
 
-Deno.test("GET /v1/config-members names everybody, and who leads", async () => {
+Deno.test("GET /v1/config-members lists all members and the leader", async () => {
   const { send } = setUp();
   const response = await send("GET", "/v1/config-members");
   const body = await response.json();
@@ -33,7 +33,7 @@ Deno.test("GET /v1/config-members names everybody, and who leads", async () => {
   });
 });
 
-Deno.test("members are promoted and removed by name; refusals come through", async () => {
+Deno.test("members are promoted and removed by name; refusals are passed on", async () => {
   const { node, send } = setUp();
   assert.equal((await send("POST", "/v1/config-members/nodeC/promote", {})).status, 200);
   assert.equal((await send("DELETE", "/v1/config-members/nodeB")).status, 200);
@@ -44,7 +44,7 @@ Deno.test("members are promoted and removed by name; refusals come through", asy
   await refused(busy, "config.member-in-use", /exec:web/);
 });
 
-Deno.test("POST /v1/config-leader hands over to the named one or to the best", async () => {
+Deno.test("POST /v1/config-leader transfers leadership to the named or the best node", async () => {
   const { node, send } = setUp();
   const best = await (await send("POST", "/v1/config-leader", {})).json();
   assert.deepEqual(best, { schema: "pentad.leader/1", leader: "nodeB" });
@@ -54,7 +54,7 @@ Deno.test("POST /v1/config-leader hands over to the named one or to the best", a
   await refused(off, "config.cannot-transfer", /does not answer/);
 });
 
-Deno.test("going on alone needs the word for word consent; without it nothing is asked to change", async () => {
+Deno.test("force-single needs the exact consent value, and changes nothing without it", async () => {
   const { node, send } = setUp();
   node.document = { ...node.document, quorate: false };
   const look = await (await send("POST", FORCE, {})).json();
@@ -79,7 +79,7 @@ Deno.test("going on alone is not for the network, token or not", async () => {
   assert.deepEqual(node.calls, []);
 });
 
-Deno.test("a former member is vouched for through the same address as a member", async () => {
+Deno.test("confirm-dead uses the same route for former and current members", async () => {
   const { node, send } = setUp();
   const address = (name: string) => `/v1/nodes/${name}/confirm-dead`;
   await refused(await send("POST", address("nodeA"), {}), "ha.not-dead", /this node/);

@@ -22,7 +22,7 @@ function has(text: string, ...lines: readonly string[]): void {
   for (const line of lines) assert.ok(all.includes(line), `${line} is missing in\n${text}`);
 }
 
-Deno.test("the metrics say what the status says, under pentad's names and the exporter's", async () => {
+Deno.test("the metrics match the status, under both pentad's and the exporter's names", async () => {
   const text = await metricsOf(healthy());
   has(
     text,
@@ -39,7 +39,7 @@ Deno.test("the metrics say what the status says, under pentad's names and the ex
   assert.ok(!text.includes('silence_seconds{node="nodeA"}'), "what is unknown has no number");
 });
 
-Deno.test("a node that is cut off, in error or no member still has metrics", async () => {
+Deno.test("a node that is isolated, in error or not a member still has metrics", async () => {
   const status = healthy();
   status.quorate = false;
   status.guard = { state: "lapsed", margin_ms: 0 };
@@ -51,7 +51,7 @@ Deno.test("a node that is cut off, in error or no member still has metrics", asy
   has(await metricsOf(status), "pentad_member 0");
 });
 
-Deno.test("a text from users stays one label, whatever it contains", () => {
+Deno.test("user-supplied text stays within one label, whatever it contains", () => {
   const lines = linesOf({
     ...{ name: "a", help: "one\ntwo", type: "gauge" },
     samples: [[{ b: 'x"} 5\n\\' }, 1], [{}, null]],

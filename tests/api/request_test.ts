@@ -15,7 +15,7 @@ function setUp(bodyMs = 60_000) {
   return { node, app, send };
 }
 
-Deno.test("a wrong method is 405 with what is allowed, on every route", async () => {
+Deno.test("a wrong method returns 405 with the allowed methods, on every route", async () => {
   const { node, send } = setUp();
   const methods = new Map<string, Set<string>>();
   for (const { method, path } of allRoutes()) {
@@ -36,7 +36,7 @@ Deno.test("a wrong method is 405 with what is allowed, on every route", async ()
   assert.deepEqual(node.asks, []);
 });
 
-Deno.test("an address that no route has is 404 with any method", async () => {
+Deno.test("an unknown path returns 404 for any method", async () => {
   const { send } = setUp();
   for (const path of ["/", "/v1", "/v1/status/", "/v2/status", "/v1/nodes//maintenance", "//v1"]) {
     await refused(await send("GET", path), "api.no-such-route");
@@ -44,7 +44,7 @@ Deno.test("an address that no route has is 404 with any method", async () => {
   }
 });
 
-Deno.test("accepts() takes ranges, weights and several types as RFC 9110 has them", () => {
+Deno.test("accepts() handles ranges, weights and multiple types as in RFC 9110", () => {
   const json = ["application/json"];
   for (
     const header of [
@@ -61,7 +61,7 @@ Deno.test("accepts() takes ranges, weights and several types as RFC 9110 has the
   assert.ok(accepts("application/json", ["application/octet-stream", "application/json"]));
 });
 
-Deno.test("an Accept that nothing fits is 406, and nothing is done", async () => {
+Deno.test("an unsatisfiable Accept header returns 406 and has no effect", async () => {
   const { node, send } = setUp();
   node.put("f", "x");
   const headers = { Accept: "text/html" };
@@ -78,7 +78,7 @@ Deno.test("an Accept that nothing fits is 406, and nothing is done", async () =>
   }
 });
 
-Deno.test("an escape in the query that is not UTF-8, or NUL in it, is refused, never replaced", async () => {
+Deno.test("invalid UTF-8 or NUL in a query escape is refused, never replaced", async () => {
   const { node, send } = setUp();
   for (const query of ["path=%ff", "path=%", "path=a%E0%A4", "path=%ED%A0%80"]) {
     await refused(await send("GET", `/v1/history?${query}`), "api.bad-request", /UTF-8/);
@@ -90,7 +90,7 @@ Deno.test("an escape in the query that is not UTF-8, or NUL in it, is refused, n
   assert.deepEqual(node.calls, []);
 });
 
-Deno.test("a body that stalls is refused, and its stream let go", async () => {
+Deno.test("a stalled body is refused, and its stream is released", async () => {
   const { node, send } = setUp(1);
   for (const [method, path] of [["PUT", "/v1/config/f"], ["POST", "/v1/init"]] as const) {
     const left = Promise.withResolvers<void>();
@@ -106,7 +106,7 @@ Deno.test("a body that stalls is refused, and its stream let go", async () => {
   assert.deepEqual(node.calls, []);
 });
 
-Deno.test("a body that breaks off is refused", async () => {
+Deno.test("a truncated body is refused", async () => {
   const { send } = setUp();
   const broken = new ReadableStream<Uint8Array>({
     pull: (controller) => controller.error(new Error("Connection reset")),
@@ -114,7 +114,7 @@ Deno.test("a body that breaks off is refused", async () => {
   await refused(await send("POST", "/v1/init", { body: broken }), "api.bad-request", /prematurely/);
 });
 
-Deno.test("more changes at once than the bound are refused with Retry-After; reading goes on", async () => {
+Deno.test("too many concurrent changes are refused with Retry-After; reads still work", async () => {
   const { node, send } = setUp();
   const gate = Promise.withResolvers<void>();
   node.leave = () => gate.promise;
@@ -128,7 +128,7 @@ Deno.test("more changes at once than the bound are refused with Retry-After; rea
   assert.equal((await send("POST", "/v1/leave")).status, 200);
 });
 
-Deno.test("every code that a node can refuse with arrives as its own problem", async () => {
+Deno.test("every problem code from the node reaches the client unchanged", async () => {
   const { node, send } = setUp();
   for (const code of Object.keys(PROBLEMS) as ProblemCode[]) {
     node.leave = () => Promise.reject(new ProblemError(code, "because"));
@@ -139,7 +139,7 @@ Deno.test("every code that a node can refuse with arrives as its own problem", a
   }
 });
 
-Deno.test("HEAD tells the problem in a header, for it has no body", async () => {
+Deno.test("HEAD reports the problem in a header, because it has no body", async () => {
   const { send } = setUp();
   const response = await send("HEAD", "/v1/config/none");
   assert.equal(response.status, 404);
@@ -147,7 +147,7 @@ Deno.test("HEAD tells the problem in a header, for it has no body", async () => 
   assert.equal(await response.text(), "");
 });
 
-Deno.test("a reason that is long or holds a control character is refused", async () => {
+Deno.test("a reason that is too long or contains a control character is refused", async () => {
   const { send } = setUp();
   for (const reason of ["x".repeat(201), "a\tb"]) {
     const headers = { "If-None-Match": "*", "Pentad-Reason": reason };

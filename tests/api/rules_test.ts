@@ -77,7 +77,7 @@ Deno.test("GET /v1/status names enabled rules with a node or resource that does 
   assert.match(found.at(-1).why, /^14 more unknown names, starting at this line/);
 });
 
-Deno.test("a rule file that was emptied by a slip is not overwritten", async () => {
+Deno.test("an accidentally emptied rule file is not overwritten", async () => {
   const { node, send } = setUp();
   node.put("ha/rules.good", "ordering: first\n\tresources exec:a,exec:b\n");
   for (const blank of ["", "\n"]) {
@@ -95,7 +95,7 @@ Deno.test("a rule file that was emptied by a slip is not overwritten", async () 
   assert.deepEqual(left.map(({ id }: { id: string }) => id), ["x"], "a slip does not keep it");
 });
 
-Deno.test("a rule is refused with its code, and a retry of what is done is done", async () => {
+Deno.test("invalid rules are refused with the right code; retrying a completed change succeeds", async () => {
   const { node, send } = setUp();
   const code = async (...ask: Parameters<typeof send>) => (await send(...ask)).body.code;
   await send("POST", RULES, APART);
@@ -121,7 +121,7 @@ Deno.test("a rule is refused with its code, and a retry of what is done is done"
   assert.match((await send("GET", RULES)).body.faults[0].why, /neither a header/);
 });
 
-Deno.test("rules-preview answers with the file after a change, refuses like it, and writes nothing", async () => {
+Deno.test("rules-preview returns the changed file or the same refusal, and writes nothing", async () => {
   const { node, send } = setUp();
   const { id, kind, ...properties } = APART;
   const preview = (edit: unknown) => send("POST", `${RULES}-preview`, edit);

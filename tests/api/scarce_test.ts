@@ -6,7 +6,7 @@ const SERVER = new URL("fakes/scarce_server.ts", import.meta.url).pathname;
 const DESCRIPTORS = 64;
 const LIMIT_MS = 10_000;
 
-Deno.test("whoever holds all connections that there can be ends neither the daemon nor its API", async () => {
+Deno.test("exhausting all connections stops neither the daemon nor its API", async () => {
   const directory = Deno.makeTempDirSync();
   const socket = `${directory}/run/api.sock`;
   const child = new Deno.Command("/bin/sh", {

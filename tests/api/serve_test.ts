@@ -87,7 +87,7 @@ Deno.test("path escapes sent raw are refused; nothing is normalized on the way",
   });
 });
 
-Deno.test("what is hardly HTTP is answered or closed, and the server lives", async () => {
+Deno.test("malformed HTTP gets a response or a closed connection, and the server survives", async () => {
   await withServer(async (node, path) => {
     const send = (text: string) => raw({ transport: "unix", path }, text);
     const table: [string, number][] = [
@@ -127,7 +127,7 @@ Deno.test("the socket is for owner and group, whatever the umask; its directory 
   }
 });
 
-Deno.test("a directory that others may write to, or that is a file, is refused", async () => {
+Deno.test("a socket directory that is writable by others, or is a file, is refused", async () => {
   await withDirectory(async (directory) => {
     Deno.mkdirSync(`${directory}/open`);
     Deno.chmodSync(`${directory}/open`, 0o777);
@@ -147,7 +147,7 @@ Deno.test("a directory that others may write to, or that is a file, is refused",
   });
 });
 
-Deno.test("ownerFault() names a directory of another user, and one that others may write to", () => {
+Deno.test("ownerFault() reports a directory that others own or can write to", () => {
   const own = { uid: 1000, mode: 0o40750 };
   assert.equal(ownerFault(own, 1000), null);
   assert.equal(ownerFault({ ...own, uid: 0 }, 1000), null);
@@ -156,7 +156,7 @@ Deno.test("ownerFault() names a directory of another user, and one that others m
   assert.match(ownerFault({ ...own, mode: 0o40772 }, 1000) ?? "", /writable by other users/);
 });
 
-Deno.test("a second daemon is refused; the socket of one that is gone is taken over", async () => {
+Deno.test("a second daemon is refused; a dead daemon's socket is taken over", async () => {
   await withServer(async (_node, socket) => {
     await failsWith("node.already-running", /is listening/, { socket });
   });
@@ -182,7 +182,7 @@ Deno.test("TCP is refused without a token, and on an address that is none", asyn
   });
 });
 
-Deno.test("an address for TCP that this host does not have keeps nobody from the socket", async () => {
+Deno.test("a TCP address that this host lacks does not block the Unix socket", async () => {
   await withDirectory(async (directory) => {
     const socket = `${directory}/s`;
     // RFC 5737: reserved for documentation, so no host has this address.
@@ -197,7 +197,7 @@ Deno.test("an address for TCP that this host does not have keeps nobody from the
   });
 });
 
-Deno.test("what others have taken keeps nobody from the socket, and is used once it is free", async () => {
+Deno.test("an occupied port or path does not block the Unix socket, and is used once free", async () => {
   await withDirectory(async (directory) => {
     const [socket, folder] = [`${directory}/s`, `${directory}/readers`];
     const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
@@ -265,7 +265,7 @@ Deno.test("readers at the same position share their bytes, and each gets all of 
   });
 });
 
-Deno.test("closing ends open event streams, and readers that do not read hold nothing up", async () => {
+Deno.test("closing ends open event streams, and stalled readers do not delay it", async () => {
   await withDirectory(async (directory) => {
     const socket = `${directory}/s`;
     const node = new FakeNode();
@@ -296,7 +296,7 @@ async function answers(to: Deno.ConnectOptions | Deno.UnixConnectOptions): Promi
   }
 }
 
-Deno.test("serveApi() makes its sockets again where somebody took them, or their folders, away", async () => {
+Deno.test("serveApi() recreates its sockets if they or their directories are removed", async () => {
   await withDirectory(async (directory) => {
     const sockets = ["run", "readers"].map((name) => `${directory}/${name}/api.sock`);
     const [socket = "", readers = ""] = sockets;
@@ -317,7 +317,7 @@ Deno.test("serveApi() makes its sockets again where somebody took them, or their
   });
 });
 
-Deno.test("an address for TCP that comes late is used, whatever became of the other sockets", async () => {
+Deno.test("a TCP address that appears late is used, even if other sockets have failed", async () => {
   await withDirectory(async (directory) => {
     const { listen } = Deno;
     let port = 0;

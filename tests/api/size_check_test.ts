@@ -1,4 +1,4 @@
-/** A resource that no node is large enough for is refused. */
+/** A resource that is too large for every node is refused. */
 import assert from "node:assert/strict";
 import { checkSize } from "../../mod/api/size_check.ts";
 import { ProblemError } from "../../mod/base/problem/problem.ts";
@@ -36,7 +36,7 @@ Deno.test("a size must fit on the largest node, however full that node is", () =
   );
 });
 
-Deno.test("a node that has not reported its size may be large enough", () => {
+Deno.test("a node that has not reported its size is assumed to be large enough", () => {
   const unknown = { ...node("c", 0, 0), size: undefined };
   assert.equal(refusalOf({ memory: "1T" }, [node("a", 4, 2), unknown] as never), null);
 });

@@ -59,7 +59,7 @@ Deno.test("a wrong token is told in the events, with its sender and not with its
   });
 });
 
-Deno.test("a head that does not end in time, or is too long, ends the connection", async () => {
+Deno.test("a request header that is too slow or too long closes the connection", async () => {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const front = new TcpFront({
     ...{ listener, headMs: 1, inner: () => "/nowhere", tell: () => {} },
@@ -80,7 +80,7 @@ Deno.test("a head that does not end in time, or is too long, ends the connection
   }
 });
 
-Deno.test("a connection may be silent for long before an answer, and not after it", async () => {
+Deno.test("the idle timeout applies after a response, but not while waiting for one", async () => {
   const folder = Deno.makeTempDirSync();
   const inner = Deno.listen({ transport: "unix", path: `${folder}/s` });
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });

@@ -25,7 +25,7 @@ async function withApi(
   }
 }
 
-Deno.test("reads, writes and refusals go through both threads whole", async () => {
+Deno.test("reads, writes and refusals pass between the threads intact", async () => {
   await withApi(async (node, ask) => {
     node.put("file", "text");
     const status = await (await ask("/v1/status")).json();
@@ -47,7 +47,7 @@ Deno.test("reads, writes and refusals go through both threads whole", async () =
   });
 });
 
-Deno.test("the last word of the node answers without it", () => {
+Deno.test("a cached stamp is returned without querying the node's thread", () => {
   const { port1, port2 } = new MessageChannel();
   let isAsked = false;
   port2.onmessage = () => isAsked = true;
@@ -60,13 +60,13 @@ Deno.test("the last word of the node answers without it", () => {
   port2.close();
 });
 
-Deno.test("who watches is woken by the node's thread, and forgotten there when he leaves", async () => {
+Deno.test("the node's thread wakes a watcher, and forgets it when it disconnects", async () => {
   await withApi(async (node, ask) => {
     const { body } = await ask("/v1/events");
     const events = readEvents(body ?? assert.fail());
     for (const text of ["one", "two", "three"]) {
       node.say(text);
-      // deno-lint-ignore no-await-in-loop -- each is woken for
+      // deno-lint-ignore no-await-in-loop -- one wake-up per event
       const { value } = await events.next();
       assert.equal(JSON.parse(value?.data ?? "").text, text);
     }
@@ -76,7 +76,7 @@ Deno.test("who watches is woken by the node's thread, and forgotten there when h
   });
 });
 
-Deno.test("an export is pulled piece by piece, and a place that is taken is refused", async () => {
+Deno.test("an export is streamed in chunks, and an occupied socket path is refused", async () => {
   await withApi(async (node, ask) => {
     node.exported = "a tree\n";
     assert.equal(await (await ask("/v1/config-export")).text(), "a tree\n");
@@ -92,7 +92,7 @@ Deno.test("an export is pulled piece by piece, and a place that is taken is refu
   }
 });
 
-Deno.test("an API that ends by a fault is started again, and the node lives on", async () => {
+Deno.test("a crashed API thread is restarted, and the node keeps running", async () => {
   const node = new FakeNode();
   const lost: string[] = [];
   const module = new URL("./fakes/fallen_worker.ts", import.meta.url);

@@ -6,7 +6,10 @@ import { FakeNode } from "./fakes/fake_node.ts";
 
 const TOKEN = "0123456789abcdef";
 
-/** The status of an answer to a client that trusts only this certificate; null if it got none. */
+/**
+ * The HTTP status that a client gets if it trusts only this certificate; null if it gets no
+ * response.
+ */
 async function ask(address: string, certificate: string): Promise<number | null> {
   const client = Deno.createHttpClient({ caCerts: [Deno.readTextFileSync(certificate)] });
   try {
@@ -31,7 +34,7 @@ async function untilAnswered(address: string, certificate: string): Promise<void
   }
 }
 
-Deno.test("the API over TLS takes a renewed certificate, and stays open while half of it is there", async () => {
+Deno.test("TLS picks up a renewed certificate, and keeps serving while only the key is new", async () => {
   const folder = Deno.makeTempDirSync();
   const [old, renewed] = [
     await makeCertificate(folder, "old"),
@@ -60,7 +63,7 @@ Deno.test("the API over TLS takes a renewed certificate, and stays open while ha
   }
 });
 
-Deno.test("a certificate that cannot be read does not keep the node from working", async () => {
+Deno.test("an unreadable certificate does not stop the node from working", async () => {
   const folder = Deno.makeTempDirSync();
   const tls = { certificate: `${folder}/missing.crt`, key: `${folder}/missing.key` };
   const node = new FakeNode();
@@ -75,7 +78,7 @@ Deno.test("a certificate that cannot be read does not keep the node from working
   Deno.removeSync(folder, { recursive: true });
 });
 
-Deno.test("a port that was taken at first is opened with TLS, too", async () => {
+Deno.test("a port that was initially in use is also opened with TLS", async () => {
   const folder = Deno.makeTempDirSync();
   const tls = await makeCertificate(folder, "late");
   const other = Deno.listen({ hostname: "127.0.0.1", port: 0 });

@@ -1,4 +1,4 @@
-/** Requests are answered while long work for another client goes on. */
+/** Requests are answered while long work for another client is in progress. */
 import assert from "node:assert/strict";
 import { inTurns } from "../../mod/api/turns.ts";
 import type { Sliced } from "../../mod/base/slices.ts";
@@ -15,7 +15,7 @@ function* busy(): Sliced<string> {
   return "done";
 }
 
-Deno.test("inTurns() lets packets in between the slices", async () => {
+Deno.test("inTurns() lets packets be processed between slices", async () => {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr;
   const [server, client] = await Promise.all([listener.accept(), Deno.connect({ port })]);

@@ -43,7 +43,7 @@ async function txns(events: AsyncGenerator<SseEvent>, count: number): Promise<nu
   return found;
 }
 
-Deno.test("GET /v1/config-events begins now, tells where that is, and goes on as it happens", async () => {
+Deno.test("GET /v1/config-events starts at the current position, reports it, and streams changes", async () => {
   const { node, open, stopping } = setUp();
   node.applies([file("before", "x")]);
   const events = readEvents(await open());
@@ -84,7 +84,7 @@ Deno.test("GET /v1/config-events resumes after an id without gap or duplicate, o
   await ahead.return(undefined);
 });
 
-Deno.test("GET /v1/config-events tells only of the paths that were named, and what is below them", async () => {
+Deno.test("GET /v1/config-events reports only changes at or below the given paths", async () => {
   const { node, open } = setUp();
   const paths = ["a", "ab", "a/b", "c/d", "c", "a"];
   for (const path of paths) node.applies([file(path, "x"), file("z", "x")]);
@@ -99,7 +99,7 @@ Deno.test("GET /v1/config-events tells only of the paths that were named, and wh
   assert.deepEqual(await found("path=", 6), [0, 1, 2, 3, 4, 5]);
 });
 
-Deno.test("a watcher does not wait between pages that hold nothing of its paths", async () => {
+Deno.test("a watcher does not pause between pages without matching paths", async () => {
   const { node, open } = setUp({ keepAliveMs: 1 });
   node.pageSize = 1;
   for (const path of ["a", "b", "c", "wanted"]) node.applies([file(path, "x")]);
@@ -110,7 +110,7 @@ Deno.test("a watcher does not wait between pages that hold nothing of its paths"
   await reader.cancel();
 });
 
-Deno.test("GET /v1/config-events says that there is a gap, once, and what is complete", async () => {
+Deno.test("GET /v1/config-events reports a gap once, and from where the history is complete", async () => {
   const { node, open } = setUp();
   node.lost = 15;
   node.pageSize = 1;
@@ -126,7 +126,7 @@ Deno.test("GET /v1/config-events says that there is a gap, once, and what is com
   await events.return(undefined);
 });
 
-Deno.test("content comes only when asked for, within its bound", async () => {
+Deno.test("content is included only on request, up to a size limit", async () => {
   const { node, open } = setUp();
   const large = file("large", "x".repeat(CONTENT_BYTES_MAX));
   node.applies([file("f", "one"), large, { ...file("old", "x"), data: null }]);
@@ -142,7 +142,7 @@ Deno.test("content comes only when asked for, within its bound", async () => {
   await events.return(undefined);
 });
 
-Deno.test("a quiet watcher gets comments, and its place moves though nothing was told", async () => {
+Deno.test("an idle watcher gets keepalives, and its position advances past filtered changes", async () => {
   const { node, open } = setUp({ keepAliveMs: 1 });
   const reader = (await open("path=other")).getReader();
   let text = "";
@@ -156,7 +156,7 @@ Deno.test("a quiet watcher gets comments, and its place moves though nothing was
   await reader.cancel();
 });
 
-Deno.test("a watcher that takes nothing is cut off, and holds no place", async () => {
+Deno.test("a watcher that stops reading is disconnected, and its slot is freed", async () => {
   const { node, app } = setUp({ stallMs: 1 });
   const left = Promise.withResolvers<void>();
   node.onForget = left.resolve;
@@ -166,7 +166,7 @@ Deno.test("a watcher that takes nothing is cut off, and holds no place", async (
   await assert.rejects(new Response(response.body).text(), /stopped accepting data/);
 });
 
-Deno.test("a node that cannot read its history any more ends the stream", async () => {
+Deno.test("a node that can no longer read its history ends the stream", async () => {
   const { node, open } = setUp();
   node.changesAfter = (): Promise<ChangePage> =>
     Promise.reject(new ProblemError("config.no-history", "the node is stopping"));
@@ -174,7 +174,7 @@ Deno.test("a node that cannot read its history any more ends the stream", async 
   assert.equal(node.appliedListeners.size, 0);
 });
 
-Deno.test("watchers, paths and ids are bounded and checked", async () => {
+Deno.test("watchers, paths and ids are limited and validated", async () => {
   const { node, app } = setUp();
   const ask = (query: string) => app.request(`/v1/config-events?${query}`);
   await refused(await ask("after=x"), "api.bad-request", /not a transaction number/);
@@ -186,7 +186,7 @@ Deno.test("watchers, paths and ids are bounded and checked", async () => {
   node.onApplied = () => {
     throw new ProblemError("join.not-a-member", "it is in no cluster");
   };
-  // Clients that reconnect with a position, as browsers do by themselves, must not use up the
+  // Clients that reconnect with a position, as browsers do automatically, must not use up the
   // limit.
   for (let i = 0; i < WATCHERS_MAX; i++) await refused(await ask("after=1"), "join.not-a-member");
   node.onApplied = FakeNode.prototype.onApplied;

@@ -1,8 +1,8 @@
-/** Network addresses as people write them. */
+/** Network addresses as users write them. */
 import assert from "node:assert/strict";
 import { isWildcard, parseAddress } from "../../mod/base/address.ts";
 
-Deno.test("parseAddress() takes hosts and IP addresses, and nothing that only looks like one", () => {
+Deno.test("parseAddress() accepts host names and IP addresses, and rejects lookalikes", () => {
   const fine = ["a.example:1", "10.0.0.1:65535", "[fd00::1]:5405", "[::]:5405", "[10.0.0.1]:5405"];
   for (const text of fine) {
     const port = Number(text.slice(text.lastIndexOf(":") + 1));
@@ -17,7 +17,7 @@ Deno.test("parseAddress() takes hosts and IP addresses, and nothing that only lo
   ) assert.equal(parseAddress(text), null, text);
 });
 
-Deno.test("isWildcard() knows a wildcard however its zeros are written", () => {
+Deno.test("isWildcard() recognizes a wildcard however its zeros are written", () => {
   for (const host of ["0.0.0.0", "::", "[::]", "[::0]", "0:0:0:0:0:0:0:0", "[::0.0.0.0]"]) {
     assert.ok(isWildcard(host), host);
   }

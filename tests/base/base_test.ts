@@ -57,7 +57,7 @@ const sample = fc.record({
   ),
 });
 
-Deno.test("resourceIdFault() shows what a name without its kind could be", () => {
+Deno.test("resourceIdFault() suggests a full id for a name without a kind", () => {
   const table = [["web", "exec:web"], ["101", "vm:101"], ["a b", "exec:web"], ["", "exec:web"]];
   for (const [text = "", example] of table) {
     assert.equal(
@@ -74,7 +74,7 @@ Deno.test("a schema decodes what it encoded", () => {
   }));
 });
 
-Deno.test("a schema never throws on damaged bytes and never accepts a cut or longer text", () => {
+Deno.test("a schema never throws on damaged bytes, and rejects truncated or extra bytes", () => {
   fc.assert(fc.property(sample, fc.nat(), fc.integer({ min: 0, max: 255 }), (value, at, byte) => {
     const bytes = schema.encode(SAMPLE, value);
     for (let cut = 0; cut < bytes.length; cut++) {
@@ -90,14 +90,14 @@ Deno.test("a schema never throws on damaged bytes and never accepts a cut or lon
   }));
 });
 
-Deno.test("a schema's text comes back whole, with a byte order mark before it too", () => {
+Deno.test("text survives a schema round trip, even with a leading byte order mark", () => {
   for (const name of ["\ufeffa", "a", "\ufeff", "ä\ufeff"]) {
     const bytes = schema.encode(schema.text(100), name);
     assert.equal(schema.decode(schema.text(100), bytes), name);
   }
 });
 
-Deno.test("Writer writes as a DataView does, and Reader reads it back from anywhere", () => {
+Deno.test("Writer matches DataView, and Reader reads its output from any offset", () => {
   const u32 = fc.integer({ min: 0, max: 0xffffffff });
   const u64 = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));
   const values = fc.record({
@@ -125,7 +125,7 @@ Deno.test("Writer writes as a DataView does, and Reader reads it back from anywh
   }));
 });
 
-Deno.test("Writer.finish() and take() give bytes that what is written next leaves alone", () => {
+Deno.test("bytes from Writer.finish() and take() are not changed by later writes", () => {
   for (const capacity of [2, 4, 64]) {
     const writer = new Writer(capacity).u16(0x0102);
     const first = writer.finish();
@@ -139,7 +139,7 @@ Deno.test("Writer.finish() and take() give bytes that what is written next leave
   }
 });
 
-Deno.test("Writer.hex() writes hex, and nothing where the text is none", () => {
+Deno.test("Writer.hex() writes valid hex, and nothing for invalid input", () => {
   const writer = new Writer(0);
   for (const bad of ["0", "0g", "AB"]) assert.equal(writer.hex(bad), false);
   assert.equal(writer.length, 0);
@@ -147,7 +147,7 @@ Deno.test("Writer.hex() writes hex, and nothing where the text is none", () => {
   assert.deepEqual([...writer.finish()], [0, 255, 0x7a]);
 });
 
-Deno.test("encode() gives each value bytes of its own, also after one that could not be written", () => {
+Deno.test("encode() returns a separate buffer for each value, even after a failure", () => {
   const nested: schema.Schema<string> = {
     ...schema.text(9),
     write(writer, value) {
@@ -163,20 +163,20 @@ Deno.test("encode() gives each value bytes of its own, also after one that could
   assert.equal(schema.decode(nested, second), "other");
 });
 
-Deno.test("Reader.u64() calls numbers past 2^53 malformed", () => {
+Deno.test("Reader.u64() rejects numbers above 2^53 as malformed", () => {
   const reader = new Reader(new Writer().u32(0xffffffff).u32(0).finish());
   assert.equal(reader.u64(), 0);
   assert.equal(reader.ok(), false);
 });
 
-Deno.test("fromHex() and toHex() are inverse, and fromHex() refuses what is not hex", () => {
+Deno.test("fromHex() and toHex() are inverses, and fromHex() rejects invalid hex", () => {
   fc.assert(fc.property(fc.uint8Array(), (bytes) => {
     assert.deepEqual(fromHex(toHex(bytes)), bytes);
   }));
   for (const bad of ["0", "0g", "AB", " 00"]) assert.equal(fromHex(bad), null);
 });
 
-Deno.test("crc32() is the CRC of IEEE 802.3 and goes on from a seed", () => {
+Deno.test("crc32() computes the IEEE 802.3 CRC and continues from a seed", () => {
   const digits = new TextEncoder().encode("123456789");
   assert.equal(formatCrc(crc32(digits)), "0xcbf43926");
   assert.equal(crc32(digits.subarray(4), crc32(digits.subarray(0, 4))), 0xcbf43926);
@@ -197,7 +197,7 @@ Deno.test("open() returns what was sealed, and null for any change", () => {
   }));
 });
 
-Deno.test("agree() gives both sides one secret (RFC 7748 section 6.1) and refuses bad points", () => {
+Deno.test("agree() gives both sides the same secret (RFC 7748 section 6.1) and refuses bad points", () => {
   const known = (hex: string) => fromHex(hex) ?? new Uint8Array();
   const alice = known(
     "77076d0a7318a57d3c16c17251b26645df4c2f92ebc099e1d0a4f6bd3d0b5a9d".slice(0, 64),
@@ -210,7 +210,7 @@ Deno.test("agree() gives both sides one secret (RFC 7748 section 6.1) and refuse
   assert.equal(agree(alice, new Uint8Array(31)), null);
 });
 
-Deno.test("Prng gives the same numbers for the same seed and others for another", () => {
+Deno.test("Prng returns the same numbers for the same seed, and different ones otherwise", () => {
   const draw = (seed: number) => {
     const prng = new Prng(seed);
     return [prng.u32(), prng.fraction(), prng.between(1, 6), prng.split().u32()];
@@ -224,7 +224,7 @@ Deno.test("Prng gives the same numbers for the same seed and others for another"
   }
 });
 
-Deno.test("both profiles keep the relations that safety rests on", () => {
+Deno.test("both profiles satisfy the timing relations that safety depends on", () => {
   for (const profile of PROFILE_NAMES) {
     const timing = timingOf(profile);
     assertTiming(timing);
@@ -252,7 +252,7 @@ Deno.test("every problem and reason prints with all its parts", () => {
   );
 });
 
-Deno.test("formatMillis() prints durations for people", () => {
+Deno.test("formatMillis() prints human-readable durations", () => {
   const table: [number, string][] = [
     [0, "0 ms"],
     [840, "840 ms"],
@@ -280,7 +280,7 @@ const SPEC: ClusterSpec = {
   witness: { disk: "1".repeat(32) },
 };
 
-Deno.test("a cluster description survives the wire, and faults are named", () => {
+Deno.test("a cluster spec survives encoding, and specFault() reports invalid specs", () => {
   assert.deepEqual(schema.decode(CLUSTER_SPEC, schema.encode(CLUSTER_SPEC, SPEC)), SPEC);
   assert.equal(specFault(SPEC), null);
   assert.ok(witnessVotes(SPEC));
@@ -299,7 +299,7 @@ Deno.test("a cluster description survives the wire, and faults are named", () =>
   }
 });
 
-Deno.test("peerWays() leads over each network that the heartbeat has, and to none that is no place", () => {
+Deno.test("peerWays() returns an address on each heartbeat network, and skips wildcard links", () => {
   const links = ["[fd00::1]:5405", "[fd00:1::1]:5405", "[fd00:1::1]:5404", "10.0.0.1:5405"];
   const ways = ["[fd00::1]:5406", "[fd00:1::1]:5406", "10.0.0.1:5406"];
   assert.deepEqual(peerWays({ links, peer: "[fd00::1]:5406" }), ways);

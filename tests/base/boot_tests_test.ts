@@ -1,4 +1,4 @@
-/** When copies of virtual machines are tested, and what is recorded of it. */
+/** When copies of virtual machines are tested, and how the results are recorded. */
 import assert from "node:assert/strict";
 import {
   type BootTestPlan,
@@ -11,7 +11,7 @@ import {
 const NIGHT = new Date(2026, 11, 22, 3, 0).getTime();
 const WORKED = { at: NIGHT, node: "n2", result: "worked", said: "would have been back" } as const;
 
-Deno.test("parseBootTests() returns what was printed, and nothing of what is invalid", () => {
+Deno.test("parseBootTests() reads what was printed, and ignores invalid input", () => {
   const plan: BootTestPlan = {
     ...{ minute: 180, since: 5, asked: { "vm:1": 7 }, results: { "vm:2": WORKED } },
   };
@@ -21,7 +21,7 @@ Deno.test("parseBootTests() returns what was printed, and nothing of what is inv
   }
 });
 
-Deno.test("a result ends the request for a test, and its text is one line", () => {
+Deno.test("a result clears the test request, and its text is a single line", () => {
   const plan = { ...NO_BOOT_TESTS, asked: { "vm:1": 1, "vm:2": 2 } };
   const next = withResult(plan, "vm:1", { ...WORKED, said: "a\nb" });
   assert.deepEqual(next.asked, { "vm:2": 2 });

@@ -16,7 +16,7 @@ import { type Evidence, proofFor } from "../../mod/ha/manager/death.ts";
 const NOTHING: ProofMeans = { armed: false, disks: false, fences: false, fenceAgentMs: null };
 const STANDARD = timingOf("standard");
 
-Deno.test("a node's means say which proofs there are, soonest first", () => {
+Deno.test("the available proofs follow from a node's capabilities, soonest first", () => {
   const proofs = (means: Partial<ProofMeans>) =>
     proofTimes({ ...NOTHING, ...means }, STANDARD).map(({ proof }) => proof);
   assert.deepEqual(proofs({}), ["clean-stop"]);
@@ -26,7 +26,7 @@ Deno.test("a node's means say which proofs there are, soonest first", () => {
   ]);
 });
 
-Deno.test("outlookText() says whether waiting helps, how long, and what a person does otherwise", () => {
+Deno.test("outlookText() states whether waiting helps, for how long, and what to do otherwise", () => {
   const told = (means: Partial<ProofMeans>, silentMs: number, unguarded = false) =>
     outlookText(proofsAhead({ ...NOTHING, ...means, silentMs, unguarded }, STANDARD), "nodeB");
   const never = "only after its death is confirmed";
@@ -42,7 +42,7 @@ Deno.test("outlookText() says whether waiting helps, how long, and what a person
   assert.equal(told({ armed: true, fenceAgentMs: 4000 }, 6000), "within 4 s");
 });
 
-Deno.test("the time that is told for waiting is the one at which the proof is there", () => {
+Deno.test("the predicted wait ends exactly when the proof becomes available", () => {
   for (const profile of PROFILE_NAMES) {
     const timing = timingOf(profile);
     for (const armed of [true, false]) {

@@ -24,14 +24,14 @@ const KEPT: fc.Arbitrary<KeptTest> = fc.record({
   ),
 });
 
-Deno.test("keptTest() gives back what boundedTest() made, whatever a target says of itself", () => {
+Deno.test("keptTest() reads back the output of boundedTest(), whatever the target reports", () => {
   fc.assert(fc.property(KEPT, (test) => {
     const bounded = boundedTest(test);
     assert.deepEqual(keptTest(JSON.parse(JSON.stringify(bounded))), bounded);
   }));
 });
 
-Deno.test("keptTest() takes nothing with one field that is not what it must be", () => {
+Deno.test("keptTest() rejects a result with any invalid field", () => {
   const sound = { by: "daily", at: 1, disk: "", path: "", unit: "", verdict: "fences", steps: [] };
   assert.notEqual(keptTest(sound), null);
   const worse: Readonly<Record<string, readonly unknown[]>> = {
@@ -49,7 +49,7 @@ Deno.test("keptTest() takes nothing with one field that is not what it must be",
   fc.assert(fc.property(fc.anything(), (value) => assert.equal(keptTest(value), null)));
 });
 
-Deno.test("failedSteps() says what was seen not to be so, and nothing of what was not seen", () => {
+Deno.test("failedSteps() lists failed steps, but not unobserved ones", () => {
   const steps = (["yes", "no", "unseen"] as const).map((seen) => ({
     what: seen,
     seen,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { firstOf } from "../../mod/base/text/first_of.ts";
 
-Deno.test("firstOf() lists as many as it may, and counts the rest", () => {
+Deno.test("firstOf() lists items up to the limit, and counts the rest", () => {
   const items = ["a", "b", "c", "d"];
   assert.equal(firstOf([], 2), "");
   assert.equal(firstOf(items, 4), "a, b, c, d");

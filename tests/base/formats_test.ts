@@ -7,14 +7,14 @@ import { FORM } from "../../mod/host/linux/database/schema.ts";
 import { JOIN_VERSION } from "../../mod/join/mod.ts";
 import { LAYOUT_VERSION } from "../../mod/storage/layout/block.ts";
 
-Deno.test("FORMATS says what is written and spoken", () => {
+Deno.test("FORMATS matches the protocol and storage versions in use", () => {
   assert.equal(FORMATS.peer, PEER_VERSION);
   assert.equal(FORMATS.join, JOIN_VERSION);
   assert.equal(FORMATS.disk, LAYOUT_VERSION);
   assert.equal(FORMATS.database, FORM);
 });
 
-Deno.test("upgradeFault() lets nobody speak another form, nor read an older one", () => {
+Deno.test("upgradeFault() refuses older formats, and newer ones except database and identity", () => {
   assert.equal(upgradeFault(FORMATS, FORMATS), null);
   for (const name of Object.keys(FORMATS) as (keyof typeof FORMATS)[]) {
     const older = { ...FORMATS, [name]: FORMATS[name] - 1 };
@@ -25,7 +25,7 @@ Deno.test("upgradeFault() lets nobody speak another form, nor read an older one"
   }
 });
 
-Deno.test("readFormats() takes whole tables only", () => {
+Deno.test("readFormats() accepts only complete tables", () => {
   assert.deepEqual(readFormats({ ...FORMATS, later: 1 }), { ...FORMATS, later: 1 });
   fc.assert(fc.property(fc.anything(), (any) => readFormats(any) === null));
 });

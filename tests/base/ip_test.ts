@@ -29,10 +29,10 @@ for (
     ...["1.2.3.4::", "::1.2.3", " 10.0.0.1"],
   ]
 ) {
-  Deno.test(`parseIp("${text}") is none`, () => assert.equal(parseIp(text), null));
+  Deno.test(`parseIp("${text}") returns null`, () => assert.equal(parseIp(text), null));
 }
 
-Deno.test("formatIp() and parseIp() are inverse, whatever the bytes", () => {
+Deno.test("formatIp() and parseIp() are inverses for any bytes", () => {
   const bytes = fc.oneof(
     fc.uint8Array({ minLength: 4, maxLength: 4 }),
     fc.uint8Array({ minLength: 16, maxLength: 16 }),
@@ -64,7 +64,7 @@ Deno.test("sameNetwork() compares as many bits as the prefix has", () => {
   assert.ok(same("fd00:1::1", "fd00:1::ffff", 64) && !same("fd00:1::1", "fd00:2::1", 64));
 });
 
-Deno.test("isHostAddress() takes no group, no loopback and no nothing", () => {
+Deno.test("isHostAddress() rejects multicast, broadcast, loopback and unspecified addresses", () => {
   const is = (text: string) => isHostAddress(parseIp(text) ?? new Uint8Array());
   assert.ok(["10.0.0.1", "192.0.2.1", "fd00::1", "fe80::1", "2001:db8::2"].every(is));
   assert.ok(

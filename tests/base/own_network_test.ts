@@ -31,7 +31,7 @@ Deno.test("both nodes use the network if both have a link there, and otherwise n
   assert.equal(v6 && hostIn(v6, A), "fd00::1");
 });
 
-Deno.test("migrationNetworkIn() finds the network in datacenter.cfg, as people write it", () => {
+Deno.test("migrationNetworkIn() finds the network in a handwritten datacenter.cfg", () => {
   const text = "# here\r\nha: x=1\r\n Migration : type=secure, Network=10.1.0.0/24\r\n";
   assert.equal(migrationNetworkIn(text)?.prefix, 24);
   for (const none of ["", "migration: secure", "# migration: network=10.1.0.0/24"]) {

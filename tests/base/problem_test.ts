@@ -15,7 +15,7 @@ function textOf(...paths: string[]): string {
   return paths.flatMap((path) => [...sources(ROOT + path)]).join("\n");
 }
 
-Deno.test("every code that API, command line or settings refuse with occurs in a test of theirs", () => {
+Deno.test("every problem code of the API, command line and settings occurs in their tests", () => {
   const edges = textOf("mod/api", "mod/cli", "mod/base/settings.ts");
   const thrown = new Set(
     [...edges.matchAll(/ProblemError\(\s*"([a-z.-]+)"|code: "([a-z]+\.[a-z-]+)", why/g)]
@@ -33,7 +33,7 @@ Deno.test("every code that API, command line or settings refuse with occurs in a
   assert.deepEqual(untried, []);
 });
 
-Deno.test("every code has an exit code of the table and an HTTP status of an error", () => {
+Deno.test("every problem has a known exit code and an HTTP error status", () => {
   const { ok: _never, ...failures } = EXIT;
   const codes = new Set<number>(Object.values(failures));
   for (const [code, { exit, status, title, remedy }] of Object.entries(PROBLEMS)) {

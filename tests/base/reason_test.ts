@@ -23,7 +23,7 @@ function sentenceOf(code: ReasonCode): RegExp {
   return new RegExp(`\\(${words.join("[^\\n]*")}\\)$`, "m");
 }
 
-Deno.test("every reason is given somewhere in the program", () => {
+Deno.test("every reason is used somewhere in the program", () => {
   const program = [...files(`${ROOT}mod`, ".ts")].filter(({ path }) => !path.endsWith("/reason.ts"))
     .map(({ text }) => text).join("\n");
   assert.deepEqual(CODES.filter((code) => !program.includes(`"${code}"`)), []);
@@ -49,7 +49,7 @@ const ELSEWHERE: readonly ReasonCode[] = [
   "join.learner",
 ];
 
-Deno.test("every reason occurs in the log of a story; of a few that cannot a test tells", () => {
+Deno.test("every reason occurs in a scenario's log or, if it cannot, in a test", () => {
   const logs = [...files(`${ROOT}tests/scenarios`, ".txt")].map(({ text }) =>
     readScenario(text).log
   ).join("\n");
@@ -61,7 +61,7 @@ Deno.test("every reason occurs in the log of a story; of a few that cannot a tes
   assert.deepEqual(ELSEWHERE.filter((code) => !tests.includes(`"${code}"`)), []);
 });
 
-Deno.test("formatReason() fills every place of a sentence, and marks a missing value", () => {
+Deno.test("formatReason() fills in every placeholder, and marks a missing value", () => {
   for (const code of CODES) {
     const names = [...REASONS[code].matchAll(/\{(\w+)\}/g)].map((match) => match[1] ?? "");
     const args = Object.fromEntries(names.map((name) => [name, `<${name}>`]));

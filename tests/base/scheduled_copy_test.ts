@@ -1,4 +1,4 @@
-/** The record of a scheduled copy, as anybody may have written it. */
+/** The record of a scheduled copy, which may contain arbitrary data. */
 import assert from "node:assert/strict";
 import {
   compareSnapshots,
@@ -18,13 +18,13 @@ function parse(value: unknown): ScheduledCopy | null {
   return parseScheduled(new TextEncoder().encode(JSON.stringify(value)));
 }
 
-Deno.test("a record is read as it was written, and a long fault is cut", () => {
+Deno.test("a record is read back unchanged, and a long error text is truncated", () => {
   assert.deepEqual(parseScheduled(printScheduled(COPY)), COPY);
   const long = parseScheduled(printScheduled({ ...COPY, faults: { b: "x".repeat(9000) } }));
   assert.equal(long?.faults.b?.length, 300);
 });
 
-Deno.test("a record with anything wrong in it counts as none", () => {
+Deno.test("an invalid record is treated as missing", () => {
   const wrong: Readonly<Record<string, readonly unknown[]>> = {
     path: ["srv", "/srv/$(reboot)", "/srv/../etc", "/srv/a b", "/", 5],
     everyMs: [0, 59_999, "900000", null],

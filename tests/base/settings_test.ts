@@ -1,5 +1,5 @@
 /**
- * Settings files with typical mistakes: the message names the place, the fault, and what was
+ * Settings files with typical mistakes: the message names the location, the error, and what was
  * probably meant.
  */
 import assert from "node:assert/strict";
@@ -53,14 +53,14 @@ Deno.test("parseSettings() fills in the defaults", () => {
   assert.equal(settings.profile, "standard");
 });
 
-Deno.test("parseSettings() passes over a byte order mark and the line ends of other systems", () => {
+Deno.test("parseSettings() accepts a byte order mark and non-Unix line endings", () => {
   assert.deepEqual(
     parseSettings("\ufeff" + GOOD.replaceAll("\n", "\r\n"), "file"),
     parseSettings(GOOD, "file"),
   );
 });
 
-Deno.test("parseSettings() reads comments, and a comma before a closing bracket", () => {
+Deno.test("parseSettings() accepts comments and trailing commas", () => {
   const edits = [
     `// what this node is called\n${GOOD}// end`,
     edited(`"nodeA",`, `/* a\n, b */ "nodeA" /**/, // "peer"`),
@@ -75,7 +75,7 @@ Deno.test("parseSettings() reads comments, and a comma before a closing bracket"
   assert.equal(parseSettings(withLines(token), "file").api?.token, `//${TOKEN}/*`);
 });
 
-Deno.test("faults of JSON name the line and what is wrong there", () => {
+Deno.test("JSON syntax errors give the line and the cause", () => {
   const table: [string, RegExp][] = [
     ["", /^"file" line 1: the file is empty$/],
     [" \n\t\n", /line 1: the file is empty/],
@@ -104,7 +104,7 @@ Deno.test("faults of JSON name the line and what is wrong there", () => {
   for (const [text, expected] of table) assert.match(faultOf(text), expected);
 });
 
-Deno.test("a mistyped key names the nearest known one, first of all faults", () => {
+Deno.test("a mistyped key is reported first, with the closest known key", () => {
   assert.match(
     faultOf(edited(`"links"`, `"link"`)),
     /^"file" line 3: unknown key "link"; did you mean "links"\?; line 1: "links" .*is missing$/,
@@ -121,7 +121,7 @@ Deno.test("a mistyped key names the nearest known one, first of all faults", () 
   assert.match(faultOf(withLines(`"\\u001b[2J": 1`)), /unknown key "\\u001b\[2J"/);
 });
 
-Deno.test("wrong types and values name the key, the line and what is wanted", () => {
+Deno.test("errors for wrong types and values give the key, the line and what is expected", () => {
   const table: [string, RegExp][] = [
     ["[]", /line 1: the file must contain one object/],
     ["null", /line 1: the file must contain one object/],
@@ -180,7 +180,7 @@ Deno.test("a fault never repeats a token", () => {
   ) assert.doesNotMatch(faultOf(withLines(line)), /secret/);
 });
 
-Deno.test("parseJsonPlaces() takes what JSON.parse takes, and comments and trailing commas", () => {
+Deno.test("parseJsonPlaces() accepts what JSON.parse does, plus comments and trailing commas", () => {
   const json = fc.oneof(
     fc.json({ maxDepth: 4 }),
     fc.tuple(fc.json({ maxDepth: 3 }), fc.nat(), fc.string({ maxLength: 2 })).map(
@@ -194,7 +194,7 @@ Deno.test("parseJsonPlaces() takes what JSON.parse takes, and comments and trail
       try {
         expected = { value: JSON.parse(text) };
       } catch {
-        // It also takes comments and trailing commas.
+        // It also accepts comments and trailing commas.
         if (read.ok) assert.match(text, /,\s*[\]}]|\/[/*]/);
         return;
       }
@@ -206,7 +206,7 @@ Deno.test("parseJsonPlaces() takes what JSON.parse takes, and comments and trail
   );
 });
 
-Deno.test("history and backups have defaults, bounds, and times as people write them", () => {
+Deno.test("history and backup settings have defaults and limits, and accept readable times", () => {
   const plain = parseSettings(GOOD, "file");
   assert.deepEqual(plain.history, { megabytes: 256, days: 400 });
   assert.deepEqual(plain.backup, { when: { kind: "daily", minute: 195 }, keep: 7 });
@@ -233,7 +233,7 @@ Deno.test("history and backups have defaults, bounds, and times as people write 
   for (const [line, why] of table) assert.match(faultOf(withLines(line)), why);
 });
 
-Deno.test("readers are a group, and their token is not the one that opens everything", () => {
+Deno.test("readers are given as a group, and their token must differ from the full-access token", () => {
   assert.equal(parseSettings(GOOD, "file").readers, null);
   assert.equal(parseSettings(withLines(`"readers": "monitoring"`), "file").readers, "monitoring");
   assert.match(

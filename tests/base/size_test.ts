@@ -1,8 +1,8 @@
-/** Sizes as people write and read them. */
+/** Parsing and formatting of human-readable sizes. */
 import assert from "node:assert/strict";
 import { formatBytes, parseSize } from "../../mod/base/size.ts";
 
-Deno.test("parseSize() takes the units of LVM and Proxmox VE, in any letter case", () => {
+Deno.test("parseSize() accepts the units of LVM and Proxmox VE, in any letter case", () => {
   const gib = 1024 ** 3;
   const cases: readonly (readonly [string, number | null])[] = [
     ...[["4096", 4096], ["1K", 1024], ["100G", 100 * gib], ["100g", 100 * gib]] as const,
@@ -13,7 +13,7 @@ Deno.test("parseSize() takes the units of LVM and Proxmox VE, in any letter case
   for (const [text, bytes] of cases) assert.equal(parseSize(text), bytes, text);
 });
 
-Deno.test("formatBytes() is short, and read back as nearly the same size", () => {
+Deno.test("formatBytes() output is short, and parses back to nearly the same size", () => {
   assert.deepEqual(
     [0, 1, 4096, 1536 * 1024, 100 * 1024 ** 3, 1023 * 1024 ** 2, 2 ** 52].map(formatBytes),
     ["0 bytes", "1 bytes", "4 KiB", "1.5 MiB", "100 GiB", "1023 MiB", "4 PiB"],

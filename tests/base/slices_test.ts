@@ -17,7 +17,7 @@ function* sum(): Sliced<number> {
   return all;
 }
 
-Deno.test("finish() does all slices, and what cannot wait is done between them", () => {
+Deno.test("finish() runs all slices, and urgent work runs between them", () => {
   const expected = ITEMS.reduce((all, item) => all + item, 0);
   let pauses = 0;
   assert.equal(withPauses(() => pauses++, () => finish(sum())), expected);
@@ -26,7 +26,7 @@ Deno.test("finish() does all slices, and what cannot wait is done between them",
   assert.equal(pauses, 3, "behind the turn nobody is called");
 });
 
-Deno.test("pausing() gives every item, and a turn in a turn has its own pauses", () => {
+Deno.test("pausing() yields every item, and a nested withPauses() has its own pauses", () => {
   const calls: string[] = [];
   withPauses(() => calls.push("outer"), () => {
     assert.deepEqual([...pausing(ITEMS)], ITEMS);

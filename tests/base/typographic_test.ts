@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { typographicFault } from "../../mod/base/text/typographic.ts";
 import { splitWords } from "../../mod/base/text/words.ts";
 
-Deno.test("typographicFault() finds marks that stand for typed ones, and leaves text alone", () => {
+Deno.test("typographicFault() finds typographic substitutes for ASCII marks, but ignores prose", () => {
   const faults = (line: string) => typographicFault(splitWords(line) ?? []);
   for (
     const [line, mark] of [

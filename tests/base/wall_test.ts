@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { instant } from "../../mod/base/time.ts";
 import { Wall } from "../../mod/base/wall.ts";
 
-Deno.test("Wall.at() goes on with the monotonic clock, and rounds down once", () => {
+Deno.test("Wall.at() advances with the monotonic clock, and rounds down once", () => {
   const wall = new Wall(1000.9, instant(5000));
   assert.deepEqual([5000, 5050, 5200, 6200].map((ms) => wall.at(instant(ms))), [
     ...[1000, 1000, 1001, 1002],
@@ -11,7 +11,7 @@ Deno.test("Wall.at() goes on with the monotonic clock, and rounds down once", ()
   assert.equal(new Wall(10, instant(20_000)).at(instant(0)), 0, "no date is before 1970");
 });
 
-Deno.test("Wall.follow() takes a clock that was set, forward or back, and no trembling", () => {
+Deno.test("Wall.follow() follows clock steps in either direction, but ignores jitter", () => {
   const wall = new Wall(1000, instant(0));
   wall.follow(1009.9, instant(10_000));
   assert.equal(wall.at(instant(10_000)), 1010, "a tenth of a second sets no date back");

@@ -36,7 +36,7 @@ function append(data: Uint8Array): Uint8Array {
   return encode(LAYOUTS.config, { kind: "append", ...fields, entries: [{ term: 1, body }] });
 }
 
-Deno.test("contents of files and keys are left out; paths and sizes stay", () => {
+Deno.test("file contents and keys are omitted; paths and sizes are kept", () => {
   const sent = exchange({ bytes: append(SECRET) });
   const message = decoded(sent);
   assert.equal(message.bytes.length, sent.bytes.length);
@@ -48,7 +48,7 @@ Deno.test("contents of files and keys are left out; paths and sizes stay", () =>
   );
 });
 
-Deno.test("a message that nobody can read is captured without its bytes", () => {
+Deno.test("an undecodable message is captured without its bytes", () => {
   for (const form of ["config", "ha", "storage", "heartbeat", "join-answer", "unknown"] as const) {
     const strange = exchange({ form, bytes: SECRET });
     const message = decoded(strange);
@@ -83,7 +83,7 @@ Deno.test("packets have valid checksums, whatever the addresses are", () => {
   }
 });
 
-Deno.test("a long message is cut, and a file says so", () => {
+Deno.test("a long message is truncated, and its original length is recorded", () => {
   const long = exchange({ bytes: append(new Uint8Array(1024 * 1024)) });
   const packet = packetOf(long, decoded(long));
   assert.ok(packet.bytes.length <= PACKET_BYTES_MAX);
@@ -92,7 +92,7 @@ Deno.test("a long message is cut, and a file says so", () => {
   assert.equal(block.length % 4, 0);
 });
 
-Deno.test("the dissector has a field for everything that the nodes say", () => {
+Deno.test("the dissector has a field for everything that the nodes send", () => {
   const lua = dissector("0.0.0");
   for (const layout of Object.keys(LAYOUTS) as Layout[]) {
     assert.ok(lua.includes(`name = "${layout}"`));

@@ -1,5 +1,5 @@
 /**
- * Makes a directory with Debian packages a repository that apt can use, by an index of its packages:
+ * Turns a directory of Debian packages into an apt repository by writing an index:
  * `deb [trusted=yes] https://SERVER/FOLDER ./`. A team that signs its repositories signs `Release`.
  *
  * @module
@@ -9,7 +9,7 @@ import { untar } from "../../../mod/cli/bundle/tar.ts";
 import { decodeText, encodeText } from "../../../mod/base/codec/bytes.ts";
 import { checksum, gzipped } from "./content.ts";
 
-/** An entry of ar(5): its name and its length are in a header of this length. */
+/** Length of the header of an ar(5) entry, which holds the entry's name and length. */
 const HEADER_BYTES = 60;
 const MAGIC_BYTES = 8;
 const CONTROL = "control.tar.gz";
@@ -20,7 +20,7 @@ export interface IndexedPackage {
   readonly data: Uint8Array;
 }
 
-/** Returns the files of the index by their names. */
+/** Returns the index files, keyed by name. */
 export function aptIndex(
   packages: readonly IndexedPackage[],
   seconds: number,
@@ -44,7 +44,7 @@ export function aptIndex(
   return new Map([...files, ["Release", encodeText(release)]]);
 }
 
-/** Returns the description in a package. Throws an Error if the file is none. */
+/** Returns a package's description. Throws an Error if the file is not a package. */
 function controlIn(deb: Uint8Array): string {
   for (let at = MAGIC_BYTES; at + HEADER_BYTES <= deb.length;) {
     const header = decodeText(deb.subarray(at, at + HEADER_BYTES)) ?? "";

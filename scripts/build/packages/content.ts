@@ -24,7 +24,7 @@ export const DESCRIPTION = [
   "host dies, another one first makes sure that it is really dead, and then",
   "takes over its services. It needs neither a third server nor shared disks.",
 ];
-/** Who answers for the packages; a distribution that builds them puts its own name here. */
+/** The maintainer of the packages; a distribution that builds them puts its own name here. */
 export const MAINTAINER = "pentad maintainers <maintainers@users.noreply.github.com>";
 
 /** What a package is made of. */
@@ -39,7 +39,10 @@ export interface PackageParts {
   readonly licence: string;
   /** The software that the executable contains. */
   readonly notices: readonly Notice[];
-  /** The time of all files, in seconds since 1970: the same sources make the same package. */
+  /**
+   * The timestamp of all files, in seconds since 1970, so that the same sources produce the same
+   * package.
+   */
   readonly seconds: number;
 }
 
@@ -66,12 +69,12 @@ export interface PackageFile {
   readonly mode: number;
 }
 
-/** Where the distributions differ. */
+/** The differences between distributions. */
 const ZSH = { deb: "/usr/share/zsh/vendor-completions", rpm: "/usr/share/zsh/site-functions" };
 
 const PLAIN = 0o644;
 
-/** The files of a package, in the order of their paths. */
+/** The files of a package, sorted by path. */
 export function filesOf(kind: "deb" | "rpm", parts: PackageParts): readonly PackageFile[] {
   const places = packagedPlaces("");
   const { program, unit, witnessUnit, completion, man } = places;
@@ -101,7 +104,7 @@ export function filesOf(kind: "deb" | "rpm", parts: PackageParts): readonly Pack
   ].sort((a, b) => a.path < b.path ? -1 : 1);
 }
 
-/** The directories of these files that a package brings with it, parents first. */
+/** The directories of these files that the package itself creates, parents first. */
 export function foldersOf(files: readonly PackageFile[]): readonly string[] {
   const found = files.flatMap(({ path }) => {
     const names = path.split("/").slice(1, -1);
@@ -115,7 +118,7 @@ export function checksum(algorithm: "md5" | "sha1" | "sha256", data: Uint8Array)
   return createHash(algorithm).update(data).digest("hex");
 }
 
-/** Packs a text without a name or a time, as gzip -9n does. */
+/** Compresses a text without storing a name or timestamp, as gzip -9n does. */
 export function gzipped(data: string | Uint8Array, level = 9): Uint8Array {
   return new Uint8Array(gzipSync(data, { level }));
 }

@@ -1,4 +1,4 @@
-/** Makes a package for Debian: deb(5). The same parts always make the same bytes. @module */
+/** Builds a Debian package: deb(5). The same input always produces the same bytes. @module */
 import { tar, type TarFile } from "../../../mod/cli/bundle/tar.ts";
 import { concat, encodeText } from "../../../mod/base/codec/bytes.ts";
 import {
@@ -18,9 +18,9 @@ import {
 const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: "amd64", aarch64: "arm64" };
 
 /**
- * The scripts of the package (Debian Policy, chapter 6). Services are enabled and started the way of
- * debhelper, so that the administrator's policy counts. A restart leaves everything running that the
- * node guards.
+ * The scripts of the package (Debian Policy, chapter 6). Services are enabled and started as
+ * debhelper does it, so that the administrator's policy applies. The node's resources keep running
+ * during a restart.
  */
 const SCRIPTS = {
   postinst: `#!/bin/sh
@@ -101,7 +101,7 @@ export function deb(parts: PackageParts): Uint8Array {
     })),
     ...files.map(({ path, data, mode }) => ({ path: `.${path}`, data, mode })),
   ];
-  // The program is packed already, so a higher level would only take longer.
+  // The program is already compressed, so a higher level would only take longer.
   return ar([
     ["debian-binary", encodeText("2.0\n")],
     ["control.tar.gz", gzipped(tar([ROOT, ...control], seconds))],
@@ -129,7 +129,7 @@ function controlOf({ version, machine }: PackageParts, kilobytes: number): strin
   ].join("\n");
 }
 
-/** The documents that Debian wants in each package. */
+/** The documents that Debian requires in each package. */
 function documents(parts: PackageParts): readonly PackageFile[] {
   const { version, seconds } = parts;
   const date = new Date(seconds * 1000).toUTCString().replace("GMT", "+0000");
@@ -148,7 +148,7 @@ function documents(parts: PackageParts): readonly PackageFile[] {
   ];
 }
 
-/** Debian has the text of the Apache licence on each host, and wants a reference to it. */
+/** Every Debian host has the text of the Apache licence, and packages must refer to it. */
 function copyrightOf({ notices }: PackageParts): string {
   return [
     "pentad is licensed under the Apache License 2.0. On Debian systems, its text is in",
@@ -166,7 +166,7 @@ function copyrightOf({ notices }: PackageParts): string {
   ].join("\n");
 }
 
-/** Makes an archive of ar(5), with entries of even length. */
+/** Creates an ar(5) archive, with entries of even length. */
 function ar(entries: readonly (readonly [string, Uint8Array])[], seconds: number): Uint8Array {
   const parts = entries.flatMap(([name, data]) => {
     const head = `${name.padEnd(16)}${String(seconds).padEnd(12)}${"0".padEnd(6)}${"0".padEnd(6)}` +

@@ -1,6 +1,6 @@
 /**
- * Makes a package for npm, which installs the single executable as a command. It depends on nothing, and
- * the program needs no Node.js when it runs.
+ * Builds an npm package, which installs the single executable as a command. It has no dependencies,
+ * and the program does not need Node.js to run.
  *
  * @module
  */

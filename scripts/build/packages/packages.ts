@@ -1,4 +1,4 @@
-/** Makes all packages of one executable. @module */
+/** Builds all packages for one executable. @module */
 import type { NpmPackage } from "../npm_packages.ts";
 import { filesBelow } from "../bundle.ts";
 import type { Notice, PackageParts } from "./content.ts";
@@ -6,10 +6,10 @@ import { deb, debName } from "./deb.ts";
 import { npm, npmName } from "./npm.ts";
 import { rpm, rpmName } from "./rpm.ts";
 
-/** The time of the files if nothing says when the sources were changed: 1 January 2026. */
+/** The files' timestamp if it is unknown when the sources were last changed: 1 January 2026. */
 const SECONDS = 1_767_225_600;
 
-/** Returns the packages by the names of their files. */
+/** Returns the packages, keyed by file name. */
 export function packagesOf(parts: PackageParts): ReadonlyMap<string, Uint8Array> {
   return new Map([
     [debName(parts), deb(parts)],
@@ -48,7 +48,7 @@ export function noticesIn(packages: readonly NpmPackage[]): readonly Notice[] {
   return [DENO, ...each];
 }
 
-/** The notice that the licence of deno (MIT) wants in every copy. */
+/** The notice that the licence of deno (MIT) requires in every copy. */
 const DENO: Notice = {
   name: "deno",
   licence: "MIT",

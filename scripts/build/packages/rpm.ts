@@ -1,6 +1,6 @@
 /**
- * Makes a package for the distributions that use RPM: version 4 of the format, as the RPM reference
- * manual describes it. The same parts always make the same bytes.
+ * Builds an RPM package: version 4 of the format, as the RPM reference
+ * manual describes it. The same input always produces the same bytes.
  *
  * @module
  */
@@ -37,16 +37,18 @@ type Value = string | Uint8Array | readonly number[] | readonly string[];
 const SIGNATURES = 62;
 const IMMUTABLE = 63;
 
-/** The comparisons in a dependency, and the mark of one that the program rpm itself fulfils. */
+/**
+ * The comparison flags of a dependency, and the flag for a dependency that rpm itself satisfies.
+ */
 const [LESS, GREATER, EQUAL, RPMLIB] = [2, 4, 8, 0x1000000];
 const SHA256 = 8;
 const DIRECTORY = 0o040755;
 const REGULAR = 0o100000;
 
 /**
- * The scripts of the package. `$1` is the number of versions that are installed afterwards. A restart
- * leaves everything running that the node guards. An installation that was killed leaves the program
- * under a temporary name, which rpm never removes.
+ * The scripts of the package. `$1` is the number of versions that are installed afterwards. The
+ * node's resources keep running during a restart. An installation that was killed leaves the
+ * program under a temporary name, which rpm never removes.
  */
 const SCRIPTS = {
   after: `rm -f /usr/bin/pentad\\;*
@@ -82,7 +84,7 @@ export function rpm(parts: PackageParts): Uint8Array {
     mode: 0o644,
   };
   const files = [...filesOf("rpm", parts), licence].sort((a, b) => a.path < b.path ? -1 : 1);
-  // Only directories of its own belong to the package.
+  // The package owns only pentad's own directories.
   const folders = foldersOf(files).filter((path) => path.endsWith(`/${NAME}`));
   const items: Item[] = [
     ...folders.map((path) => ({ path, data: new Uint8Array(0), mode: DIRECTORY })),
@@ -210,7 +212,9 @@ function digests(plain: Uint8Array, payload: Uint8Array): readonly Entry[] {
   ];
 }
 
-/** Makes a header: an index of its entries, and their values. `region` marks what checksums cover. */
+/**
+ * Builds a header: an index of its entries, and their values. `region` marks what checksums cover.
+ */
 function headerOf(region: number, entries: readonly Entry[]): Uint8Array {
   const store = new Writer(1024);
   const index = new Writer(16 * (entries.length + 1));
@@ -244,7 +248,7 @@ function put(store: Writer, type: Entry[1], value: Value): void {
   }
 }
 
-/** Makes an archive in the format `newc` of cpio(5). */
+/** Creates a cpio(5) archive in the `newc` format. */
 function cpio(items: readonly Item[], seconds: number): Uint8Array {
   const end: Item = { path: "TRAILER!!!", data: new Uint8Array(0), mode: 0 };
   return concat(...[...items, end].flatMap((item, at) => {

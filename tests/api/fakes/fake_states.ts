@@ -15,7 +15,7 @@ export const RENEWALS: readonly RenewKeyAnswer[] = [
   { stage: "done", id: "00112233aabbccdd", waiting: [] },
 ];
 
-/** One line of text replaces another, and contains terminal escape sequences. */
+/** A diff that replaces one line of text, with terminal escape sequences in it. */
 export const TEXT_DIFF: FileDiff = {
   ...{ path: "web.conf", change: "changed", kind: "file", binary: false },
   before: { size: 4, crc32: "0x00000001" },

@@ -1,4 +1,4 @@
-/** Replaces the API's thread: reports that it serves, and then dies from an error. */
+/** Replaces the API's thread: reports that it is ready, and then dies from an error. */
 import type { ToNode } from "../../../mod/api/thread/messages.ts";
 
 const scope = globalThis as unknown as {

@@ -5,7 +5,7 @@ import { serveApi } from "../../../mod/api/mod.ts";
 import { FakeNode } from "./fake_node.ts";
 
 // A daemon does this before it serves: for the first signal handler, the runtime opens a pipe, and
-// ends the process if it cannot.
+// terminates the process if it cannot.
 Deno.addSignalListener("SIGTERM", () => Deno.exit(1));
 const [socket = "", token = ""] = Deno.args;
 const api = { listen: "127.0.0.1:0", token };

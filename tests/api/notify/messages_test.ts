@@ -1,8 +1,8 @@
-/** What a message says. */
+/** The text of notifications. */
 import assert from "node:assert/strict";
 import { messageOf, type News } from "../../../mod/api/notify/messages.ts";
 
-Deno.test("messageOf(): during a drill, the subject says so, whatever has happened", () => {
+Deno.test("messageOf(): every subject during a drill mentions the drill", () => {
   const down = {
     grade: "bad",
     code: "heartbeat.silent",

@@ -1,4 +1,4 @@
-/** Who is told what, and when. */
+/** Which notifications are sent, to which target, and when. */
 import assert from "node:assert/strict";
 import {
   Conditions,
@@ -18,7 +18,10 @@ const DOWN: Warning = {
 };
 const LOST: Warning = { grade: "bad", code: "config.no-quorum", what: "no quorum", fix: "x" };
 
-/** Plays warnings from second to second, and returns what a target is told, with the second. */
+/**
+ * Simulates warnings second by second, and returns the messages that a target gets, with their
+ * times.
+ */
 function played(
   warnings: (second: number) => readonly Warning[],
   seconds: number,
@@ -40,7 +43,7 @@ function played(
   return said;
 }
 
-Deno.test("one message reports an incident and one its end, although its text changes", () => {
+Deno.test("an incident sends one message at its start and one at its end, even if its text changes", () => {
   const said = played((second) => {
     const what = `nodeB is down; takeover within ${Math.max(0, 60 - second)} s`;
     return second >= 100 && second < 400 ? [{ ...DOWN, what }] : [];
@@ -48,13 +51,13 @@ Deno.test("one message reports an incident and one its end, although its text ch
   assert.deepEqual(said, ["160 new heartbeat.silent", "425 over"]);
 });
 
-Deno.test("what passes by itself is told to nobody, and what flickers only once", () => {
+Deno.test("transient problems are not reported, and flapping ones only once", () => {
   assert.deepEqual(played((second) => second >= 100 && second < 150 ? [DOWN] : [], 600), []);
   const flickers = played((second) => second % 20 < 10 && second < 600 ? [LOST] : [], 900);
   assert.deepEqual(flickers, ["20 new config.no-quorum", "615 over"]);
 });
 
-Deno.test("worse news come at once, lesser news with the next message", () => {
+Deno.test("more severe problems are sent immediately, others with the next message", () => {
   const spare = { ...DOWN, code: "heartbeat.no-spare", what: "only 2 votes are left" };
   const said = played((second) => [
     ...(second >= 0 ? [DOWN] : []),
@@ -67,7 +70,7 @@ Deno.test("worse news come at once, lesser news with the next message", () => {
   ]);
 });
 
-Deno.test("each resource and each node is news of its own", () => {
+Deno.test("each resource and each node is reported separately", () => {
   const failed = (id: string) => ({
     ...LOST,
     code: "ha.error",
@@ -84,7 +87,7 @@ Deno.test("each resource and each node is news of its own", () => {
   assert.equal(said.length, 6, said.join("; "));
 });
 
-Deno.test("who was told of trouble hears when all is well, whatever came and went meanwhile", () => {
+Deno.test("a notified target gets the all-clear, even if other problems came and went", () => {
   const spare = { ...DOWN, code: "heartbeat.no-spare", what: "only 2 votes are left" };
   const said = played((second) => [
     ...(second < 100 ? [DOWN] : []),
@@ -93,26 +96,26 @@ Deno.test("who was told of trouble hears when all is well, whatever came and wen
   assert.deepEqual(said, ["60 new heartbeat.silent", "165 over"]);
 });
 
-Deno.test("a node that has just begun to speak says all is well only if it is", () => {
+Deno.test("a node that takes over notifications sends the all-clear only if all is well", () => {
   const first = new Conditions().look([DOWN], 0).map(({ key }) => key);
   const told: Told = { open: first, at: 0, day: "" };
   const time = { now: 90 * SECOND, local: "2026-11-22 00:01", daily: null };
   const due = (warnings: readonly Warning[]) => {
     return dueFor(new Conditions().look(warnings, time.now), told, time)?.occasion ?? null;
   };
-  // The manager died, and the next one finds the trouble that is known.
+  // The manager died, and its successor finds the problem that was already reported.
   assert.equal(due([DOWN]), null);
-  // This node was cut off: it sees other trouble, and for so short a time that it tells nobody.
+  // This node was cut off: it sees a different problem, but too briefly to report it.
   assert.equal(due([LOST]), "quiet");
   assert.equal(due([]), "over");
 });
 
-Deno.test("HA that is disarmed for some work is told after an hour", () => {
+Deno.test("disarmed HA is reported after an hour", () => {
   const disarmed = { ...LOST, code: "ha.disarmed" };
   assert.deepEqual(played(() => [disarmed], 4000), ["3600 new ha.disarmed"]);
 });
 
-Deno.test("a sign of life comes every day, also while something is wrong", () => {
+Deno.test("the daily message is sent even while something is wrong", () => {
   const said = played(() => [DOWN], 3 * 86_400, "08:00");
   assert.deepEqual(said, [
     "60 new heartbeat.silent",
@@ -122,12 +125,12 @@ Deno.test("a sign of life comes every day, also while something is wrong", () =>
   ]);
 });
 
-Deno.test("what lasts for days is told again every day", () => {
+Deno.test("a problem that lasts for days is reported again every day", () => {
   const said = played((second) => second < 2.5 * 86_400 ? [DOWN] : [], 3 * 86_400);
   assert.deepEqual(said, ["60 new heartbeat.silent", "86460 daily", "172860 daily", "216025 over"]);
 });
 
-Deno.test("a clock that is set back delays no message", () => {
+Deno.test("setting the clock back does not delay messages", () => {
   const conditions = new Conditions();
   const hour = 3600 * SECOND;
   const told = { ...NOTHING_TOLD, open: ["another"], at: 10 * hour };
@@ -139,7 +142,7 @@ Deno.test("a clock that is set back delays no message", () => {
   assert.equal(dueFor(due, told, time)?.occasion, "new");
 });
 
-Deno.test("an old incident does not explain new trouble", () => {
+Deno.test("an old incident is not given as the cause of a new problem", () => {
   const ms = 1_000_000 * SECOND;
   const event: TimedEvent = {
     ...{ ms, at: new Date(ms).toISOString(), seq: 1, node: null, stream: "heartbeat", args: {} },
@@ -152,7 +155,7 @@ Deno.test("an old incident does not explain new trouble", () => {
   assert.equal(incidentBehind(condition(ms), []), null);
 });
 
-Deno.test("readTargets() reads what people write, and names what is wrong", () => {
+Deno.test("readTargets() parses handwritten files and reports their errors", () => {
   const text =
     "mail: oncall\r\n\tto admin@example.org, b@example.org\r\n\tserver smtp.example.org\r\n" +
     "\r\nwebhook: chat\r\n\turl https://chat.example.org/hook\r\n\tdaily 08:00\r\n" +

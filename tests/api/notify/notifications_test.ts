@@ -1,4 +1,4 @@
-/** `/v1/notifications`: what is refused, and what no answer gives away. */
+/** `/v1/notifications`: invalid requests are refused, and no response reveals secrets. */
 import assert from "node:assert/strict";
 import { createApp } from "../../../mod/api/app.ts";
 import { NOTIFICATIONS_FILE } from "../../../mod/api/notify/targets.ts";
@@ -43,7 +43,7 @@ Deno.test("a target is added, changed and removed, and its secrets stay in the f
   assert.equal((await ask("DELETE", HOOK)).body.code, "notify.no-such-target");
 });
 
-Deno.test("a target that could reach nobody is refused, and a failed test says why", async () => {
+Deno.test("an invalid target is refused, and a failed test gives the reason", async () => {
   const { node, ask } = setUp();
   const put = (kind: string, properties: unknown) => ask("PUT", HOOK, { kind, properties });
   assert.equal((await put("mail", { to: "x" })).body.code, "notify.bad-target");

@@ -17,7 +17,7 @@ function ordering(id: string, resources: string, strict?: "1") {
   return { id, kind: "ordering", holds: true, why: "", properties };
 }
 
-Deno.test("dependentsOf(): whoever needs a resource counts with those that need it in turn", () => {
+Deno.test("dependentsOf() includes transitive dependents", () => {
   const rules = [
     ordering("hard", "exec:db,exec:app,exec:web", "1"),
     ordering("soft", "exec:db,exec:log,exec:mail"),
@@ -32,7 +32,7 @@ Deno.test("dependentsOf(): whoever needs a resource counts with those that need 
   assert.deepEqual(of(running("db", "web"), "exec:db"), [], "what it needs was down before");
 });
 
-Deno.test("returning(): what had to leave a node and may fail back", () => {
+Deno.test("returning() lists the resources that had to leave a node and may fail back", () => {
   const [web] = running("web");
   assert.ok(web);
   const at = (home: string | null, properties = {}) =>
@@ -43,7 +43,7 @@ Deno.test("returning(): what had to leave a node and may fail back", () => {
   assert.equal(at("nodeB", { failback: "0" }), 0);
 });
 
-Deno.test("ha stop, relocate and remove, and maintenance name what else stops before they are sent", async () => {
+Deno.test("ha stop, relocate, remove and maintenance first list what else will stop", async () => {
   await withDaemon(async ({ node, cli }) => {
     for (const name of ["db", "web", "log"]) {
       done(await cli(["ha", "add", `exec:${name}`, "--command", "x"]));
@@ -76,7 +76,7 @@ Deno.test("ha stop, relocate and remove, and maintenance name what else stops be
   });
 });
 
-Deno.test("node maintenance off says what comes back at once, and --stay leaves it", async () => {
+Deno.test("node maintenance off lists the returning resources, and --stay keeps them in place", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const [web] = running("web");

@@ -32,7 +32,7 @@ async function unpack(archive: Uint8Array, flags: string): Promise<Map<string, U
   }
 }
 
-Deno.test("tar() makes what tar(1) reads back, byte for byte", async () => {
+Deno.test("tar(1) reads back the output of tar() byte for byte", async () => {
   const bytes = (length: number) => Uint8Array.from({ length }, (_, at) => at & 0xff);
   const files = [0, 1, 511, 512, 513, 70_000].map((length, at) => ({
     path: at % 2 === 0 ? `plain-${length}` : `a/b/${"n".repeat(80)}-${length}`,
@@ -101,7 +101,7 @@ Deno.test("bundle says what it could not get, is private, and is written over no
   }
 });
 
-Deno.test("bundle to standard output is the archive and nothing else", async () => {
+Deno.test("bundle writes only the archive to standard output", async () => {
   await withDaemon(async ({ pentad }) => {
     const { code, err } = await pentad(["bundle", "-w", "-", "--settings", "/nonexistent"]);
     assert.equal(code, 3, err);
@@ -110,7 +110,7 @@ Deno.test("bundle to standard output is the archive and nothing else", async () 
   });
 });
 
-Deno.test("neither token of the API is in a bundle", async () => {
+Deno.test("a bundle contains neither API token", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-bundle-" });
   try {
     const file = `${folder}/b.tar.gz`;
@@ -133,7 +133,7 @@ Deno.test("neither token of the API is in a bundle", async () => {
   }
 });
 
-Deno.test("a bundle from elsewhere answers what its daemon answered, and a damaged one nothing", async () => {
+Deno.test("--data replays the daemon's responses from a bundle, and refuses a damaged one", async () => {
   await withDaemon(async ({ node, cli: asked, directory }) => {
     node.recorded = [{
       ...{ seq: 7, node: null, at: "2026-11-22T09:01:58.000Z", stream: "heartbeat", args: {} },

@@ -31,7 +31,10 @@ const MEANS: HostMeans = {
 };
 const ROOT_MOUNT = "20 1 8:1 / / rw - ext4 /dev/sda1 rw";
 
-/** A faultless host below a folder; `files` replaces some of its files, and null removes one. */
+/**
+ * A healthy host, simulated in a directory; `files` replaces some of its files, and null removes
+ * one.
+ */
 function lookAt(
   files: Readonly<Record<string, string | null>>,
   ask: Partial<CheckupOptions> = {},
@@ -78,13 +81,13 @@ function ills(facts: HostFacts, means: Partial<HostMeans> = {}): string[] {
   return found.filter(({ level }) => level !== "ok").map(({ level, check }) => `${level} ${check}`);
 }
 
-Deno.test("a host that is as it should be has nothing to be mended", () => {
+Deno.test("a correctly configured host has nothing to fix", () => {
   const facts = lookAt({});
   assert.deepEqual(ills(facts), Deno.uid() === 0 ? [] : ["warn user"]);
   assert.equal(facts.store?.type, "ext4");
 });
 
-Deno.test("beside another cluster manager, the missing watchdog is no reason to change the host", () => {
+Deno.test("with another cluster manager running, a missing watchdog needs no change to the host", () => {
   const facts = lookAt({
     "/sys/class/watchdog/watchdog0/identity": null,
     "/sys/class/watchdog/watchdog0/state": null,
@@ -95,7 +98,7 @@ Deno.test("beside another cluster manager, the missing watchdog is no reason to 
   assert.match(found?.fix ?? "", /^once corosync has stopped, pentad checks for a watchdog again/);
 });
 
-Deno.test("each fault of a host is one finding with a remedy", () => {
+Deno.test("each problem on a host yields one finding with a remedy", () => {
   const mountOn = (target: string, type: string, source: string) => ({
     "/proc/self/mountinfo": `${ROOT_MOUNT}\n21 20 0:9 / ${target} rw - ${type} ${source} rw\n`,
   });
@@ -140,7 +143,7 @@ Deno.test("each fault of a host is one finding with a remedy", () => {
   }
 });
 
-Deno.test("the watchdog of IPMI is found, though the kernel lists it with no other", () => {
+Deno.test("the IPMI watchdog is found although the kernel lists it separately", () => {
   const facts = lookAt({
     "/sys/class/watchdog/watchdog0/identity": null,
     "/sys/class/watchdog/watchdog0/state": null,
@@ -153,7 +156,7 @@ Deno.test("the watchdog of IPMI is found, though the kernel lists it with no oth
   assert.deepEqual(ills(facts, {}), []);
 });
 
-Deno.test("what a running pentad holds is not held against it", () => {
+Deno.test("the watchdog and mount of a running pentad are not reported as conflicts", () => {
   const facts = lookAt({
     "/sys/class/watchdog/watchdog0/state": "active\n",
     "/etc/systemd/system.conf": "RuntimeWatchdogSec=30s\n",
@@ -163,7 +166,7 @@ Deno.test("what a running pentad holds is not held against it", () => {
   assert.deepEqual(ills(facts, { daemon: true }), []);
 });
 
-Deno.test("space and latency are judged by what they mean for a node", () => {
+Deno.test("disk space and latency are rated by their effect on a node", () => {
   const facts = lookAt({});
   const [gib, mib] = [1024 ** 3, 1024 ** 2];
   for (
@@ -200,12 +203,12 @@ Deno.test("a secret that others may read is a failure, with the command that end
   assert.equal(ills({ ...facts, modes: foreign }).length, 3);
 });
 
-Deno.test("a disk of the settings must be a device; others are none", () => {
+Deno.test("a disk in the settings must exist and be a device", () => {
   const facts = lookAt({ "/dev/sdx": "" }, { disks: ["/dev/sdx", "/dev/sdy"] });
   assert.deepEqual(ills(facts), ["fail disk", "fail disk"]);
 });
 
-Deno.test("addresses that are not this host's, names, and links that fail together are found", () => {
+Deno.test("non-local addresses, host names, and links that share an interface are reported", () => {
   const here = [
     { name: "eth0", address: "192.0.2.1" },
     { name: "eth0", address: "198.51.100.1" },
@@ -222,7 +225,7 @@ Deno.test("addresses that are not this host's, names, and links that fail togeth
   assert.deepEqual(levels(["[2001:db8::1]:5405"], "192.0.2.1:5406"), ["fail mtu"]);
 });
 
-Deno.test("settings that say something else than the cluster knows are found", () => {
+Deno.test("settings that disagree with the cluster spec are reported", () => {
   const known = { name: "nodeA", links: ["192.0.2.1:5405"], peer: "192.0.2.1:5406" };
   const ill = (settings: typeof known) =>
     knownFindings(settings, known, true).filter(({ level }) => level !== "ok").map(({ check }) =>
@@ -238,7 +241,7 @@ Deno.test("settings that say something else than the cluster knows are found", (
   assert.ok(moved?.fix.endsWith(`pentad node readdress nodeA ${told}`), moved?.fix);
 });
 
-Deno.test("a way that takes small packets only is a failure, a silent one a warning", () => {
+Deno.test("a path that passes only small packets is a failure; an unresponsive one is a warning", () => {
   const way = "nodeB over 192.0.2.2";
   const levelOf = (answers: boolean, wide: boolean) =>
     wayFindings([{ way, answers, wide }]).map(({ level }) => level)[0];
@@ -247,7 +250,7 @@ Deno.test("a way that takes small packets only is a failure, a silent one a warn
   ]);
 });
 
-Deno.test("a way that is shorter than what this host sends is named with both sizes", () => {
+Deno.test("a path with a smaller MTU than this host's is reported with both sizes", () => {
   const facts = { way: "nodeB over 192.0.2.2", answers: true, wide: true };
   const found = (takes: number) => wayFindings([{ ...facts, size: { sends: 9000, takes } }])[0];
   assert.equal(found(9000)?.level, "ok");
@@ -255,7 +258,7 @@ Deno.test("a way that is shorter than what this host sends is named with both si
   assert.match(found(1500)?.what ?? "", /nodeB over 192\.0\.2\.2 .*1500 bytes.* 9000/);
 });
 
-Deno.test("what status warns of, check finds too; another version and a foreign key beside it", () => {
+Deno.test("check reports the warnings of status, plus version and key mismatches", () => {
   const levels = (findings: readonly Finding[]) =>
     findings.filter(({ level }) => level !== "ok").map(({ level, check }) => `${level} ${check}`);
   const facts = { status: healthy(), version: "1.0.0", unsealed: 0, aloof: [] };
@@ -274,7 +277,7 @@ Deno.test("what status warns of, check finds too; another version and a foreign 
   assert.deepEqual(levels(clusterFindings({ ...facts, status: far }, "1.0.0")), ["warn link"]);
 });
 
-Deno.test("check answers without a daemon and without settings, and says that with its exit code", async () => {
+Deno.test("check works without a daemon or settings, and its exit code reflects that", async () => {
   const bare = await cli(["check", "--json", "--socket", "/nonexistent/api.sock"]);
   const { schema, findings } = JSON.parse(bare.out) as { schema: string; findings: Finding[] };
   assert.equal(schema, "pentad.check/1");
@@ -292,7 +295,7 @@ Deno.test("check answers without a daemon and without settings, and says that wi
   }
 });
 
-Deno.test("check asks the daemon of a cluster, with quorum and without", async () => {
+Deno.test("check queries the daemon of a cluster, with or without quorum", async () => {
   await withDaemon(async ({ node, cli }) => {
     const found = async () =>
       JSON.parse((await cli(["check", "--json"])).out).findings as Finding[];
@@ -307,7 +310,7 @@ Deno.test("check asks the daemon of a cluster, with quorum and without", async (
   });
 });
 
-Deno.test("check names a member that takes connections and sends no beats, pulse or not", async () => {
+Deno.test("check reports a member that accepts connections but sends no beats, pulse or not", async () => {
   await withDaemon(async ({ node, cli }) => {
     const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
     const described = node.describe();
@@ -329,7 +332,7 @@ Deno.test("check names a member that takes connections and sends no beats, pulse
   });
 });
 
-Deno.test("what another host says that it found is read within bounds, or not at all", () => {
+Deno.test("findings from another host are rejected if malformed or too large", () => {
   const finding = { check: "clock", level: "warn", what: "w", fix: "f" };
   const whole = { schema: "pentad.check/1", host: "nodeB", time_ms: 1, findings: [finding] };
   assert.deepEqual(readFar({ ...whole, more: 1 })?.findings, [finding]);
@@ -348,7 +351,7 @@ Deno.test("what another host says that it found is read within bounds, or not at
   }));
 });
 
-Deno.test("a name that every host has is told, with how it is changed", () => {
+Deno.test("a generic name such as localhost is reported, with how to change it", () => {
   assert.deepEqual(nameFindings("nodeA", null), []);
   const fixes = [null, { name: "prod" }].map((cluster) =>
     nameFindings("localhost", cluster)[0]?.fix

@@ -39,7 +39,7 @@ function told(findings: readonly Finding[], level: Finding["level"]): string[] {
   return findings.filter((each) => each.level === level).map(({ check }) => check);
 }
 
-Deno.test("votesWithout() counts who is heard, and what is left for a shared disk", () => {
+Deno.test("votesWithout() counts the reachable nodes and the vote of a shared disk", () => {
   const left = (status: StatusDocument, name: string) => votesWithout(status, name).left;
   assert.equal(left(three(), "nodeA"), 2);
   assert.equal(left(three({}, ["nodeC"]), "nodeA"), 1);
@@ -62,7 +62,7 @@ Deno.test("votesWithout() counts who is heard, and what is left for a shared dis
   assert.equal(left({ ...learning, nodes, votes }, "nodeA"), 1);
 });
 
-Deno.test("a reboot is well where the others have a majority and take over, and it comes back", () => {
+Deno.test("check reboot passes if the others keep quorum and take over, and the node will return", () => {
   const found = rebootFindings(three(), moved, true);
   assert.deepEqual(told(found, "fail"), []);
   assert.deepEqual(told(found, "warn"), []);
@@ -73,7 +73,7 @@ Deno.test("a reboot is well where the others have a majority and take over, and 
   assert.match(whats, /pentad node drain nodeA --reboot/);
 });
 
-Deno.test("each thing that stands against a reboot is one finding with a remedy", () => {
+Deno.test("each obstacle to a reboot yields one finding with a remedy", () => {
   const lost = { ...moved, resources: moved.resources.map((each) => ({ ...each, runs: false })) };
   const disarmed: StatusDocument["ha"] = { ...healthy().ha, mode: "disarmed" };
   const readOnly = { ...healthy().config, writable: false };
@@ -111,7 +111,7 @@ Deno.test("each thing that stands against a reboot is one finding with a remedy"
 const here: Installed = { version: "1.0.0", formats: FORMATS, managed: true, freeBytes: 10 ** 9 };
 const next = { version: "1.1.0", formats: FORMATS, bytes: 10 ** 8, inUse: false };
 
-Deno.test("an upgrade is well where the file fits, and nobody freezes while the daemon restarts", () => {
+Deno.test("check upgrade passes if the file is compatible and nothing freezes during the restart", () => {
   const found = upgradeFindings(three(), here, next);
   assert.deepEqual([told(found, "fail"), told(found, "warn")], [[], []]);
   assert.match(
@@ -121,7 +121,7 @@ Deno.test("an upgrade is well where the file fits, and nobody freezes while the 
   assert.deepEqual(told(upgradeFindings(three(), here, null), "warn"), []);
 });
 
-Deno.test("each thing that stands against an upgrade is one finding with a remedy", () => {
+Deno.test("each obstacle to an upgrade yields one finding with a remedy", () => {
   const speaks = { ...next, formats: { ...FORMATS, peer: FORMATS.peer + 1 } };
   const stores = { ...next, formats: { ...FORMATS, database: FORMATS.database + 1 } };
   const pair = { ...healthy(), votes: { present: 2, expected: 2, needed: 2 } };
@@ -142,7 +142,7 @@ Deno.test("each thing that stands against an upgrade is one finding with a remed
   }
 });
 
-Deno.test("check reboot and check upgrade ask the daemon, and end with 0, 3, 5 or 7", async () => {
+Deno.test("check reboot and check upgrade query the daemon, and exit with 0, 3, 5 or 7", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-ready-" });
   const file = `${folder}/next`;
   const said = { schema: "pentad.version/1", version: "9.9.9", formats: FORMATS };
@@ -181,7 +181,7 @@ Deno.test("check reboot and check upgrade ask the daemon, and end with 0, 3, 5 o
   }
 });
 
-Deno.test("who is away already is away in what is foreseen too", async () => {
+Deno.test("nodes that are already down or in maintenance start that way in the simulation", async () => {
   await withDaemon(async ({ node, cli }) => {
     const before = node.document;
     const states = (state: string) =>

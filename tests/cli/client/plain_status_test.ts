@@ -1,9 +1,9 @@
-/** `status` without the command tree means the same as with it. */
+/** `status` behaves the same with and without the command tree. */
 import assert from "node:assert/strict";
 import { plainStatus } from "../../../mod/cli/plain_status.ts";
 import { cli, withDaemon } from "../world.ts";
 
-Deno.test("only a line that consists of status and its usual options is plain", () => {
+Deno.test("only status with its usual options counts as a plain command line", () => {
   assert.deepEqual(plainStatus(["status"]), {});
   const whole = ["--socket", "/s", "status", "--json", "-q"];
   assert.deepEqual(plainStatus(whole), { socket: "/s", json: true, quiet: true });

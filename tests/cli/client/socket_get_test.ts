@@ -1,4 +1,4 @@
-/** Answers over a Unix socket are read whole, or refused. */
+/** Responses over a Unix socket are either read completely or refused. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { answerOf, getOver } from "../../../mod/cli/client/socket_get.ts";
@@ -16,7 +16,7 @@ function chunked(parts: readonly string[]): string {
   return `HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n${sizes.join("")}0\r\n\r\n`;
 }
 
-Deno.test("an answer has its status, fields of any case, and a body of the given length", () => {
+Deno.test("a response has a status, case-insensitive headers, and a body of the given length", () => {
   const answer = answerOf(
     bytes('HTTP/1.1 409 Conflict\r\neTag: "7"\r\nContent-Length: 2\r\n\r\nab'),
   );
@@ -27,7 +27,7 @@ Deno.test("an answer has its status, fields of any case, and a body of the given
   assert.equal(answerOf(bytes("HTTP/1.1 204 No Content\r\n\r\n")).bytes.length, 0);
 });
 
-Deno.test("a body in chunks is put together, and every answer that is cut off is refused", () => {
+Deno.test("a chunked body is reassembled, and every truncated response is refused", () => {
   const words = fc.array(fc.string({ minLength: 1, unit: "grapheme" }), { maxLength: 5 });
   fc.assert(fc.property(words, (parts) => {
     const whole = bytes(chunked(parts));
@@ -42,7 +42,7 @@ Deno.test("a body in chunks is put together, and every answer that is cut off is
   assert.throws(() => answerOf(bytes("SSH-2.0-OpenSSH\r\n\r\n")), /not an HTTP status line/);
 });
 
-Deno.test("the runtime's own server is understood, with a body in one piece and in many", async () => {
+Deno.test("responses from the runtime's own server are parsed, chunked or not", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-get-" });
   const path = `${folder}/socket`;
   const big = "x".repeat(300_000);

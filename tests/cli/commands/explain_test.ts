@@ -1,4 +1,4 @@
-/** `pentad explain` on a node with a record of its own. */
+/** `pentad explain` on a node with its own event record. */
 import assert from "node:assert/strict";
 import type { PastEvent } from "../../../mod/node/view.ts";
 import { done, json, withDaemon } from "../world.ts";
@@ -39,7 +39,7 @@ Deno.test("explain names the cause, what moved, how long it took, and what is wr
   });
 });
 
-Deno.test("explain says so if there was no trouble, and does not take a typo for that", async () => {
+Deno.test("explain reports that there were no incidents, but refuses a mistyped name", async () => {
   await withDaemon(async ({ node, cli }) => {
     assert.match(done(await cli(["explain"])).out, /recorded no incidents\nnow +all is well/);
     assert.match(done(await cli(["explain", "nodeA"])).out, /no incidents with nodeA/);
@@ -51,7 +51,7 @@ Deno.test("explain says so if there was no trouble, and does not take a typo for
   });
 });
 
-Deno.test("explain reboot also knows what the hardware told after the start", async () => {
+Deno.test("explain reboot includes hardware events logged after the start", async () => {
   await withDaemon(async ({ node, cli }) => {
     const own = { node: null, stream: "node", args: {}, at: "2026-11-22T09:10:00.000Z" } as const;
     const end = "this node died, last seen alive at 2026-11-22T09:01:58.000Z";
@@ -78,7 +78,7 @@ Deno.test("explain knows every code that pentad prints", async () => {
   });
 });
 
-Deno.test("explain CODE says what it means, its usual causes, what to do, and when it was last", async () => {
+Deno.test("explain CODE gives the meaning, usual causes, remedy and last occurrence", async () => {
   await withDaemon(async ({ node, cli }) => {
     const early = { ...SILENT, seq: 1, at: "2025-01-01T00:00:00.000Z" };
     node.recorded = [
