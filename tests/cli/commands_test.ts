@@ -1,4 +1,4 @@
-/** Every command with a daemon, with normal output and with --json. */
+/** Runs every command against a daemon, with normal output and with --json. */
 import assert from "node:assert/strict";
 import { NOTHING_DEFINED } from "../../mod/base/text/nothing_defined.ts";
 import { serveApi } from "../../mod/api/mod.ts";
@@ -7,7 +7,7 @@ import { cli, done, json, withDaemon } from "./world.ts";
 
 const DONE = { schema: "pentad.done/1", done: true };
 
-Deno.test("init, join, join ticket new and leave say what was done and what comes next", async () => {
+Deno.test("init, join, join ticket new and leave report what was done and what to do next", async () => {
   await withDaemon(async ({ node, cli }) => {
     const made = done(await cli(["init", "prod", "--profile", "fast", "--disk", "/dev/sdb"]));
     assert.equal(made.out, "");
@@ -35,7 +35,7 @@ Deno.test("init, join, join ticket new and leave say what was done and what come
   });
 });
 
-Deno.test("join refuses --dry-run and --undo where they would not be obeyed", async () => {
+Deno.test("join refuses --dry-run and --undo where they would be ignored", async () => {
   await withDaemon(async ({ node, cli }) => {
     for (
       const words of [
@@ -86,7 +86,7 @@ Deno.test("with --api to another node, commands leave this host and its SSH keys
   }
 });
 
-Deno.test("join ticket list and revoke show what a ticket became, and what is left to do", async () => {
+Deno.test("join ticket list and revoke show a ticket's state and the remaining steps", async () => {
   await withDaemon(async ({ node, cli }) => {
     const list = done(await cli(["join", "ticket", "list"]));
     assert.deepEqual(list.out.trim().split("\n").map((line) => line.split("\t")), [
@@ -122,7 +122,7 @@ Deno.test("join ticket list and revoke show what a ticket became, and what is le
   });
 });
 
-Deno.test("join renew-key goes on until it is done, tells each stage, and names who is missing", async () => {
+Deno.test("join renew-key runs to completion, reports each stage, and names the missing nodes", async () => {
   await withDaemon(async ({ node, cli }) => {
     const renewed = done(await cli(["join", "renew-key"]));
     assert.deepEqual(renewed.err.split("\n").slice(0, 4), [
@@ -149,7 +149,7 @@ Deno.test("join renew-key goes on until it is done, tells each stage, and names 
   });
 });
 
-Deno.test("status --json is the document of the API, byte for byte a schema that scripts keep", async () => {
+Deno.test("status --json prints the API document unchanged, in a stable schema for scripts", async () => {
   await withDaemon(async ({ node, cli }) => {
     const status = json(await cli(["status", "--json"]));
     assert.deepEqual(status, node.document);
@@ -179,7 +179,7 @@ Deno.test("status --json is the document of the API, byte for byte a schema that
   });
 });
 
-Deno.test("status -w looks again until it is told to stop", async () => {
+Deno.test("status -w polls until it is stopped", async () => {
   await withDaemon(async ({ node, cli }) => {
     const stop = new AbortController();
     const ran = await cli(["status", "-w", "--json"], {
@@ -190,7 +190,7 @@ Deno.test("status -w looks again until it is told to stop", async () => {
   });
 });
 
-Deno.test("events prints lines, jsonl with --json, filters, and tells of a gap", async () => {
+Deno.test("events prints lines (jsonl with --json), applies filters, and reports a gap", async () => {
   await withDaemon(async ({ node, cli }) => {
     node.dropped = 10;
     node.say("beat", { routine: true });
@@ -245,7 +245,7 @@ Deno.test("config ls, get, set, rm, mkdir and history", async () => {
     assert.equal(node.text("d/ä b"), "");
     done(await cli(["config", "rm", "d/ä b"]));
     assert.equal(node.entry("d/ä b"), null);
-    // With a trailing slash, as `config ls` prints folders and shells complete them.
+    // With a trailing slash, as `config ls` prints directories and shells complete them.
     done(await cli(["config", "mkdir", "d/e/"]));
     assert.match(done(await cli(["config", "ls", "d/"])).out, /\te\/\n$/);
     done(await cli(["config", "rm", "d/e/"]));
@@ -257,7 +257,7 @@ Deno.test("config ls, get, set, rm, mkdir and history", async () => {
   });
 });
 
-Deno.test("config set without --expect begins anew where another client was faster", async () => {
+Deno.test("config set without --expect retries if another client was faster", async () => {
   await withDaemon(async ({ node, cli }) => {
     node.put("f", "old");
     let rivals = 1;
@@ -269,7 +269,7 @@ Deno.test("config set without --expect begins anew where another client was fast
   });
 });
 
-Deno.test("ha add takes resources of every kind, with their own options", async () => {
+Deno.test("ha add accepts resources of every kind, each with its own options", async () => {
   await withDaemon(async ({ node, cli }) => {
     const add = async (...args: string[]) => done(await cli(["ha", "add", ...args]));
     await add("ip:10.0.0.5", "--cidr", "24", "--interface", "eth0");
@@ -434,7 +434,7 @@ Deno.test("version, help and completion need no daemon", async () => {
   }
 });
 
-Deno.test("daemon starts with good settings, and --check only reads them", async () => {
+Deno.test("daemon starts with valid settings, and --check only reads them", async () => {
   const settings = '{"name": "nodeA", "links": ["192.0.2.1:5405"], "peer": "192.0.2.1:5406"}';
   const files = { "/etc/pentad/settings.json": settings };
   assert.equal(done(await cli(["daemon"], { files })).out, "daemon nodeA\n");
@@ -451,7 +451,7 @@ Deno.test("daemon starts with good settings, and --check only reads them", async
   assert.equal(done(await cli(["daemon"], { files, openToOthers: true })).err, "");
 });
 
-Deno.test("disk workers and the keeper are not commands for people", async () => {
+Deno.test("disk workers and the keeper are internal commands", async () => {
   assert.equal((await cli(["disk-worker"])).code, 0);
   assert.equal((await cli(["keeper", "x"])).code, 0);
   assert.doesNotMatch((await cli(["help"])).out, /disk-worker|keeper/);

@@ -1,5 +1,6 @@
 /**
- * What each shell suggests after some words, tested with the generated script in the shell itself.
+ * What each shell suggests after the given words, tested with the generated script in the shell
+ * itself.
  */
 import assert from "node:assert/strict";
 import { cli } from "./world.ts";
@@ -8,8 +9,8 @@ interface Shell {
   readonly name: string;
   readonly options: readonly string[];
   /**
-   * Shell code that prints the suggestions of `script` after these words, of which the last is
-   * unfinished.
+   * Shell code that prints the suggestions of `script` after these words; the last one is
+   * incomplete.
    */
   readonly asks: (script: string, words: readonly string[]) => string;
 }
@@ -64,15 +65,19 @@ async function said(shell: Shell, text: string): Promise<string | null> {
 for (const shell of SHELLS) {
   const ignore = await said(shell, "true") === null;
   if (ignore) console.log(`skipped  completion in ${shell.name}: this host has none`);
-  Deno.test(`${shell.name} offers what fits the words before`, { ignore }, async () => {
-    const { out: script } = await cli(["completion", shell.name]);
-    const offers = async (...words: string[]) => {
-      const list = await said(shell, shell.asks(script, words));
-      return (list ?? "").trim().split("\n").sort();
-    };
-    assert.deepEqual(await offers("sta"), ["status"]);
-    assert.deepEqual(await offers("ha", "mi"), ["migrate"]);
-    assert.deepEqual(await offers("--json", "config", "h"), ["history"]);
-    assert.deepEqual(await offers("ha", "add", "--comm"), ["--command", "--comment"]);
-  });
+  Deno.test(
+    `${shell.name} offers completions that match the preceding words`,
+    { ignore },
+    async () => {
+      const { out: script } = await cli(["completion", shell.name]);
+      const offers = async (...words: string[]) => {
+        const list = await said(shell, shell.asks(script, words));
+        return (list ?? "").trim().split("\n").sort();
+      };
+      assert.deepEqual(await offers("sta"), ["status"]);
+      assert.deepEqual(await offers("ha", "mi"), ["migrate"]);
+      assert.deepEqual(await offers("--json", "config", "h"), ["history"]);
+      assert.deepEqual(await offers("ha", "add", "--comm"), ["--command", "--comment"]);
+    },
+  );
 }

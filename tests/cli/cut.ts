@@ -11,7 +11,7 @@ type Change = (...args: unknown[]) => unknown;
 export class Killed extends Error {}
 
 /**
- * Runs `body`, but its change number `at` (counted from 1) and all later ones are not made; if that
+ * Runs `body`, but skips its change number `at` (counted from 1) and all later ones; if that
  * change writes a file, half of it is written. Then calls `kill`, and throws {@link Killed} if that
  * returns. Returns whether there were that many changes.
  */

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { overlapsIn } from "../../mod/demo/web_server.ts";
 
-Deno.test("overlapsIn() names two web servers that ran at the same time, and no others", () => {
+Deno.test("overlapsIn() reports only web servers that ran at the same time", () => {
   const line = (time: number, node: string) => `${time} ${node} of-${node}\n`;
   const apart = [line(1, "a"), line(2, "a"), line(3, "b"), line(4, "b")].join("");
   assert.deepEqual(overlapsIn(apart), []);

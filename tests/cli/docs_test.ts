@@ -83,7 +83,7 @@ async function fault({ where, words, isShort }: Shown): Promise<string | null> {
   }
 }
 
-Deno.test("every command of README and docs is one that the program understands", async () => {
+Deno.test("the program accepts every command in the README and the docs", async () => {
   const shown = PAGES.flatMap(shownIn);
   assert.ok(shown.length > 100, `${shown.length} commands were found`);
   const faults: string[] = [];
@@ -92,7 +92,7 @@ Deno.test("every command of README and docs is one that the program understands"
   assert.deepEqual(faults, []);
 });
 
-Deno.test("every page that a page leads to is there, with its heading", () => {
+Deno.test("every link between pages leads to an existing page and heading", () => {
   const faults: string[] = [];
   for (const page of PAGES) {
     const folder = page.slice(0, page.lastIndexOf("/") + 1);

@@ -1,5 +1,5 @@
 /**
- * The past on the command line: history, show, diff, undo, watch, backup, restore, and the files of
+ * Commands for past changes: history, show, diff, undo, watch, backup, restore, and the files of
  * dead nodes.
  */
 import assert from "node:assert/strict";
@@ -17,7 +17,7 @@ function refused(ran: Ran, code: ProblemCode, why: RegExp): void {
 const PLAIN_DIFF = "--- a/web.conf\n+++ b/web.conf\n@@ -1 +1 @@\n-old\n+\tnew\x1b[2J\n" +
   "added file logo: nothing → 9 bytes, crc32 0x00000003\n";
 
-Deno.test("config history pages, and says what is there beyond the page", async () => {
+Deno.test("config history paginates, and reports whether older changes exist", async () => {
   await withDaemon(async ({ node, cli }) => {
     const page = done(await cli(["config", "history", "--limit", "1", "--after", "0x8000"]));
     assert.equal(page.err, "for older changes, use --after 0x7f3e\n");
@@ -31,7 +31,7 @@ Deno.test("config history pages, and says what is there beyond the page", async 
   });
 });
 
-Deno.test("config show prints one transaction whole; a terminal is not steered, a pipe gets it all", async () => {
+Deno.test("config show prints a whole transaction, escaped on a terminal and unchanged in a pipe", async () => {
   await withDaemon(async ({ cli }) => {
     const shown = done(await cli(["config", "show", "0x7f3e"]));
     assert.equal(
@@ -53,7 +53,7 @@ Deno.test("config show prints one transaction whole; a terminal is not steered, 
   });
 });
 
-Deno.test("config diff takes transactions, now, and times, of which local ones get their zone", async () => {
+Deno.test("config diff accepts transactions, now and times, and adds the zone to local times", async () => {
   await withDaemon(async ({ node, cli }) => {
     const ran = done(await cli(["config", "diff", "0x7", "now", "/web.conf"]));
     assert.equal(ran.out, PLAIN_DIFF);
@@ -81,7 +81,7 @@ Deno.test("config diff takes transactions, now, and times, of which local ones g
   });
 });
 
-Deno.test("config undo says what it did; --dry-run ends with 10 and does nothing", async () => {
+Deno.test("config undo reports what it did; --dry-run exits with 10 and changes nothing", async () => {
   await withDaemon(async ({ node, cli }) => {
     const dry = await cli(["config", "undo", "7", "--dry-run"]);
     assert.equal(dry.code, 10);
@@ -98,7 +98,7 @@ Deno.test("config undo says what it did; --dry-run ends with 10 and does nothing
   });
 });
 
-Deno.test("config undo that is refused keeps its exit code, and names its request where it may be done", async () => {
+Deno.test("a refused config undo keeps its exit code, and names its request if it may have been applied", async () => {
   await withDaemon(async ({ node, cli }) => {
     const { ProblemError } = await import("../../mod/base/problem/problem.ts");
     const with_ = (code: ProblemCode) => {
@@ -121,7 +121,7 @@ Deno.test("config undo that is refused keeps its exit code, and names its reques
   });
 });
 
-Deno.test("config watch prints what is applied, and how to go on", async () => {
+Deno.test("config watch prints applied changes, and how to resume", async () => {
   await withDaemon(async ({ node, cli, stop }) => {
     const data = new TextEncoder().encode("one");
     node.applies([{ path: "a/f", kind: "file", size: 3, data }]);
@@ -152,7 +152,7 @@ Deno.test("config watch prints what is applied, and how to go on", async () => {
   refused(await cli(["config", "watch", "a", "--after", "x"]), "cli.usage", /not a transaction/);
 });
 
-Deno.test("config backup and restore name files on the node's host, from where we stand", async () => {
+Deno.test("config backup and restore use files on the node's host, relative to the working directory", async () => {
   await withDaemon(async ({ node, cli }) => {
     const ran = done(await cli(["config", "backup", "b.db"]));
     assert.equal(ran.out, `${Deno.cwd()}/b.db\n`);
@@ -180,7 +180,7 @@ Deno.test("config backup and restore name files on the node's host, from where w
   });
 });
 
-Deno.test("a backup that failed is a warning of status, with its remedy", async () => {
+Deno.test("status warns about a failed backup, with a remedy", async () => {
   await withDaemon(async ({ node, cli }) => {
     const backup = { at: null, file: null, why: '"/b": disk is full', next: null };
     node.document.backup = { state: "failed", ...backup };
@@ -195,7 +195,7 @@ Deno.test("a backup that failed is a warning of status, with its remedy", async 
   });
 });
 
-Deno.test("--data reads a dead node's files as they lie: its WAL counts, and nothing is touched", async () => {
+Deno.test("--data reads a dead node's files, including its WAL, and modifies nothing", async () => {
   await withPast(async (world) => {
     world.apply([{ op: "mkdir", path: "d" }, ...write("d/f", "one\n", true)]);
     const changed = world.apply(write("d/f", "two\n", false));
@@ -227,7 +227,7 @@ Deno.test("--data reads a dead node's files as they lie: its WAL counts, and not
   });
 });
 
-Deno.test("--data refuses what needs a daemon, what is not there, and what cannot be read", async () => {
+Deno.test("--data refuses commands that need a daemon, and missing or unreadable files", async () => {
   await withPast(async (world) => {
     world.apply(write("f", "x", true));
     const { directory } = world;

@@ -1,6 +1,6 @@
 /**
- * install, upgrade, rollback and uninstall are killed at each change that they make, and then
- * repeated.
+ * install, upgrade, rollback and uninstall are killed at each change that they make, and then run
+ * again.
  */
 import assert from "node:assert/strict";
 import { FORMATS } from "../../mod/base/text/formats.ts";
@@ -26,7 +26,7 @@ interface World {
   tree(): string[];
 }
 
-/** The commands that prepare the host, and the one that is killed and repeated. */
+/** The commands that prepare the host, and the one that is killed and run again. */
 interface Case {
   readonly what: string;
   readonly before: readonly (readonly string[])[];
@@ -98,7 +98,7 @@ async function prepare({ run }: World, before: Case["before"]): Promise<void> {
   }
 }
 
-/** At any time, the program's link must lead to a complete program. */
+/** At all times, the program's link must lead to a complete program. */
 function runnable({ root, link }: World): void {
   const target = link("usr/local/bin/pentad");
   if (target === null) return;
@@ -107,7 +107,7 @@ function runnable({ root, link }: World): void {
 }
 
 for (const { what, before, words } of CASES) {
-  Deno.test(`${what}, cut off anywhere, is finished by repeating it`, async () => {
+  Deno.test(`${what}, interrupted at any point, completes when run again`, async () => {
     let wanted: string[] = [];
     await withWorld(async (world) => {
       await prepare(world, [...before, words]);
@@ -130,7 +130,7 @@ for (const { what, before, words } of CASES) {
   });
 }
 
-Deno.test("whatever was cut off, uninstall leaves nothing of it", async () => {
+Deno.test("uninstall leaves nothing behind after any interrupted command", async () => {
   for (const { before, words } of CASES) {
     for (let [at, reached] = [1, true]; reached; at++) {
       await withWorld(async (world) => {
@@ -143,7 +143,7 @@ Deno.test("whatever was cut off, uninstall leaves nothing of it", async () => {
   }
 });
 
-Deno.test("after an upgrade that was cut off, rollback leads to what was in use before it", async () => {
+Deno.test("after an interrupted upgrade, rollback returns to the version in use before it", async () => {
   for (let [at, reached] = [1, true]; reached; at++) {
     await withWorld(async (world) => {
       await prepare(world, [INSTALL, ["upgrade", "v2"]]);
@@ -161,7 +161,7 @@ Deno.test("after an upgrade that was cut off, rollback leads to what was in use 
   }
 });
 
-Deno.test("after an upgrade that was cut off, another one keeps the way back to what had proven itself", async () => {
+Deno.test("after an interrupted upgrade, the next one keeps the last good version for rollback", async () => {
   for (let [at, reached] = [1, true]; reached; at++) {
     await withWorld(async (world) => {
       await prepare(world, [INSTALL]);
@@ -175,7 +175,7 @@ Deno.test("after an upgrade that was cut off, another one keeps the way back to 
   }
 });
 
-Deno.test("an upgrade that is killed is finished by repeating it", async () => {
+Deno.test("a killed upgrade completes when run again", async () => {
   let killed = 0;
   for (let signal: Deno.Signal | null = "SIGKILL"; signal !== null; killed++) {
     await withWorld(async (world) => {

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { cli as run, done, withDaemon } from "./world.ts";
 
-Deno.test("config member list shows who leads, and how far each is", async () => {
+Deno.test("config member list shows the leader and each member's progress", async () => {
   await withDaemon(async ({ cli }) => {
     const { out } = done(await cli(["config", "member", "list"]));
     assert.equal(
@@ -18,7 +18,7 @@ Deno.test("config member list shows who leads, and how far each is", async () =>
   });
 });
 
-Deno.test("config member add prints the ticket that the new machine needs, and says so", async () => {
+Deno.test("config member add prints the ticket for the new machine, and explains it", async () => {
   await withDaemon(async ({ node, cli }) => {
     const { out, err } = done(await cli(["config", "member", "add", "--minutes", "7"]));
     assert.equal(out, "pentad-ticket-abc\n");
@@ -28,7 +28,7 @@ Deno.test("config member add prints the ticket that the new machine needs, and s
   });
 });
 
-Deno.test("config member promote and remove ask for a node by name, and tell why not", async () => {
+Deno.test("config member promote and remove take a node name, and explain a refusal", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["config", "member", "promote", "nodeC"]));
     const { err } = done(await cli(["config", "member", "remove", "nodeB"]));
@@ -45,7 +45,7 @@ Deno.test("config member promote and remove ask for a node by name, and tell why
   });
 });
 
-Deno.test("node rename and node readdress say what changed and what is left to do, or why not", async () => {
+Deno.test("node rename and node readdress report the change and the next steps, or the refusal", async () => {
   await withDaemon(async ({ node, cli }) => {
     const { err } = done(await cli(["node", "rename", "nodeB", "nodeX"]));
     assert.match(err, /^"nodeB" is now "nodeX"\nnext: set "name": "nodeX" in the settings/);
@@ -87,7 +87,7 @@ Deno.test("node rename and node readdress say what changed and what is left to d
   });
 });
 
-Deno.test("config transfer prints who leads then", async () => {
+Deno.test("config transfer prints the new leader", async () => {
   await withDaemon(async ({ cli }) => {
     assert.equal(done(await cli(["config", "transfer"])).out, "nodeB\n");
     assert.equal(done(await cli(["config", "transfer", "nodeC"])).out, "nodeC\n");
@@ -97,7 +97,7 @@ Deno.test("config transfer prints who leads then", async () => {
   });
 });
 
-Deno.test("config force-single says what it would cost, and is 7 until that is accepted word for word", async () => {
+Deno.test("config force-single shows the cost, and exits with 7 until it is accepted verbatim", async () => {
   await withDaemon(async ({ node, cli }) => {
     node.document = { ...node.document, quorate: false };
     const look = await cli(["config", "force-single"]);
@@ -126,7 +126,7 @@ Deno.test("config force-single says what it would cost, and is 7 until that is a
   });
 });
 
-Deno.test("help shows the new nouns where people look for them", async () => {
+Deno.test("help lists the new nouns where users expect them", async () => {
   const { out } = done(await run(["config", "member", "--help"]));
   for (const verb of ["list", "add", "promote", "remove"]) assert.ok(out.includes(verb), verb);
   assert.match(done(await run(["config", "--help"])).out, /force-single/);

@@ -5,7 +5,7 @@ import { STEPS } from "../../mod/cli/join/steps.ts";
 import type { JoinWork } from "../../mod/cli/join/work.ts";
 import { withDaemon } from "./world.ts";
 
-Deno.test("a repeated join continues with files that are not text, and keeps those in the tree", async () => {
+Deno.test("a retried join handles binary files, and keeps those already in the tree", async () => {
   await withDaemon(async ({ node, socket, directory }) => {
     const mount = `${directory}/pve`;
     const [first, second] = [new Uint8Array([0xff, 0, 1]), new Uint8Array([0xfe, 2])];

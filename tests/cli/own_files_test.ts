@@ -1,8 +1,8 @@
-/** Which files of a host come along when it joins a cluster. */
+/** Which of a host's files are copied when it joins a cluster. */
 import assert from "node:assert/strict";
 import { ownFiles } from "../../mod/cli/join/own_files.ts";
 
-Deno.test("a host brings guests and definitions along, but no secrets and no decisions", () => {
+Deno.test("a joining host brings its guests and definitions, but no secrets or manager decisions", () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-own-" });
   const brought = {
     "ha/resources.cfg": "ha/resources.cfg",

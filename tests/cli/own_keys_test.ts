@@ -1,4 +1,4 @@
-/** The SSH key pair of this host's root. */
+/** The SSH key pair of root on this host. */
 import assert from "node:assert/strict";
 import { ownKey, renewOwnKey } from "../../mod/cli/join/own_keys.ts";
 import { makeKeyPair, missingPrograms } from "../../mod/host/linux/net/ssh.ts";
@@ -8,7 +8,7 @@ if (ignore) console.log("skipped  renewal of root's key pair: no ssh-keygen");
 
 for (const name of ["id_ed25519", "id_rsa"]) {
   Deno.test({
-    name: `a renewal of ${name} says where the old key is`,
+    name: `renewing ${name} reports where the old key is`,
     ignore,
     fn: async () => {
       const home = Deno.makeTempDirSync({ prefix: "pentad-keys-" });

@@ -37,7 +37,7 @@ function setUp(changes = false) {
   return { node, page, send, asked };
 }
 
-Deno.test("without the link's token the page shows nothing, and it needs nobody else", async () => {
+Deno.test("the page shows nothing without the link's token, and loads no external resources", async () => {
   const { page, send } = setUp();
   let bytes = 0;
   for (const path of ["/", "/page.js", "/page.css"]) {
@@ -59,7 +59,7 @@ Deno.test("without the link's token the page shows nothing, and it needs nobody 
   assert.equal(view.grade, "good");
 });
 
-Deno.test("the browser's script is one that a browser can read", async () => {
+Deno.test("the page's script is valid for a browser", async () => {
   const { page } = setUp();
   const text = await (await page.handle(new Request("http://x/page.js"))).text();
   assert.doesNotThrow(() => new Function(text));
@@ -68,7 +68,7 @@ Deno.test("the browser's script is one that a browser can read", async () => {
   }
 });
 
-Deno.test("the page changes something only if it was started for that", async () => {
+Deno.test("the page makes changes only if it was started with changes enabled", async () => {
   const order = { method: "POST", body: JSON.stringify({ order: "stop", id: "exec:web" }) };
   const only = setUp();
   assert.equal((await only.send("/do", order)).status, 403);
@@ -78,14 +78,14 @@ Deno.test("the page changes something only if it was started for that", async ()
   assert.match(node.text("ha/resources.cfg"), /state stopped/);
   const wrong = ['{"order":"remove","id":"exec:web"}', '{"order":"stop"}', '{"order":"drain"}'];
   for (const body of ["", "[]", ...wrong, '{"order":"move","id":"exec:web"}']) {
-    // deno-lint-ignore no-await-in-loop -- one wrong order after the other
+    // deno-lint-ignore no-await-in-loop -- one invalid request at a time
     assert.equal((await send("/do", { method: "POST", body })).status, 400, body);
   }
   const strange = JSON.stringify({ order: "stop", id: "../leave" });
   assert.equal((await send("/do", { method: "POST", body: strange })).status, 502);
 });
 
-Deno.test("the page moves a resource, empties a node, and uses it again", async () => {
+Deno.test("the page moves a resource, drains a node, and returns it to service", async () => {
   const { node, send } = setUp(true);
   const orders = [
     [{ order: "move", id: "exec:web", node: "nodeB" }, 'exec:web will move to "nodeB"'],
@@ -93,9 +93,9 @@ Deno.test("the page moves a resource, empties a node, and uses it again", async 
     [{ order: "resume", node: "nodeB" }, '"nodeB" will be used again'],
   ] as const;
   for (const [order, said] of orders) {
-    // deno-lint-ignore no-await-in-loop -- one order after the other
+    // deno-lint-ignore no-await-in-loop -- one request at a time
     const answer = await send("/do", { method: "POST", body: JSON.stringify(order) });
-    // deno-lint-ignore no-await-in-loop -- one order after the other
+    // deno-lint-ignore no-await-in-loop -- one request at a time
     assert.equal(await answer.text(), `requested: ${said}`);
   }
   assert.equal(
@@ -104,7 +104,7 @@ Deno.test("the page moves a resource, empties a node, and uses it again", async 
   );
 });
 
-Deno.test("ten thousand browsers ask the daemon no more than one", async () => {
+Deno.test("ten thousand browsers cause no more daemon requests than one", async () => {
   const { send, asked } = setUp();
   const answers = await Promise.all(Array.from({ length: 10_000 }, () => send("/view")));
   assert.ok(answers.every(({ status }) => status === 200));
@@ -112,7 +112,7 @@ Deno.test("ten thousand browsers ask the daemon no more than one", async () => {
   assert.ok(looks < 100, `${looks} requests`);
 });
 
-Deno.test("the page leaves this host only encrypted", async () => {
+Deno.test("the page is served to other hosts only over TLS", async () => {
   const folder = Deno.makeTempDirSync();
   const { certificate, key } = await makeCertificate(folder, "page");
   const client = Deno.createHttpClient({ caCerts: [Deno.readTextFileSync(certificate)] });

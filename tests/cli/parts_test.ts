@@ -10,7 +10,7 @@ import { readAtMost, realIo } from "../../mod/cli/io.ts";
 import { buildProgram } from "../../mod/cli/program.ts";
 import { readEvents } from "../../mod/cli/client/sse.ts";
 
-Deno.test("readEvents() yields the same events however the bytes are cut", async () => {
+Deno.test("readEvents() yields the same events however the bytes are split", async () => {
   const text = ": hello\n\nretry: 1000\n\nid: a.1\ndata: one\n\n" +
     "event: gap\ndata: x\ndata: ä→y\n\ndata\n\n:still\nid:a.2\ndata:  two\n\ndata: unfinished";
   const bytes = new TextEncoder().encode(text);
@@ -41,7 +41,7 @@ Deno.test("readEvents() gives up on a line that never ends", async () => {
   await assert.rejects(Array.fromAsync(readEvents(endless)), /too long/);
 });
 
-Deno.test("readAtMost() returns what fits, and stops early where it does not", async () => {
+Deno.test("readAtMost() returns input within the limit, and stops early on longer input", async () => {
   let asked = 0;
   const endless = {
     read(buffer: Uint8Array) {
@@ -64,7 +64,7 @@ Deno.test("readAtMost() returns what fits, and stops early where it does not", a
   }
 });
 
-Deno.test("configAddress() escapes every name, and the daemon reads the same path again", () => {
+Deno.test("configAddress() escapes every name, and the daemon decodes the same path", () => {
   assert.equal(configAddress(""), "/v1/config");
   assert.equal(configAddress("/a b/%2e%2e/ü?#"), "/v1/config/a%20b/%252e%252e/%C3%BC%3F%23");
   for (const path of ["..", "a/../b", "."]) {
@@ -72,7 +72,7 @@ Deno.test("configAddress() escapes every name, and the daemon reads the same pat
   }
 });
 
-Deno.test("every command that a remedy names is one that there is", async () => {
+Deno.test("every command named in a remedy exists", async () => {
   const program = await buildProgram(
     new Cli(realIo(), {
       file: null,
@@ -105,7 +105,7 @@ Deno.test("every command that a remedy names is one that there is", async () => 
   assert.ok(found > 10);
 });
 
-Deno.test("sshTarget() takes IPv6 addresses with and without brackets, as ssh does", () => {
+Deno.test("sshTarget() accepts IPv6 addresses with and without brackets, as ssh does", () => {
   const of = (text: string) => Object.values(sshTarget(text)).join(" ");
   assert.equal(of("fd00::1"), "root fd00::1 ");
   assert.equal(of("admin@fd00::1"), "admin fd00::1 ");
@@ -116,7 +116,7 @@ Deno.test("sshTarget() takes IPv6 addresses with and without brackets, as ssh do
   }
 });
 
-Deno.test("columns() continues a long last column below itself where the terminal ends", () => {
+Deno.test("columns() wraps a long last column at the terminal width, and keeps it aligned", () => {
   const rows = [["web", "it runs on nodeA because nodeB is down since yesterday"], ["db", "ok"]];
   assert.deepEqual(columns(["ID", "REASON"], rows, 36), [
     "ID   REASON",

@@ -32,7 +32,7 @@ Deno.test("status: 0 when all is well, 3 degraded, 4 without quorum, 5 without a
   });
 });
 
-Deno.test("config get and set carry bytes through pipes unchanged", async () => {
+Deno.test("config get and set pass bytes through pipes unchanged", async () => {
   await withDaemon(async ({ node, pentad }) => {
     const bytes = Uint8Array.from({ length: 300_000 }, (_, at) => at % 128);
     const set = await pentad(["config", "set", "a/b c", "-"], bytes);
@@ -47,7 +47,7 @@ Deno.test("config get and set carry bytes through pipes unchanged", async () => 
   });
 });
 
-Deno.test("daemon: a settings file with a typing error, none, a directory, a device and a FIFO", async () => {
+Deno.test("daemon: the settings file has a typo, is missing, or is a directory, a device or a FIFO", async () => {
   const directory = Deno.makeTempDirSync();
   try {
     const path = `${directory}/settings.json`;
@@ -58,7 +58,7 @@ Deno.test("daemon: a settings file with a typing error, none, a directory, a dev
       mistyped.err,
       /settings\.json" line 3: unknown key "lnks"; did you mean "links"\?/,
     );
-    // Nobody writes to the FIFO, so opening it would block for ever.
+    // Nothing writes to the FIFO, so opening it would block forever.
     const fifo = `${directory}/fifo`;
     await new Deno.Command("mkfifo", { args: [fifo] }).output();
     for (
@@ -78,13 +78,13 @@ Deno.test("daemon: a settings file with a typing error, none, a directory, a dev
   }
 });
 
-Deno.test("wrong usage is 2 with one suggestion, and says nothing on standard output", async () => {
+Deno.test("a usage error exits with 2 and one suggestion, and prints nothing on standard output", async () => {
   const ran = await pentad(["stauts"]);
   refusedWith(ran, "cli.usage");
   assert.match(ran.err, /unknown command "stauts", did you mean "status"\?/);
 });
 
-Deno.test("a full disk under standard output is told, a reader that leaves is not", async () => {
+Deno.test("a full disk on standard output is reported, but a closed pipe is not", async () => {
   await withDaemon(async ({ socket }) => {
     const main = new URL("../../main.ts", import.meta.url).pathname;
     const shell = async (script: string) => {
@@ -106,7 +106,7 @@ Deno.test("a full disk under standard output is told, a reader that leaves is no
   });
 });
 
-Deno.test("events -f prints as it happens and ends with 5 when the daemon goes", async () => {
+Deno.test("events -f prints events as they happen, and exits with 5 when the daemon stops", async () => {
   await withDaemon(async ({ node, socket, stop }) => {
     node.say("one");
     const main = new URL("../../main.ts", import.meta.url).pathname;
@@ -128,7 +128,7 @@ Deno.test("events -f prints as it happens and ends with 5 when the daemon goes",
   });
 });
 
-Deno.test("the demo says why it cannot begin", async () => {
+Deno.test("the demo reports why it cannot start", async () => {
   const [program, ...words] = command();
   const { code, stderr } = await new Deno.Command(program, {
     args: [...words, "demo"],
@@ -137,7 +137,7 @@ Deno.test("the demo says why it cannot begin", async () => {
   refusedWith({ code, out: "", err: new TextDecoder().decode(stderr) }, "demo.failed");
 });
 
-Deno.test("sources without their settings find them, or say how to install them", async () => {
+Deno.test("sources run without deno.json find it, or explain how to install them", async () => {
   const folder = Deno.makeTempDirSync();
   try {
     // Like an installation by `deno install` without the option for deno.json.

@@ -127,7 +127,7 @@ withLun("storage check touches no disk that somebody is registered on", async ({
   assert.equal((await run("reservations", "show", lun, "--json")).out, before);
 });
 
-Deno.test("storage commands tell a disk that does not answer, and go", async () => {
+Deno.test("storage commands report an unresponsive disk, and exit", async () => {
   const silent: DiskPort = { open: () => {} };
   const ran = await cli(["--wait", "1", "storage", "reservations", "show", "/dev/x"], {
     disks: silent,

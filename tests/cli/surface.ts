@@ -17,8 +17,8 @@ import { buildProgram } from "../../mod/cli/program.ts";
 import { SPECIALS } from "../../mod/config/fuse/virtual/names.ts";
 
 /**
- * `offers`: later versions may only add lines. `needs`: what a caller must provide, to which they
- * may not add any.
+ * `offers`: later versions may only add lines. `needs`: what a caller must provide; later versions
+ * may not add to it.
  */
 export interface Surface {
   readonly offers: Readonly<Record<string, readonly string[]>>;
@@ -75,7 +75,7 @@ export async function surfaceOf(): Promise<Surface> {
   };
 }
 
-/** What a user of the released version would miss, or would have to provide in addition. */
+/** Lists what has been removed since the released version, and what is newly required. */
 export function brokenBy(today: Surface, released: Surface): string[] {
   const missing = Object.entries(released.offers).flatMap(([part, lines]) => {
     const there = new Set(today.offers[part]);

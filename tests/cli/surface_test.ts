@@ -5,13 +5,13 @@ import assert from "node:assert/strict";
 import released from "./released_surface.json" with { type: "json" };
 import { brokenBy, type Surface, surfaceOf } from "./surface.ts";
 
-Deno.test("nothing that the released version offered is missing, and nothing more is asked for", async () => {
+Deno.test("everything in the released version still exists, and nothing new is required", async () => {
   const today = await surfaceOf();
   assert.ok((today.offers.commands ?? []).includes("ha add --command VALUE"));
   assert.deepEqual(brokenBy(today, released), []);
 });
 
-Deno.test("brokenBy() names what is gone, and a field that callers do not know of", () => {
+Deno.test("brokenBy() reports removed items and newly required fields", () => {
   const before: Surface = {
     offers: { commands: ["ha list", "ha ls"], routes: ["POST /v1/init takes name"] },
     needs: ["POST /v1/init name", "settings name"],

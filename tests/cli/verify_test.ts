@@ -5,7 +5,7 @@ import { readSeal, writeSeal } from "../../mod/host/linux/database/generation_fi
 import { withPast, write } from "../host/past_world.ts";
 import { cli, withDaemon } from "./world.ts";
 
-Deno.test("config verify prints what it read; damage ends it with 3", async () => {
+Deno.test("config verify prints what it read, and exits with 3 on damage", async () => {
   await withDaemon(async ({ node, cli }) => {
     const well = await cli(["config", "verify"]);
     assert.equal(well.code, 0, well.err);
@@ -28,7 +28,7 @@ Deno.test("config verify prints what it read; damage ends it with 3", async () =
   });
 });
 
-Deno.test("status shows damage as a warning, with what to do", async () => {
+Deno.test("status shows damage as a warning, with a remedy", async () => {
   await withDaemon(async ({ node, cli }) => {
     const verified = { age_ms: 60_000, rows: 9, damaged: ["log entry 3 fails"] };
     node.document.config = { ...node.document.config, verified };
@@ -41,7 +41,7 @@ Deno.test("status shows damage as a warning, with what to do", async () => {
   });
 });
 
-Deno.test("config verify --data reads a dead node's files; one damaged transaction hides no other", async () => {
+Deno.test("config verify --data reads a dead node's files; one damaged transaction does not hide others", async () => {
   await withPast(async (world) => {
     const first = world.apply([{ op: "mkdir", path: "d" }, ...write("d/f", "one\n", true)]);
     const second = world.apply(write("d/f", "two\n", false));
@@ -70,7 +70,7 @@ Deno.test("config verify --data reads a dead node's files; one damaged transacti
   });
 });
 
-Deno.test("--data says of an older copy that it is one, whatever is asked", async () => {
+Deno.test("--data warns about an outdated copy with every command", async () => {
   await withPast(async (world) => {
     world.apply(write("f", "one\n", true));
     const { directory } = world;

@@ -4,7 +4,7 @@ import { withDaemon } from "./world.ts";
 
 const UUID = "ab".repeat(16);
 
-Deno.test("storage witness shows, gives and takes away, and a dry run changes nothing", async () => {
+Deno.test("storage witness shows, sets and removes the witness, and a dry run changes nothing", async () => {
   await withDaemon(async ({ node, cli }) => {
     const none = await cli(["storage", "witness", "show"]);
     assert.deepEqual([none.code, none.out], [0, "no witness\n"]);
@@ -41,7 +41,7 @@ Deno.test("storage witness shows, gives and takes away, and a dry run changes no
   });
 });
 
-Deno.test("storage witness set refuses what is no disk before anything is asked", async () => {
+Deno.test("storage witness set refuses an invalid disk before sending any request", async () => {
   await withDaemon(async ({ node, cli }) => {
     for (const word of ["sdb", "/dev/\u0007", "f".repeat(31)]) {
       const ran = await cli(["storage", "witness", "set", word]);
@@ -52,7 +52,7 @@ Deno.test("storage witness set refuses what is no disk before anything is asked"
   });
 });
 
-Deno.test("storage witness set takes a ticket, a folder or a bucket, and waits until it counts", async () => {
+Deno.test("storage witness set accepts a ticket, a directory or a bucket, and waits until its vote counts", async () => {
   await withDaemon(async ({ node, cli }) => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-nas-" });
     try {

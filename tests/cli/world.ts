@@ -109,7 +109,7 @@ export function done(ran: Ran): Ran {
   return ran;
 }
 
-/** The output of a command with --json: one object, and no text for people. */
+/** The output of a command with --json: one object, and no human-readable text. */
 export function json(ran: Ran): Record<string, unknown> {
   done(ran);
   assert.equal(ran.err, "");

@@ -7,7 +7,7 @@ import type { Operation, Transaction } from "../../mod/streams.ts";
 import { encodeEntry } from "../../mod/config/wire/messages.ts";
 import { specOf } from "./cluster.ts";
 
-/** A record with the usual prototype, as decoders make them. */
+/** A record with the usual prototype, as decoders create them. */
 function plain<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
   return fc.record(model, { noNullPrototype: true }) as fc.Arbitrary<T>;
 }
@@ -157,7 +157,7 @@ export const anyMessage: fc.Arbitrary<Message> = fc.oneof(
   }),
 );
 
-/** Damages bytes: cuts, extends, replaces or flips some. */
+/** Corrupts bytes by truncating, extending, replacing or flipping some. */
 export function damaged(bytes: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> {
   return fc.tuple(bytes, fc.nat(3), fc.nat(), fc.uint8Array({ minLength: 1, maxLength: 8 }))
     .map(([whole, how, at, more]) => {

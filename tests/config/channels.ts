@@ -22,7 +22,10 @@ export function who(node: number): Introduction {
 
 type Initiator = Extract<ChannelOptions, { role: "initiator" }>;
 
-/** Two ends that have not exchanged anything yet; another `number` means other ephemeral keys. */
+/**
+ * Two ends that have not exchanged anything yet; a different `number` gives different ephemeral
+ * keys.
+ */
 export function makePair(number = 1, options: Partial<Initiator> = {}) {
   const [mine, theirs] = SECRETS.map((secret) => secret.map((byte) => byte + 2 * number)) as [
     Uint8Array,
@@ -118,7 +121,7 @@ export class HandConnection implements TcpConnection {
   }
 }
 
-/** A TCP port whose outgoing calls the test sees, and to which it can connect. */
+/** A TCP port that shows the test its outgoing connections, and accepts incoming ones from it. */
 export class HandTcp implements TcpPort {
   dialed: { address: string; events: TcpEvents; connection: HandConnection }[] = [];
   listening: string[] = [];

@@ -169,7 +169,7 @@ export class Desk {
   register: WitnessRegister;
   witnessHolder: NodeId | null = null;
   loss = 0;
-  /** Nodes that run the first release: they drop newer messages, and send none. */
+  /** Nodes that run the first release: they drop newer kinds of messages, and send none. */
   readonly older = new Set<number>();
   /** Set when two halves were forced apart: they are now two clusters, and need not agree. */
   divided = false;
@@ -178,9 +178,9 @@ export class Desk {
   cut = new Set<string>();
   /** Called with what a node's mount sends to its kernel. */
   onFuse: (node: NodeId, bytes: Uint8Array) => void = () => {};
-  /** How much of their log the nodes keep that are started from now on. */
+  /** How much of the log is kept by nodes started from now on. */
   limits: ConfigLimits | null = null;
-  /** Set by tests that make replicas differ on purpose. */
+  /** Set by tests that make replicas diverge on purpose. */
   mayDiverge = false;
   #due: Due[] = [];
   #seq = 0;
@@ -268,7 +268,7 @@ export class Desk {
       } else if (tick !== undefined) {
         const before = tick.node.core?.deadline();
         this.feed(tick.node, { kind: "tick" });
-        // Without this, a core that always wants to be called at once would stop virtual time.
+        // Without this, a core that always wants to be called immediately would stop virtual time.
         if (tick.node.core?.deadline() === before) this.now += 0.1;
       }
     }
@@ -344,7 +344,7 @@ export class Desk {
 
   #verify(node: Node): void {
     const { incarnation } = node;
-    // A verification reads the state at its beginning, without the writes that are still waiting.
+    // A verification reads the state as of its start, without the writes that are still waiting.
     const report = node.database.verify();
     this.at(20, () => {
       if (node.incarnation === incarnation) this.feed(node, { kind: "verified", report });

@@ -1,4 +1,4 @@
-/** A restarted node must not take the answers to requests of its previous run for its own. */
+/** A restarted node must not mistake replies meant for its previous run for its own. */
 import assert from "node:assert/strict";
 import { CONFIG_LIMITS } from "../../mod/config/mod.ts";
 import { specOf } from "./cluster.ts";
@@ -15,7 +15,7 @@ function forwarding(seed: number): { lone: Lone; id: number } {
   return { lone, id: forwarded.id };
 }
 
-Deno.test("an answer that a former life waited for tells this one's clients nothing", () => {
+Deno.test("a reply meant for a previous incarnation is not passed to the current one's clients", () => {
   const former = forwarding(1);
   const { lone, id } = forwarding(2);
   assert.notEqual(former.id, id);

@@ -13,7 +13,7 @@ function ends(psk = KEY, prologue = PROLOGUE) {
   };
 }
 
-Deno.test("Handshake carries a payload each way and leaves both ends with the same two keys", () => {
+Deno.test("Handshake carries a payload each way and gives both ends the same two keys", () => {
   const { initiator, responder } = ends();
   const first = initiator.write(TEXT);
   assert.ok(first !== null && first.length === MESSAGE_OVERHEAD_BYTES + TEXT.length);
@@ -51,7 +51,7 @@ Deno.test("Handshake does not agree on a secret with a public key of small order
   }
 });
 
-Deno.test("Handshake reads nothing that is too short", () => {
+Deno.test("Handshake rejects messages that are too short", () => {
   for (let length = 0; length < MESSAGE_OVERHEAD_BYTES; length++) {
     assert.equal(ends().responder.read(new Uint8Array(length)), null);
   }

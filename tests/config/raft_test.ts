@@ -19,7 +19,7 @@ Deno.test("three replicas elect one leader, commit, and hold the same tree", () 
   for (const node of desk.nodes) assert.notEqual(node.core?.stat("f1"), null);
 });
 
-Deno.test("a cluster of one commits only what is durable", () => {
+Deno.test("a single-node cluster commits only durable entries", () => {
   const desk = new Desk(2, specOf(1, false));
   desk.until(() => desk.leader() !== undefined);
   const tag = desk.propose(desk.node(1), 1);
@@ -28,7 +28,7 @@ Deno.test("a cluster of one commits only what is durable", () => {
   assert.equal(desk.node(1).database.content.entries.length >= 2, true);
 });
 
-Deno.test("without a quorate view a write is refused at once", () => {
+Deno.test("without a quorate view, a write is refused immediately", () => {
   const desk = new Desk(3, specOf(2, false), 1);
   const view = { epoch: 1, online: [nodeId(1)], present: 1, expected: 2, needed: 2 };
   desk.feed(desk.node(1), {
@@ -45,7 +45,7 @@ Deno.test("without a quorate view a write is refused at once", () => {
   assert.equal(outcome.problem.code, "config.no-quorum");
 });
 
-Deno.test("a retried request is applied once, also through another leader", () => {
+Deno.test("a retried request is applied once, even through another leader", () => {
   const desk = new Desk(4, specOf(3, false));
   desk.until(() => desk.leader() !== undefined);
   const first = desk.propose(desk.node(1), 7);
@@ -65,7 +65,7 @@ Deno.test("a retried request is applied once, also through another leader", () =
   );
 });
 
-Deno.test("two nodes share the witness register, and the survivor goes on with its vote", () => {
+Deno.test("two nodes share the witness register, and the survivor continues with its vote", () => {
   const desk = new Desk(5, specOf(2, true));
   desk.until(() => desk.register.set.length === 2);
   const dead = desk.leader();
@@ -86,7 +86,7 @@ Deno.test("two nodes share the witness register, and the survivor goes on with i
   assert.ok(desk.facts.some(({ fact }) => fact.fact === "config.shared"));
 });
 
-Deno.test("a stale node cannot win with the witness: the cascade is refused with a sentence", () => {
+Deno.test("a stale node cannot win with the witness: the cascade is refused with an explanation", () => {
   const desk = new Desk(6, specOf(2, true));
   desk.until(() => desk.register.set.length === 2);
   const [a, b] = [desk.node(1), desk.node(2)];
@@ -108,7 +108,7 @@ Deno.test("a stale node cannot win with the witness: the cascade is refused with
   desk.until(() => a.core?.stat("f1") !== null);
 });
 
-Deno.test("a learner is caught up, promoted by itself, and votes; one change at a time", () => {
+Deno.test("a learner catches up, is promoted automatically, and votes; one change at a time", () => {
   const desk = new Desk(7, { ...specOf(3, false), members: specOf(1, false).members });
   desk.until(() => desk.leader() !== undefined);
   const change = (name: string, tag: string) =>
@@ -139,7 +139,7 @@ Deno.test("a learner is caught up, promoted by itself, and votes; one change at 
   assert.notEqual(joiner.core?.stat("f4"), null);
 });
 
-Deno.test("removing a member that the rest could not do without is refused", () => {
+Deno.test("removing a member that the others cannot do without is refused", () => {
   const desk = new Desk(8, specOf(3, false));
   desk.until(() => desk.leader() !== undefined);
   const leader = desk.leader();
@@ -162,7 +162,7 @@ Deno.test("removing a member that the rest could not do without is refused", () 
   assert.ok(outcome && !outcome.ok);
 });
 
-Deno.test("random loss, crashes and the witness: no two leaders, no acknowledged write lost or doubled", () => {
+Deno.test("random loss, crashes and the witness: never two leaders, no acknowledged write lost or duplicated", () => {
   for (let seed = 1; seed <= runsOf(300); seed++) {
     const witness = seed % 2 === 0;
     const desk = new Desk(seed, specOf(witness ? 2 : 3, witness));

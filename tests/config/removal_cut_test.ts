@@ -28,7 +28,7 @@ function remove(desk: Desk, leader: Node, target: Node): void {
 
 /** Checks that another node leads and commits a write without the removed one. */
 function assertGoesOn(desk: Desk, target: Node): void {
-  // Messages in transit are lost, and the leader that hears no majority steps down.
+  // Messages in transit are lost, and the leader that cannot reach a majority steps down.
   desk.run(1000);
   desk.cut.clear();
   const isWritable = (node: Node | undefined) => node?.core?.view().quorate === true;
@@ -39,7 +39,7 @@ function assertGoesOn(desk: Desk, target: Node): void {
   desk.until(() => desk.outcomes.get(tag)?.ok === true);
 }
 
-Deno.test("of four the leader dies when only the one that it removed has the entry", () => {
+Deno.test("the leader of four nodes dies when only the removed node has the removal entry", () => {
   const [desk, leader, other] = settled(4);
   remove(desk, leader, other);
   desk.crash(leader);
@@ -47,14 +47,14 @@ Deno.test("of four the leader dies when only the one that it removed has the ent
 });
 
 for (const witness of [false, true]) {
-  Deno.test(`the leader of a pair${witness ? " with a witness" : ""} removes itself, unheard`, () => {
+  Deno.test(`the leader of a pair${witness ? " with a witness" : ""} removes itself, but its peer is not reached`, () => {
     const [desk, leader] = settled(2, witness);
     remove(desk, leader, leader);
     assertGoesOn(desk, leader);
   });
 }
 
-Deno.test("only the leader of a pair has the removal, and restarts: it says first that the other may not know", () => {
+Deno.test("only a pair's leader has the removal, and restarts: it says first that its peer may not know", () => {
   const [desk, leader, other] = settled(2, true);
   desk.cut.add(`${leader.id}-${other.id}`);
   const change = { change: "remove", node: other.id } as const;
@@ -76,7 +76,7 @@ Deno.test("only the leader of a pair has the removal, and restarts: it says firs
   assert.deepEqual(told, ["open 2", "spec 1"]);
 });
 
-Deno.test("a pair's leader crashes before its own disk has the removal that the other one has", () => {
+Deno.test("a pair's leader crashes before persisting a removal that its peer already has", () => {
   const [desk, leader, other] = settled(2);
   // The leader sends entries to the others while it still writes them to its own disk.
   const { content } = leader.database;

@@ -4,7 +4,7 @@ import { runsOf } from "../support/runs.ts";
 import { specOf } from "./cluster.ts";
 import { assertEqual, deskOf } from "./short_logs.ts";
 
-Deno.test("random loss, crashes and short logs: no acknowledged write is lost or doubled", () => {
+Deno.test("random loss, crashes and short logs: no acknowledged write is lost or duplicated", () => {
   let installs = 0;
   for (let seed = 1; seed <= runsOf(200); seed++) {
     const witness = seed % 3 === 0;

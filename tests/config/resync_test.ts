@@ -1,4 +1,6 @@
-/** Clusters with short logs: a node that was away, joins or differs gets the leader's state. */
+/**
+ * Clusters with short logs: a node that was offline, joins or has diverged gets the leader's state.
+ */
 import assert from "node:assert/strict";
 import { Desk, EMPTY, type Node, specOf } from "./cluster.ts";
 import { assertEqual, deskOf } from "./short_logs.ts";
@@ -18,7 +20,7 @@ function follower(desk: Desk): Node {
   return node;
 }
 
-Deno.test("a node that was away for longer than the log is gets a snapshot, and then the log", () => {
+Deno.test("a node that fell behind the start of the log gets a snapshot, and then the log", () => {
   const desk = deskOf(1, specOf(3, false));
   desk.until(() => desk.leader() !== undefined);
   const away = follower(desk);
@@ -38,13 +40,13 @@ Deno.test("a node that was away for longer than the log is gets a snapshot, and 
   assertEqual(desk);
 });
 
-Deno.test("the leader dies in the midst of a snapshot: the next one sends its own, from the first chunk", () => {
+Deno.test("if the leader dies during a snapshot, the next one sends its own from the first chunk", () => {
   const desk = deskOf(2, specOf(3, false));
   desk.until(() => desk.leader() !== undefined);
   const away = follower(desk);
   desk.crash(away);
   // In several steps, so that the other follower has also compacted its log when it becomes leader.
-  // It does that once its applied state is on disk, for which nobody waits.
+  // It does that once its applied state is on disk, and nothing waits for that write.
   for (let from = 0; from < 60; from += 12) {
     write(desk, from, from + 12);
     desk.run(200);
@@ -64,7 +66,7 @@ Deno.test("the leader dies in the midst of a snapshot: the next one sends its ow
   assertEqual(desk);
 });
 
-Deno.test("the receiver dies in the midst of a snapshot, and gets it from the first chunk again", () => {
+Deno.test("a receiver that dies during a snapshot gets it again from the first chunk", () => {
   const desk = deskOf(3, specOf(3, false));
   desk.until(() => desk.leader() !== undefined);
   const away = follower(desk);
@@ -80,7 +82,7 @@ Deno.test("the receiver dies in the midst of a snapshot, and gets it from the fi
   assertEqual(desk);
 });
 
-Deno.test("while a snapshot is on its way the log behind it is kept, and no second one is needed", () => {
+Deno.test("the log after a snapshot is kept during the transfer, so no second snapshot is needed", () => {
   const desk = deskOf(4, specOf(3, false));
   desk.until(() => desk.leader() !== undefined);
   const away = follower(desk);
@@ -100,7 +102,7 @@ Deno.test("while a snapshot is on its way the log behind it is kept, and no seco
   assert.equal(away.database.installs, 1);
 });
 
-Deno.test("a learner joins by a snapshot, and votes when it has caught up", () => {
+Deno.test("a learner joins through a snapshot, and votes once it has caught up", () => {
   const desk = deskOf(5, { ...specOf(3, false), members: specOf(1, false).members });
   desk.until(() => desk.leader() !== undefined);
   write(desk, 0, 40);
@@ -127,7 +129,7 @@ function spoil(desk: Desk, node: Node, rot: string | null = null): void {
 }
 
 for (const [nodes, witness] of [[3, false], [2, false], [2, true]] as const) {
-  Deno.test(`of ${nodes} nodes${witness ? " and a witness" : ""} one that differs is rebuilt, and counts again`, () => {
+  Deno.test(`with ${nodes} nodes${witness ? " and a witness" : ""}, a diverged node is rebuilt, and counts again`, () => {
     const desk = deskOf(6 + nodes, specOf(nodes, witness));
     desk.mayDiverge = true;
     desk.until(() => desk.leader() !== undefined);
@@ -156,7 +158,7 @@ for (const [nodes, witness] of [[3, false], [2, false], [2, true]] as const) {
   });
 }
 
-Deno.test("one that differs gives up its vote as soon as a majority says so, before any chunk comes", () => {
+Deno.test("a diverged node gives up its vote as soon as a majority says so, before any chunk arrives", () => {
   const desk = deskOf(31, specOf(3, false));
   desk.mayDiverge = true;
   desk.until(() => desk.leader() !== undefined);
@@ -173,7 +175,7 @@ Deno.test("one that differs gives up its vote as soon as a majority says so, bef
 
 for (const witness of [false, true]) {
   const title = witness ? " and a witness" : "";
-  Deno.test(`of a pair${title} that differs, both sound, nothing is overwritten, and both are named`, () => {
+  Deno.test(`with a pair${title}, two intact but diverged replicas are both reported, and not overwritten`, () => {
     const desk = deskOf(32, specOf(2, witness));
     desk.mayDiverge = true;
     desk.until(() => desk.leader() !== undefined);
@@ -210,8 +212,8 @@ for (const witness of [false, true]) {
 }
 
 for (const long of [false, true]) {
-  const away = long ? "longer than the log reaches back" : "shortly";
-  Deno.test(`of a pair one leads by the witness, the other was away ${away} and differs: it keeps its data`, () => {
+  const away = long ? "for longer than the log covers" : "briefly";
+  Deno.test(`one of a pair leads with the witness; the other was away ${away} and diverged: it keeps its data`, () => {
     const desk = deskOf(34, specOf(2, true));
     desk.mayDiverge = true;
     desk.until(() => desk.leader() !== undefined);
@@ -240,7 +242,7 @@ for (const long of [false, true]) {
   });
 }
 
-Deno.test("of a pair that was restarted with one of them known to be wrong, the other leads and rebuilds it", () => {
+Deno.test("if a pair restarts with one replica known to be wrong, the other leads and rebuilds it", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const desk = deskOf(seed, specOf(2, false));
     desk.mayDiverge = true;
@@ -257,7 +259,7 @@ Deno.test("of a pair that was restarted with one of them known to be wrong, the 
   }
 });
 
-Deno.test("of a pair the wrong one votes for the other, though its log goes on behind what is committed", () => {
+Deno.test("in a pair, the wrong replica votes for its peer, even if its log has uncommitted entries", () => {
   for (const witness of [false, true]) {
     const desk = deskOf(3, specOf(2, witness));
     desk.mayDiverge = true;
@@ -280,7 +282,7 @@ Deno.test("of a pair the wrong one votes for the other, though its log goes on b
   }
 });
 
-Deno.test("damage on every disk is written over from memory, without anybody losing its vote", () => {
+Deno.test("damage on every disk is repaired from memory, and no node loses its vote", () => {
   for (const nodes of [1, 2, 3]) {
     const desk = deskOf(40 + nodes, specOf(nodes, false));
     desk.until(() => desk.leader() !== undefined);
@@ -305,7 +307,7 @@ Deno.test("damage on every disk is written over from memory, without anybody los
   }
 });
 
-Deno.test("damage that comes back at once is told, and not written over for ever", () => {
+Deno.test("damage that recurs immediately is reported, and not repaired endlessly", () => {
   const desk = deskOf(51, specOf(3, false));
   desk.until(() => desk.leader() !== undefined);
   write(desk, 0, 3);
@@ -318,7 +320,7 @@ Deno.test("damage that comes back at once is told, and not written over for ever
   write(desk, 3, 5);
 });
 
-Deno.test("a leader from which most of its peers differ steps aside and is rebuilt by them", () => {
+Deno.test("a leader that differs from most of its peers steps down and is rebuilt by them", () => {
   const desk = deskOf(20, specOf(3, false));
   desk.mayDiverge = true;
   desk.until(() => desk.leader() !== undefined);

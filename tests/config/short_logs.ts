@@ -1,4 +1,4 @@
-/** Clusters with logs so short that a node that was away gets the leader's state. */
+/** Clusters with logs so short that a node that was offline gets the leader's state. */
 import assert from "node:assert/strict";
 import type { ClusterSpec } from "../../mod/base/cluster/cluster.ts";
 import { CONFIG_LIMITS, type ConfigLimits } from "../../mod/config/raft/compaction.ts";

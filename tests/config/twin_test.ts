@@ -1,4 +1,4 @@
-/** A member that runs twice: nothing that either copy says counts, neither then nor afterwards. */
+/** A member that runs twice: messages from both copies are disregarded, then and afterwards. */
 import assert from "node:assert/strict";
 import { nodeId } from "../../mod/base/id.ts";
 import { reason } from "../../mod/base/reason.ts";
@@ -15,7 +15,7 @@ function twin(lone: Lone, node: number, running: boolean): void {
   lone.step({ kind: "fact", fact });
 }
 
-Deno.test("acknowledgements of a node that runs twice make no majority, nor do they afterwards", () => {
+Deno.test("acks from a node that runs twice never count towards a majority, even afterwards", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.acknowledge(3, 1);
@@ -32,7 +32,7 @@ Deno.test("acknowledgements of a node that runs twice make no majority, nor do t
   assert.equal(lone.outcomes.get("t")?.ok, true);
 });
 
-Deno.test("the others go on without a node that runs twice", () => {
+Deno.test("the other nodes continue without a node that runs twice", () => {
   const lone = new Lone();
   lone.lead(2);
   twin(lone, 2, true);
@@ -41,7 +41,7 @@ Deno.test("the others go on without a node that runs twice", () => {
   assert.equal(lone.outcomes.get("t")?.ok, true);
 });
 
-Deno.test("a leader that goes on alone does not wait for the other one while that one runs twice", () => {
+Deno.test("a leader that continues alone does not wait for its peer while the peer runs twice", () => {
   const lone = new Lone(specOf(2, true));
   const register = {
     ...{ version: 1, term: 0, vote: null, subterm: 0 },
@@ -67,7 +67,7 @@ Deno.test("a leader that goes on alone does not wait for the other one while tha
   assert.equal(lone.core.view().commitSet, null, "now both hold everything");
 });
 
-Deno.test("the vote of a node that runs twice elects nobody, and it gets none", () => {
+Deno.test("a node that runs twice gets no votes, and its own vote does not count", () => {
   const lone = new Lone();
   twin(lone, 2, true);
   lone.pass(1000);

@@ -1,6 +1,6 @@
 /**
- * A leader that no majority hears hands over: to each node in turn, not back and forth, and never
- * too early.
+ * A leader whose heartbeats reach no majority hands over leadership: to each node in turn, not back
+ * and forth, and never too early.
  */
 import assert from "node:assert/strict";
 import { type NodeId, nodeId } from "../../mod/base/id.ts";
@@ -36,7 +36,7 @@ function reigns(desk: Desk, ms: number): NodeId[] {
   return [...desk.leaders.values()].slice(before);
 }
 
-Deno.test("the lead goes round past everybody who is unheard too, and stays where it is heard", () => {
+Deno.test("leadership rotates past other unheard nodes, and stays with one that is heard", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const desk = new Desk(seed, specOf(5, false));
     desk.until(() => desk.leader() !== undefined);
@@ -49,7 +49,7 @@ Deno.test("the lead goes round past everybody who is unheard too, and stays wher
   }
 });
 
-Deno.test("where nobody is heard the lead moves ever more seldom", () => {
+Deno.test("if no node is heard, leadership moves less and less often", () => {
   const desk = new Desk(1, specOf(3, false));
   desk.until(() => desk.leader() !== undefined);
   for (const node of desk.nodes) desk.feed(node, seen(false));
@@ -59,7 +59,7 @@ Deno.test("where nobody is heard the lead moves ever more seldom", () => {
   assert.ok(early > 3 && late <= 2, `${early}, then ${late}`);
 });
 
-Deno.test("a proven beat counts from when it was sent, and who did not take the lead is passed over", () => {
+Deno.test("a proven beat counts from when it was sent, and a node that did not take over is skipped", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.step(seen(false));
@@ -76,7 +76,7 @@ Deno.test("a proven beat counts from when it was sent, and who did not take the 
   assert.ok(lone.last(3, "timeout-now"), "node2 did not take it");
 });
 
-Deno.test("while a person moves the lead nothing else is tried, and nobody is woken for it", () => {
+Deno.test("during a manual leader transfer, no other handover is tried and no timer is due for one", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.step(seen(false));
@@ -91,7 +91,7 @@ Deno.test("while a person moves the lead nothing else is tried, and nobody is wo
   assert.equal(lone.last(2, "timeout-now"), undefined);
 });
 
-Deno.test("of a pair without a witness neither is heard without the other: the lead stays", () => {
+Deno.test("in a pair without a witness, neither node is heard without the other, so the leader stays", () => {
   const desk = new Desk(1, specOf(2, false));
   desk.until(() => desk.leader() !== undefined);
   for (const node of desk.nodes) desk.feed(node, seen(false));

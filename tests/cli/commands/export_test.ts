@@ -51,7 +51,7 @@ function mode(path: string): string {
 }
 
 Deno.test({
-  name: "an export is for the group that reads the mount, where its writer may give that away",
+  name: "an export belongs to the mount's group if the writer may change ownership",
   ignore: Deno.uid() !== 0,
   fn: () =>
     withDirectory(async (root) => {
@@ -65,7 +65,7 @@ Deno.test({
     }),
 });
 
-Deno.test("treeGroup() finds the group's number, and 0 where there is none", () => {
+Deno.test("treeGroup() returns the group ID, or 0 if there is no such group", () => {
   return withDirectory((root) => {
     const look = (text: string) => {
       Deno.writeTextFileSync(`${root}/group`, text);
@@ -80,7 +80,7 @@ Deno.test("treeGroup() finds the group's number, and 0 where there is none", () 
   });
 });
 
-Deno.test("config export writes files with modes and times, and takes its marker away", async () => {
+Deno.test("config export writes files with their modes and times, and removes its marker", async () => {
   await withDaemon(async ({ node, cli, directory: root }) => {
     const lines = [
       { ...HEAD, entries: 3 },
@@ -135,7 +135,7 @@ Deno.test("writeExport() goes into an empty directory only, and through no link"
   });
 });
 
-Deno.test("an export goes into a directory that is named from where its user is", () => {
+Deno.test("an export accepts a directory relative to the working directory", () => {
   return withDirectory(async (root) => {
     const before = Deno.cwd();
     Deno.chdir(root);
@@ -172,7 +172,7 @@ Deno.test("no name leads out of the directory, and what is wrong leaves its mark
   });
 });
 
-Deno.test("a tree that holds the marker of an interrupted export is exported as it is", async () => {
+Deno.test("a tree that contains the marker of an interrupted export is exported unchanged", async () => {
   await withDirectory(async (root) => {
     const [own, next] = [entry(MARKER, "old"), entry(`${MARKER}~`, "older")];
     const cut = writeExport(stream({ ...HEAD, entries: 2 }, own, next), `${root}/cut`);
@@ -184,7 +184,7 @@ Deno.test("a tree that holds the marker of an interrupted export is exported as 
   });
 });
 
-Deno.test("an export that is cut, lengthened or no export is not taken for one", async () => {
+Deno.test("an export that is truncated, has extra data or is malformed is rejected", async () => {
   await withDirectory(async (root) => {
     const head = { ...HEAD, entries: 1 };
     const broken: [(Line | string)[], RegExp][] = [

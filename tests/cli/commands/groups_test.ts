@@ -14,7 +14,10 @@ function refused(ran: Ran, code: string, why: RegExp): void {
   assert.match(ran.err, why);
 }
 
-/** `a=started@nodeA b=stopped c=error/started`: state, wanted state if another one, and node. */
+/**
+ * `a=started@nodeA b=stopped c=error/started`: the state, the requested state if it differs, and
+ * the node.
+ */
 function shown(text: string): ResourceStatus[] {
   return text.split(" ").map((each) => {
     const [, name, state = "", wanted, node = null] =
@@ -39,7 +42,7 @@ async function withGroup(body: (world: World, show: (text: string) => void) => P
   });
 }
 
-Deno.test("ha add, show, list and set of a group", async () => {
+Deno.test("ha add, show, list and set work on a group", async () => {
   await withGroup(async ({ node, cli }, show) => {
     assert.match(node.text("ha/rules.cfg"), /^resource-affinity: group-shop\n[^]*strict 1\n$/);
     refused(
@@ -146,7 +149,7 @@ Deno.test("ha remove of a group stops it first, or keeps its members", async () 
   });
 });
 
-Deno.test("a resource that is removed leaves its group if nothing there needs it", async () => {
+Deno.test("a removed resource leaves its group if no other member needs it", async () => {
   await withGroup(async ({ node, cli }) => {
     done(await cli(["ha", "set", "group:shop", "--add-members", "exec:c"]));
     const first = done(await cli(["ha", "remove", "exec:a"])).err;
@@ -201,7 +204,7 @@ Deno.test("--dry-run of changes to a group writes nothing", async () => {
   });
 });
 
-Deno.test("a retry of a change to a group that is done changes nothing", async () => {
+Deno.test("retrying a completed change to a group changes nothing", async () => {
   const node = new FakeNode();
   const app = createApp(node);
   node.put("ha/resources.cfg", "exec: a\n\tcommand a\nexec: b\n\tcommand b\n");
@@ -219,7 +222,7 @@ Deno.test("a retry of a change to a group that is done changes nothing", async (
   assert.equal(await send("DELETE", "/shop?keep_members=true", undefined, headers), 200);
 });
 
-Deno.test("commands for groups are refused before anybody is asked", async () => {
+Deno.test("invalid group commands are refused before the daemon is contacted", async () => {
   refused(await cli(["ha", "set", "group:..", "--state", "x"]), "cli.usage", /choices/);
   refused(await cli(["ha", "show", "group:.."]), "ha.no-such-resource", /kind:name/);
 });

@@ -1,4 +1,4 @@
-/** `pentad ha …` except for definitions: orders and their results, the log, and disarming. */
+/** `pentad ha …` except for definitions: requests and their results, the log, and disarming. */
 import assert from "node:assert/strict";
 import { backAgain } from "../../../mod/cli/commands/node/drain.ts";
 import { healthy } from "../../api/fakes/healthy.ts";
@@ -6,7 +6,7 @@ import { done, json, withDaemon } from "../world.ts";
 
 const DONE = { schema: "pentad.done/1", done: true };
 
-Deno.test("ha start, stop and relocate order it; with --wait they see to its end, and say how it ended", async () => {
+Deno.test("ha start, stop and relocate send a request; with --wait they wait and report the result", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const [web] = node.document.resources;
@@ -46,13 +46,14 @@ Deno.test("ha start, stop and relocate order it; with --wait they see to its end
     assert.equal(up.code, 1);
     assert.match(up.err, /exec:web is error on nodeA \(it failed everywhere\)/);
     assert.ok(up.err.includes("ha.not-reached"));
-    // A start that is already wanted becomes an order to retry, in one step: nobody has to disable
+    // A start that was already requested becomes a retry, in one step: there is no need to disable
     // the resource first.
     node.put("ha/crm_commands", "");
     done(await cli(["ha", "start", "exec:web"]));
     assert.equal(node.text("ha/crm_commands"), "retry exec:web\n");
     assert.equal((await cli(["ha", "start", "exec:web", "--wait", "1"])).code, 8);
-    // The same after a change that may have repaired the resource; a comment does not.
+    // The same applies after a change that may have repaired the resource; a comment is no such
+    // change.
     node.put("ha/crm_commands", "");
     done(await cli(["ha", "set", "exec:web", "--comment", "y"]));
     assert.equal(node.text("ha/crm_commands"), "");
@@ -87,11 +88,11 @@ Deno.test("ha start, stop and relocate order it; with --wait they see to its end
   });
 });
 
-Deno.test("relocate --wait ends at once where the manager drops the order, and says why", async () => {
+Deno.test("relocate --wait exits immediately with the reason if the manager drops the request", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const order = () => cli(["ha", "relocate", "exec:web", "nodeB", "--wait", "30"]);
-    // The manager has removed the order from the file without moving the resource.
+    // The manager has removed the request from the file without moving the resource.
     node.meddle = () => void setTimeout(() => node.put("ha/crm_commands", ""), 10);
     const gone = await order();
     assert.equal(gone.code, 1, gone.err);
@@ -107,17 +108,17 @@ Deno.test("relocate --wait ends at once where the manager drops the order, and s
       (await order()).err,
       /exec:web is not moved to nodeB: nodeB does not hold its lease/,
     );
-    // The refusal of somebody else's order is not the answer either.
+    // Nor is the refusal of another client's request the answer.
     const other = "refused: exec:web is not moved to nodeB2: its state is relocate";
     node.past = [{ ...line, txn_id: node.document.config.index + 1, reason: other }, line];
     assert.match((await order()).err, /the manager has carried out the command/);
-    // An earlier refusal is not the answer to this order.
+    // An earlier refusal is not the answer to this request.
     node.past = [{ ...line, txn_id: node.document.config.index, reason }];
     assert.match((await order()).err, /the manager has carried out the command/);
   });
 });
 
-Deno.test("--wait ends at once where HA is disarmed: nothing comes of a wish before it is armed", async () => {
+Deno.test("--wait exits immediately while HA is disarmed, because requests have no effect until it is armed", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     node.document = { ...node.document, ha: { ...node.document.ha, mode: "disarmed" } };
@@ -130,7 +131,7 @@ Deno.test("--wait ends at once where HA is disarmed: nothing comes of a wish bef
   });
 });
 
-Deno.test("ha log tells what became of a resource, with the chain of causes and what this node said", async () => {
+Deno.test("ha log shows a resource's history, with the chain of causes and this node's messages", async () => {
   await withDaemon(async ({ node, cli }) => {
     const at = { time: 1_790_000_000, author: "ha@nodeB" };
     node.story.push(
@@ -184,7 +185,7 @@ Deno.test("ha log tells what became of a resource, with the chain of causes and 
   });
 });
 
-Deno.test("ha disarm and arm: what it means first, refused while something moves, waited for with --wait", async () => {
+Deno.test("ha disarm and arm explain the consequences, are refused during a move, and support --wait", async () => {
   await withDaemon(async ({ node, cli }) => {
     const set = (change: Partial<typeof node.document>) => {
       node.document = { ...node.document, ...change };
@@ -242,12 +243,12 @@ Deno.test("ha disarm and arm: what it means first, refused while something moves
   });
 });
 
-Deno.test("node drain --reboot orders it for this life, waits for the next one, and does this node last", async () => {
+Deno.test("node drain --reboot targets the current boot, waits for the next one, and reboots this node last", async () => {
   await withDaemon(async ({ node, cli }) => {
     const before = node.document;
     const orders: string[] = [];
     node.meddle = () => {
-      // The previous order has been carried out.
+      // The previous request has been carried out.
       orders.push(node.text("ha/crm_commands"));
       const nodes = before.nodes.map((each) =>
         each.self ? each : { ...each, boot: "1".repeat(16) }
@@ -275,7 +276,7 @@ Deno.test("node drain --reboot orders it for this life, waits for the next one, 
   });
 });
 
-Deno.test("backAgain() wants another life, online, everything as well as before, and a writable config", () => {
+Deno.test("backAgain() requires a new boot, an online node, the same health as before, and a writable config", () => {
   const before = healthy();
   const now = healthy();
   const ask = { name: "nodeB", boot: "old", before };
@@ -304,7 +305,7 @@ Deno.test("backAgain() wants another life, online, everything as well as before,
   assert.throws(() => backAgain(now, { ...ask, name: "nodeZ" }), /the nodes are: nodeA, nodeB/);
 });
 
-Deno.test("backAgain() waits until the node and all others hear each other", () => {
+Deno.test("backAgain() waits until the node and all its peers hear from each other", () => {
   const all = ["nodeA", "nodeB", "nodeC"];
   const trio = (b: readonly string[], c: readonly string[]) => {
     const status = healthy();
@@ -318,7 +319,7 @@ Deno.test("backAgain() waits until the node and all others hear each other", () 
   assert.deepEqual(backAgain(trio(["nodeA", "nodeB"], all), ask), waits);
   assert.deepEqual(backAgain(trio(all, ["nodeA", "nodeC"]), ask), waits);
   assert.ok("done" in backAgain(trio(all, all), ask));
-  // A cable that was missing before the reboot is not waited for.
+  // It does not wait for a link that was already down before the reboot.
   const apart = trio(["nodeA", "nodeB"], ["nodeA", "nodeC"]);
   assert.ok("done" in backAgain(apart, { ...ask, before: apart }));
 });

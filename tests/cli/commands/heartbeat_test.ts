@@ -1,11 +1,11 @@
-/** `pentad heartbeat timing --proven`, and what keeps `pentad heartbeat profile` from changing anything. */
+/** `pentad heartbeat timing --proven`, and when `pentad heartbeat profile` refuses a change. */
 import assert from "node:assert/strict";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { done, json, withDaemon } from "../world.ts";
 
 const DAY_MS = 86_400_000;
 
-/** Makes the cluster a `standard` one, with a sample for each of the last days, the oldest first. */
+/** Gives the cluster the `standard` profile, with one sample for each recent day, oldest first. */
 function record(node: FakeNode, lates: readonly number[]): void {
   const { cluster } = node.document;
   assert.ok(cluster);
@@ -16,7 +16,7 @@ function record(node: FakeNode, lates: readonly number[]): void {
   }));
 }
 
-Deno.test("heartbeat timing --proven judges each profile", async () => {
+Deno.test("heartbeat timing --proven evaluates each profile", async () => {
   await withDaemon(async ({ node, cli }) => {
     const proven = (...more: string[]) => cli(["heartbeat", "timing", "--proven", ...more]);
     assert.match(done(await proven()).out, /no heartbeats from other nodes have been recorded yet/);

@@ -53,7 +53,7 @@ Deno.test("every command, argument and option is explained, in help and in the m
   for (const code of Object.values(EXIT)) assert.ok(whole.includes(`.B ${code}\n`), `${code}`);
 });
 
-Deno.test("the page of the settings file has every key, and an example that is one", () => {
+Deno.test("the man page of the settings file lists every key, and its example is valid", () => {
   const { text } = settingsPage(settingsSchema(), "1.0.0");
   const keys = [...plain(text).matchAll(/^\.TP\n(.*)\n/gm)].map(([, key]) => key);
   const all = parseSettings(SETTINGS_EXAMPLE, "example");
@@ -67,11 +67,11 @@ Deno.test("the page of the settings file has every key, and an example that is o
   }
 });
 
-Deno.test("what is no ASCII, or an instruction of troff, is text", () => {
+Deno.test("non-ASCII characters and troff requests are escaped", () => {
   assert.equal(escape("…\n.so\n'x\\ é-"), "\\&...\n\\&.so\n\\&\\(aqx\\e \\[u00E9]\\-");
 });
 
-/** Whether this host has a formatter; reports it if not. */
+/** Whether this host has a formatter; prints a note if not. */
 async function has(program: string): Promise<boolean> {
   const asked = new Deno.Command(program, { args: ["--version"], stdout: "null", stderr: "null" });
   const there = await asked.output().then(({ success }) => success, () => false);
@@ -87,7 +87,7 @@ const FORMATTERS: readonly (readonly [string, readonly string[]])[] = [
 
 for (const [formatter, args] of FORMATTERS) {
   const ignore = !await has(formatter);
-  Deno.test(`${formatter} ${args.join(" ")} has nothing to say against any page`, {
+  Deno.test(`${formatter} ${args.join(" ")} has no complaints about any page`, {
     ignore,
   }, async () => {
     for (const { name, text } of await allPages(await program())) {
@@ -106,7 +106,7 @@ for (const [formatter, args] of FORMATTERS) {
   });
 }
 
-Deno.test("man prints a page, lists them, and names what there is none of", async () => {
+Deno.test("man prints a page, lists the pages, and reports an unknown one", async () => {
   const { out } = await cli(["man"]);
   assert.match(out, /^\.\\" Made by pentad .*\n\.TH PENTAD 8/);
   assert.match((await cli(["man", "ha"])).out, /\.TH PENTAD\\-HA 8/);

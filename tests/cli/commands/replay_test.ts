@@ -1,4 +1,4 @@
-/** `pentad replay`, with recordings that are good, damaged and of another version. */
+/** `pentad replay`, with recordings that are intact, damaged or from another version. */
 import assert from "node:assert/strict";
 import { recordings } from "../../replay/recordings.ts";
 import { pentad } from "../world.ts";
@@ -7,7 +7,7 @@ function codeIn(err: string): string | undefined {
   return /code +(\S+)/.exec(err)?.[1];
 }
 
-Deno.test("replay shows what happened, and names what it cannot repeat", async () => {
+Deno.test("replay shows what happened, and reports what it cannot replay", async () => {
   const [lines = []] = recordings(2);
   const folder = Deno.makeTempDirSync({ prefix: "pentad-replay-" });
   const replay = async (name: string, text: string) => {

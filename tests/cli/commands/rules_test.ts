@@ -37,12 +37,12 @@ Deno.test("ha rules add, list, set, check and remove", async () => {
   });
 });
 
-Deno.test("ha rules refuses what is no rule before it asks anybody", async () => {
+Deno.test("ha rules refuses an invalid rule before contacting the daemon", async () => {
   refused(await cli(["ha", "rules", "add", "location", "x"]), "cli.usage", /choices are/);
   refused(await cli(["ha", "rules", "set", "x"]), "cli.usage", /nothing to change/);
 });
 
-Deno.test("ha rules --dry-run says what would move, or why it would be refused, and writes nothing", async () => {
+Deno.test("ha rules --dry-run shows what would move or why it would be refused, and writes nothing", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const add = ["ha", "rules", "add", "node-affinity", "far", "--resources", "exec:web"];
@@ -68,7 +68,7 @@ Deno.test("ha rules --dry-run says what would move, or why it would be refused, 
   });
 });
 
-Deno.test("ha rules --wait sees to it that the rule is kept", async () => {
+Deno.test("ha rules --wait waits until the rule is satisfied", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const [web] = node.document.resources;
@@ -111,7 +111,7 @@ for (
   });
 }
 
-Deno.test("keptBy() does not wait for what is off, or gone", () => {
+Deno.test("keptBy() does not wait for anything that is disabled or removed", () => {
   const off = { id: "r", kind: "node-affinity", holds: false, why: "it is disabled" };
   const properties = { resources: "exec:a", nodes: "2", strict: "1" };
   assert.ok("done" in keptBy({ ...off, properties }, shown("a@1")));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { done, withDaemon } from "../world.ts";
 
-Deno.test("ups reports what NUT says, and leaves out events that change nothing", async () => {
+Deno.test("ups reports NUT events, and ignores those that change nothing", async () => {
   await withDaemon(async ({ cli }) => {
     const power = async () => done(await cli(["config", "get", "ha/power"])).out;
     assert.match(done(await cli(["ups"], { env: { NOTIFYTYPE: "ONBATT" } })).err, /on battery\n/);

@@ -1,4 +1,4 @@
-/** `pentad database` and `pentad ha switchover` with nodes that find their instances sound, or not. */
+/** `pentad database` and `pentad ha switchover` with nodes whose instance checks pass or fail. */
 import assert from "node:assert/strict";
 import {
   databasePath,
@@ -77,7 +77,7 @@ Deno.test("a database that a node cannot run is refused, and leaves nothing behi
   });
 });
 
-Deno.test("MariaDB, which waits for one follower, has two nodes", async () => {
+Deno.test("MariaDB, which waits for only one follower, is limited to two nodes", async () => {
   await withDaemon(async ({ node, cli }) => {
     const [self] = node.document.nodes;
     assert.ok(self);
@@ -90,7 +90,7 @@ Deno.test("MariaDB, which waits for one follower, has two nodes", async () => {
   });
 });
 
-Deno.test("two databases with the same files are refused where they share a node", async () => {
+Deno.test("two databases with the same files are refused if they share a node", async () => {
   await withDaemon(async ({ node, cli }) => {
     answer(node, SOUND);
     done(await cli(ADD));
@@ -105,7 +105,7 @@ Deno.test("two databases with the same files are refused where they share a node
   });
 });
 
-Deno.test("pentad ha add refuses a database, whose instances would not follow each other", async () => {
+Deno.test("pentad ha add refuses a database, because its instances would not replicate", async () => {
   await withDaemon(async ({ node, cli }) => {
     const { err } = await cli(["ha", "add", "ocf:shop", "--agent", "heartbeat:pgsqlms"]);
     assert.ok(err.includes(CODES.unreplicated), err);
@@ -113,7 +113,7 @@ Deno.test("pentad ha add refuses a database, whose instances would not follow ea
   });
 });
 
-Deno.test("an old instance writes only after a loss was accepted", async () => {
+Deno.test("an old instance becomes the writer only after the data loss is accepted", async () => {
   await withDaemon(async ({ node, cli }) => {
     answer(node, SOUND);
     assert.ok((await cli(["database", "remove", "shop"])).err.includes(CODES.none));
@@ -133,7 +133,7 @@ Deno.test("an old instance writes only after a loss was accepted", async () => {
   });
 });
 
-Deno.test("a database is removed only once it has stopped, and its data stays", async () => {
+Deno.test("a database is removed only once it has stopped, and its data is kept", async () => {
   await withDaemon(async ({ node, cli }) => {
     answer(node, SOUND);
     done(await cli(ADD));

@@ -1,4 +1,4 @@
-/** What `pentad disk add` makes of its options. */
+/** How `pentad disk add` interprets its options. */
 import assert from "node:assert/strict";
 import {
   parseDisk,
@@ -15,7 +15,7 @@ function disk(nodes: readonly string[], request: DiskRequest, disks: Disks = NON
   return newDisk({ nodes, request, disks });
 }
 
-Deno.test("newDisk() takes one device for both nodes, or one for each", () => {
+Deno.test("newDisk() accepts one device for both nodes, or one for each", () => {
   const same = disk(PAIR, { from: ["/dev/sdb1"] });
   assert.deepEqual(same.devices, { a: "/dev/sdb1", b: "/dev/sdb1" });
   assert.deepEqual([same.minor, same.port, same.current, same.isNew], [200, 5420, ["a"], true]);
@@ -33,7 +33,7 @@ Deno.test("newDisk() takes one device for both nodes, or one for each", () => {
   );
 });
 
-Deno.test("newDisk() has volumes made where the user wants them", () => {
+Deno.test("newDisk() places new volumes where the user specifies", () => {
   const cases: readonly (readonly [DiskRequest, string])[] = [
     [{ size: "100G" }, "*"],
     [{ size: "100 GiB", from: ["vg0"] }, "vg0"],
@@ -48,7 +48,7 @@ Deno.test("newDisk() has volumes made where the user wants them", () => {
   }
 });
 
-Deno.test("newDisk() says what is wrong", () => {
+Deno.test("newDisk() explains why a request is invalid", () => {
   const cases: readonly (readonly [readonly string[], DiskRequest, RegExp])[] = [
     [["a", "b", "c"], { from: ["/dev/sdb"] }, /--on NODE,NODE/],
     [PAIR, { from: ["a=/dev/sdb"] }, /on two different nodes/],
@@ -68,7 +68,7 @@ Deno.test("newDisk() says what is wrong", () => {
   }
 });
 
-Deno.test("a disk's file that somebody has damaged names no copy current", () => {
+Deno.test("a damaged disk record lists no copy as current", () => {
   const text = new TextDecoder().decode(
     printDisk(disk(PAIR, { from: ["/dev/sdb1"] })),
   );

@@ -1,4 +1,4 @@
-/** What changes of a disk make of its description, and which DRBD resources can be taken over. */
+/** How changes to a disk affect its description, and which DRBD resources can be adopted. */
 import assert from "node:assert/strict";
 import type { ReplicatedDisk } from "../../../mod/base/cluster/replicated_disk.ts";
 import { newDisk } from "../../../mod/cli/disk/add.ts";
@@ -11,7 +11,7 @@ const DISK: ReplicatedDisk = {
   ...{ current: ["a", "b"], isNew: false },
 };
 
-Deno.test("a copy that goes elsewhere is empty there, and counts as old at once", () => {
+Deno.test("a relocated copy starts out empty, and immediately counts as old", () => {
   const moved = withCopyAt(DISK, { from: "b", node: "c", size: 2 ** 30 });
   assert.deepEqual([moved.nodes, moved.current], [["a", "c"], ["a"]]);
   assert.deepEqual(moved.devices, { a: "/dev/sdb", c: "*" }, "a volume of the same size is made");
@@ -27,7 +27,7 @@ Deno.test("a copy that goes elsewhere is empty there, and counts as old at once"
   assert.deepEqual([again.devices.b, again.overwritten], ["/srv/data.img", ["b"]]);
 });
 
-Deno.test("the only current copy goes nowhere", () => {
+Deno.test("the only current copy cannot be relocated", () => {
   const old = { ...DISK, current: ["b"] };
   assert.throws(
     () => withCopyAt(old, { from: "b", node: "c", size: 1 }),
@@ -76,7 +76,7 @@ Deno.test("a DRBD resource keeps its device, port and addresses", () => {
   assert.match(String(adopted(found, members.slice(0, 1))), /two is not a node of this cluster/);
 });
 
-Deno.test("parseResource() says why a resource cannot be taken over", () => {
+Deno.test("parseResource() explains why a resource cannot be adopted", () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ["", /does not describe/],
     [dump().replaceAll("r0", "r1"), /does not describe/],

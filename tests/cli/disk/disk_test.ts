@@ -1,4 +1,4 @@
-/** `pentad disk` with nodes that set up their copies, or cannot. */
+/** `pentad disk` with nodes that succeed or fail in setting up their copies. */
 import assert from "node:assert/strict";
 import {
   diskPath,
@@ -21,7 +21,7 @@ const CODES = {
   adoption: "storage.no-adoption",
 } as const;
 
-/** Lets the nodes do something with a new disk. */
+/** Makes the nodes react to a new disk. */
 function answer(node: FakeNode, how: (disk: ReplicatedDisk) => ReplicatedDisk): void {
   const change = node.change.bind(node);
   node.change = async (ask) => {
@@ -33,7 +33,7 @@ function answer(node: FakeNode, how: (disk: ReplicatedDisk) => ReplicatedDisk): 
   };
 }
 
-Deno.test("pentad disk add waits for both copies, and makes a resource of the disk", async () => {
+Deno.test("pentad disk add waits for both copies, and creates a resource for the disk", async () => {
   await withDaemon(async ({ node, cli }) => {
     assert.match(done(await cli([...ADD, "--dry-run"])).err, /nodeB will store a copy/);
     assert.equal(node.read(diskPath("data")), null);
@@ -47,7 +47,7 @@ Deno.test("pentad disk add waits for both copies, and makes a resource of the di
   });
 });
 
-Deno.test("pentad disk add leaves nothing behind if a node cannot have a copy", async () => {
+Deno.test("pentad disk add leaves nothing behind if a node cannot hold a copy", async () => {
   await withDaemon(async ({ node, cli }) => {
     answer(node, (disk) => ({ ...disk, faults: { nodeB: "/dev/vg0/data is not empty (ext4)" } }));
     const { code, err } = await cli(ADD);
@@ -57,7 +57,7 @@ Deno.test("pentad disk add leaves nothing behind if a node cannot have a copy", 
   });
 });
 
-Deno.test("pentad disk remove refuses a disk that is in use, or that is not there", async () => {
+Deno.test("pentad disk remove refuses a disk that is in use or does not exist", async () => {
   await withDaemon(async ({ node, cli }) => {
     assert.ok((await cli(["disk", "remove", "data"])).err.includes(CODES.none));
     answer(node, (disk) => ({ ...disk, isNew: false }));
@@ -79,7 +79,7 @@ Deno.test("pentad disk remove refuses a disk that is in use, or that is not ther
   });
 });
 
-Deno.test("pentad disk grow, verify, use and replace change what the nodes read", async () => {
+Deno.test("pentad disk grow, verify, use and replace update the record that the nodes read", async () => {
   await withDaemon(async ({ node, cli }) => {
     answer(node, (disk) => ({ ...disk, isNew: false, current: disk.nodes }));
     done(await cli(ADD));
@@ -118,7 +118,7 @@ Deno.test("pentad disk grow, verify, use and replace change what the nodes read"
   });
 });
 
-Deno.test("pentad disk adopt says why it cannot take a resource over", async () => {
+Deno.test("pentad disk adopt explains why it cannot adopt a resource", async () => {
   await withDaemon(async ({ cli }) => {
     const { code, err } = await cli(["disk", "adopt", "nothing"]);
     assert.equal(code, EXIT.failed);

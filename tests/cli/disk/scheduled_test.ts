@@ -1,4 +1,4 @@
-/** Commands for scheduled copies, with nodes that do their part, or cannot. */
+/** Commands for scheduled copies, with nodes that succeed or fail. */
 import assert from "node:assert/strict";
 import {
   parseScheduled,
@@ -33,7 +33,7 @@ async function withCopies(
   });
 }
 
-/** Lets the nodes do something with a new copy. */
+/** Makes the nodes react to a new copy. */
 function answer(node: FakeNode, how: (copy: ScheduledCopy) => ScheduledCopy): void {
   const change = node.change.bind(node);
   node.change = async (ask) => {
@@ -65,7 +65,7 @@ function sent(copy: ScheduledCopy): ScheduledCopy {
   return { ...copy, snapshots };
 }
 
-Deno.test("a scheduled copy is made once both nodes have the first snapshot", async () => {
+Deno.test("a scheduled copy is created once both nodes have the first snapshot", async () => {
   await withCopies(async ({ cli, node, said }) => {
     await addScheduled(cli, "shop", { ...REQUEST, dryRun: true });
     assert.match(said.join(""), /nodeB will receive "\/srv\/shop" from nodeA every 15 m 0 s/);
@@ -89,7 +89,7 @@ Deno.test("a scheduled copy is made once both nodes have the first snapshot", as
   });
 });
 
-Deno.test("nothing is left of a scheduled copy in which a node cannot take part", async () => {
+Deno.test("a scheduled copy leaves nothing behind if a node cannot take part", async () => {
   await withCopies(async ({ cli, node }) => {
     answer(node, (copy) => ({ ...copy, faults: { nodeB: "btrfs is missing" } }));
     const why = await refused("storage.no-copy", addScheduled(cli, "shop", REQUEST));
@@ -102,7 +102,7 @@ Deno.test("nothing is left of a scheduled copy in which a node cannot take part"
   });
 });
 
-Deno.test("a loss is accepted only in words that say what it is", async () => {
+Deno.test("data loss must be accepted explicitly, and the message describes it", async () => {
   await withCopies(async ({ cli, node, said }) => {
     const use = (name: string, acceptLoss: boolean) =>
       useScheduled(cli, "shop", { node: name, acceptLoss });
@@ -119,7 +119,7 @@ Deno.test("a loss is accepted only in words that say what it is", async () => {
   });
 });
 
-Deno.test("a scheduled copy is removed after its resource, and the data stays", async () => {
+Deno.test("a scheduled copy is removed after its resource, and the data is kept", async () => {
   await withCopies(async ({ cli, node, said }) => {
     await refused("storage.no-disk", removeScheduled(cli, "shop"));
     answer(node, sent);
@@ -137,7 +137,7 @@ Deno.test("a scheduled copy is removed after its resource, and the data stays", 
   });
 });
 
-Deno.test("a duration has a unit, and bounds", () => {
+Deno.test("a duration must have a unit and be within bounds", () => {
   const parse = duration(60_000, 3_600_000);
   assert.deepEqual(["60s", "15m", "1h"].map(parse), [60_000, 900_000, 3_600_000]);
   for (const text of ["15", "59s", "2h", "", "m", "1.5h", "-5m"]) assert.throws(() => parse(text));

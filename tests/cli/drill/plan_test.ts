@@ -50,7 +50,7 @@ Deno.test("obstacleIn(): a drill begins only in a healthy cluster", () => {
   assert.equal(obstacleIn(changed(nodeB({ clock_s: 90 })), "nodeB", true), null);
 });
 
-Deno.test("lossIn(): a drill must cost neither the quorum nor a resource", () => {
+Deno.test("lossIn(): a drill must not lose quorum or a resource", () => {
   const web = {
     id: "exec:web",
     state: "started",
@@ -82,7 +82,7 @@ Deno.test("movesIn(): the phases of a takeover add up", () => {
 const PLAN: DrillPlan = {
   ...{ kind: "kill", node: "nodeB", resources: ["exec:web"], moves: [MOVE], stays: null },
 };
-Deno.test("within(): nothing moves from a node that is back before its death is proven", () => {
+Deno.test("within(): nothing moves if the node returns before it is proven dead", () => {
   assert.equal(within(PLAN, 5000), PLAN);
   const short = within(PLAN, 4000);
   assert.deepEqual(short.moves, []);
@@ -114,7 +114,7 @@ function takenOver(status: Mutable<StatusDocument>): void {
 
 const restarted = nodeB({ boot: "aaaaaaaaaaaaaaaa" });
 
-Deno.test("Timeline: a takeover as promised", () => {
+Deno.test("Timeline: a takeover that goes as predicted", () => {
   const timeline = followed({}, [100, onNodeB], [1300, silent], [4400, takenOver]);
   assert.equal(timeline.isOver, false);
   timeline.look(changed(restarted), 16_000);
@@ -125,7 +125,7 @@ Deno.test("Timeline: a takeover as promised", () => {
   assert.equal(resultOf(timeline, []), "worked, 4 s");
 });
 
-Deno.test("Timeline: each thing that goes wrong has a remedy", () => {
+Deno.test("Timeline: every failure comes with a remedy", () => {
   const said = (timeline: Timeline) => timeline.lessons().map(({ what }) => what).join("; ");
   const never = followed({}, [1300, silent], [900_000, silent]);
   assert.match(said(never), /exec:web did not start on another node; nodeB has not come back/);
@@ -157,7 +157,7 @@ Deno.test("Timeline: each thing that goes wrong has a remedy", () => {
   assert.equal(said(reset), "");
 });
 
-Deno.test("LongestOutage: the longest time without an answer, also if it lasts", () => {
+Deno.test("LongestOutage: measures the longest time without a response, even if it is ongoing", () => {
   const outageOf = (...looks: readonly (readonly [boolean, number])[]) => {
     const outage = new LongestOutage();
     for (const look of looks) outage.note(...look);

@@ -48,7 +48,7 @@ Deno.test("findingsOf(): every step of a takeover is checked", () => {
   assert.deepEqual(badIn({ status: { ...status, nodes: full } }), ["warn resource"]);
 });
 
-Deno.test("verdictOf(): the proof of the death, and the start as it took the last time", () => {
+Deno.test("verdictOf(): adds the time to prove the node dead and the last measured start time", () => {
   const said = (change: Partial<Scene>) => {
     const now = scene(change);
     return verdictOf(now, findingsOf(now)).said;
@@ -85,7 +85,7 @@ Deno.test("startsIn() finds the newest start of each resource", () => {
   assert.deepEqual([...startsIn([{ ...event("exec:web", "2"), code: null }])], []);
 });
 
-Deno.test("pentad drill schedule is switched on, changed, shown and switched off", async () => {
+Deno.test("pentad drill schedule can be enabled, changed, shown and disabled", async () => {
   await withDaemon(async ({ node, cli }) => {
     const stored = () => parseSchedule(node.read(SCHEDULE_FILE));
     const schedule = (...words: string[]) => cli(["drill", "schedule", ...words]);
@@ -93,7 +93,7 @@ Deno.test("pentad drill schedule is switched on, changed, shown and switched off
     assert.match(done(await schedule()).out, /on day 1 of each month at 04:00/);
     const first = stored();
     assert.deepEqual([first?.every, first?.day, first?.minute], ["month", 1, 240]);
-    // Without anything to change, it stays as it is.
+    // With no changes requested, the schedule stays as it is.
     done(await schedule());
     assert.deepEqual(stored(), first);
     assert.match(
@@ -110,7 +110,7 @@ Deno.test("pentad drill schedule is switched on, changed, shown and switched off
   });
 });
 
-Deno.test("pentad drill rehearse --record stores the result; an unhealthy cluster is not judged", async () => {
+Deno.test("pentad drill rehearse --record stores the result; an unhealthy cluster gets no verdict", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["drill", "schedule"]));
     node.document = { ...node.document, ha: { ...node.document.ha, mode: "disarmed" } };

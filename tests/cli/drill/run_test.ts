@@ -21,7 +21,7 @@ function three(): StatusDocument {
   return { ...pair, nodes, resources, votes: { present: 3, expected: 3, needed: 2 } };
 }
 
-/** Lets nodeB answer orders. */
+/** Makes nodeB respond to requests. */
 function answer(node: FakeNode, how: (drill: Drill) => Drill): void {
   const change = node.change.bind(node);
   node.change = async (ask) => {
@@ -34,7 +34,7 @@ function answer(node: FakeNode, how: (drill: Drill) => Drill): void {
   };
 }
 
-Deno.test("pentad drill says what would happen, and begins only with consent", async () => {
+Deno.test("pentad drill shows what would happen, and starts only after confirmation", async () => {
   await withDaemon(async ({ node, cli }) => {
     node.document = three();
     node.put("ha/resources.cfg", "exec: web\n\tcommand sleep 1000\n");
@@ -79,7 +79,7 @@ Deno.test("pentad drill reports why the node refuses", async () => {
   });
 });
 
-Deno.test("pentad drill takes the order back if the node does not know drills", async () => {
+Deno.test("pentad drill withdraws the request if the node does not support drills", async () => {
   await withDaemon(async ({ node, cli }) => {
     node.document = three();
     const { code, err } = await cli(["drill", "cut", "nodeB", "--yes", "--wait", "1"]);
@@ -109,7 +109,7 @@ Deno.test("pentad drill follows the node until it is back, and stores the result
       hasBegun = true;
       return { ...drill, state: "begun", host: false };
     });
-    // Each look at the status finds the next state.
+    // Each status poll returns the next state.
     node.overview = () =>
       hasBegun ? node.document = states.shift() ?? node.document : node.document;
     const report = json(

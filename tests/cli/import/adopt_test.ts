@@ -1,4 +1,4 @@
-/** `pentad adopt` can be repeated after any interruption, and refuses what it cannot take over. */
+/** `pentad adopt` can be rerun after any interruption, and refuses what it cannot take over. */
 import assert from "node:assert/strict";
 import { adoptionIn, finishedAdoption } from "../../../mod/api/imported_sections.ts";
 import { EXIT } from "../../../mod/base/problem/problem.ts";
@@ -32,7 +32,7 @@ async function withConfig(
   });
 }
 
-/** The manager arms and disarms at once, and starts what is being taken over. */
+/** The manager arms and disarms immediately, and starts what is being taken over. */
 function obey(node: FakeNode): void {
   const [order] = node.asks.at(-1)?.operations.filter((each) => each.op === "write") ?? [];
   const isCommand = order?.op === "write" && order.path === "ha/crm_commands";
@@ -50,7 +50,7 @@ function obey(node: FakeNode): void {
   node.document = { ...node.document, resources, ha: { ...node.document.ha, mode } };
 }
 
-Deno.test("adopt continues where it was interrupted, and leaves no marks", async () => {
+Deno.test("adopt resumes after an interruption, and leaves no marks", async () => {
   await withConfig("keepalived.conf", CONFIG, async ({ node }, run) => {
     node.put("ha/resources.cfg", MARKED);
     obey(node);
@@ -64,7 +64,7 @@ Deno.test("adopt continues where it was interrupted, and leaves no marks", async
   });
 });
 
-Deno.test("adopt --dry-run says what would happen, and writes nothing", async () => {
+Deno.test("adopt --dry-run shows what would happen, and writes nothing", async () => {
   await withConfig("keepalived.conf", CONFIG, async ({ node }, run) => {
     const { code, out, err } = await run("--dry-run");
     assert.equal(code, EXIT.changes, err);
@@ -80,7 +80,7 @@ Deno.test("adopt --dry-run says what would happen, and writes nothing", async ()
   });
 });
 
-Deno.test("the end of a takeover changes marked resources only", () => {
+Deno.test("finishing an adoption changes only marked resources", () => {
   assert.equal(finishedAdoption(MARKED), FINISHED);
   assert.equal(finishedAdoption(FINISHED), null);
   const stopped = "systemd: web\n\tstate stopped\n\tadopt pacemakerd\n";
@@ -103,7 +103,7 @@ Deno.test("adopt refuses what it cannot take over, and writes nothing", async ()
   }
 });
 
-Deno.test("adopt takes over the guests of Proxmox VE once its HA manager has lost them", async () => {
+Deno.test("adopt takes over Proxmox VE guests once its HA manager no longer manages them", async () => {
   await withDaemon(async ({ node, directory, cli }) => {
     const pve = `${directory}/pve`;
     Deno.mkdirSync(`${pve}/nodes/nodeA/qemu-server`, { recursive: true });

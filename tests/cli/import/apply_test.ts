@@ -12,7 +12,7 @@ const FILES = {
   "nodes/nodeB/qemu-server/101.conf": "memory: 512\n",
 };
 
-/** Imports `/etc/pve` with these files into a cluster whose manager obeys at once. */
+/** Imports `/etc/pve` with these files into a cluster whose manager responds immediately. */
 async function withImport(
   files: Readonly<Record<string, string>>,
   body: (world: World, run: (...more: string[]) => ReturnType<World["cli"]>) => Promise<void>,
@@ -63,7 +63,7 @@ Deno.test("import --apply writes everything in one transaction, and HA stays dis
   });
 });
 
-Deno.test("import --apply keeps what the cluster has, and can be read by programs", async () => {
+Deno.test("import --apply keeps the existing configuration, and has machine-readable output", async () => {
   await withImport(FILES, async ({ node }, run) => {
     node.put("ha/resources.cfg", "# ours\nexec: web\n\tcommand /bin/web\n");
     const answer = json(await run("--json"));
@@ -75,7 +75,7 @@ Deno.test("import --apply keeps what the cluster has, and can be read by program
   });
 });
 
-Deno.test("import --apply changes nothing, not even the mode of HA, if a part does not fit", async () => {
+Deno.test("import --apply changes nothing, not even the HA mode, if any part does not fit the cluster", async () => {
   const stranger = { ...FILES, "nodes/pve9/qemu-server/102.conf": "memory: 1\n" };
   await withImport(stranger, async ({ node }, run) => {
     const { code, err } = await run();
@@ -86,7 +86,7 @@ Deno.test("import --apply changes nothing, not even the mode of HA, if a part do
   });
 });
 
-Deno.test("import --apply arms HA again if somebody else was faster", async () => {
+Deno.test("import --apply rearms HA if another client was faster", async () => {
   await withImport(FILES, async ({ node }, run) => {
     node.meddle = () => {
       obey(node);

@@ -1,4 +1,4 @@
-/** Configurations of Pacemaker as people have them, and where the resources run in the end. */
+/** Real-world Pacemaker configurations, and where the resources end up running. */
 import assert from "node:assert/strict";
 import { importCib } from "../../../mod/cli/import/pacemaker/cib.ts";
 import { chainsOf } from "../../../mod/cli/import/pacemaker/constraints.ts";
@@ -309,7 +309,7 @@ for (const { means, text, events = [], placement, says = {} } of SAMPLES) {
       assert.ok(about(plan, found)[0]?.startsWith(line), `${found}: ${about(plan, found)}`);
     }
     assert.deepEqual(played(plan, events).placement, placement);
-    // Every resource, constraint and option occurs in the report, and no password.
+    // Every resource, constraint and option appears in the report, but no password does.
     for (const [, name = ""] of text.matchAll(/<(?:primitive|group|rsc_\w+) id="([^"]+)"/g)) {
       assert.ok(about(plan, name).length > 0, name);
     }
@@ -317,7 +317,7 @@ for (const { means, text, events = [], placement, says = {} } of SAMPLES) {
   });
 }
 
-Deno.test("a CIB is refused with the line that cannot be read", () => {
+Deno.test("an invalid CIB is refused with the offending line", () => {
   const refused: readonly (readonly [string, RegExp])[] = [
     ["<cib>\n<configuration>\n</cib>", /cib.xml line 2: Opening and ending tag mismatch/],
     ["<cib>\n<configuration", /cib.xml line 2: /],
@@ -328,7 +328,7 @@ Deno.test("a CIB is refused with the line that cannot be read", () => {
   for (const [text, why] of refused) assert.throws(() => imported(text), why);
 });
 
-Deno.test("a CIB of 5 MB is read", () => {
+Deno.test("a 5 MB CIB can be read", () => {
   const past = `<lrm_rsc_op operation="monitor" transition-magic="0:7;10:0:7:6f1ed0d2"/>\n`;
   const resources = Array.from(
     { length: 300 },
@@ -340,7 +340,7 @@ Deno.test("a CIB of 5 MB is read", () => {
   assert.equal(imported(text).resources.length, 300);
 });
 
-Deno.test("chainsOf() orders sets of resources as Pacemaker does", () => {
+Deno.test("chainsOf() orders resource sets as Pacemaker does", () => {
   const step = (text: string) => ({
     isSequence: !text.startsWith("*"),
     ids: text.replace("*", "").split(""),

@@ -1,4 +1,4 @@
-/** `corosync.conf` as people write it, and whether the cluster survives the loss of a node. */
+/** Real-world `corosync.conf` files, and whether the cluster survives the loss of a node. */
 import assert from "node:assert/strict";
 import { importCorosync } from "../../../mod/cli/import/corosync/corosync.ts";
 import { type Plan, PlanWriter } from "../../../mod/cli/import/plan.ts";
@@ -134,19 +134,19 @@ for (const { means, text, nodes, survives, says = {} } of SAMPLES) {
     for (const [found, line] of Object.entries(says)) {
       assert.ok(about(plan, found)[0]?.startsWith(line), `${found}: ${about(plan, found)}`);
     }
-    // Every setting occurs in the report.
+    // Every setting appears in the report.
     for (const [, name = ""] of text.matchAll(/^\s*(\w+):/gm)) {
       assert.ok(about(plan, name).length > 0, name);
     }
   });
 }
 
-Deno.test("corosync.conf without a list of nodes is reported, though the nodes are unknown", () => {
+Deno.test("corosync.conf without a node list still gets a report, although the nodes are unknown", () => {
   const plan = imported("totem {\n version: 2\n interface {\n  bindnetaddr: 192.0.2.0\n }\n}\n");
   assert.deepEqual([plan.nodes, plan.parts.length], [[], 2]);
 });
 
-Deno.test("corosync.conf means the same with other line ends, tabs and comments", () => {
+Deno.test("line endings, tabs and comments do not change the meaning of corosync.conf", () => {
   const [{ text } = { text: "" }] = SAMPLES;
   const expected = imported(text).parts.map(({ found, here }) => [found, here]);
   const variants: Readonly<Record<string, string>> = {
@@ -164,7 +164,7 @@ Deno.test("corosync.conf means the same with other line ends, tabs and comments"
   }
 });
 
-Deno.test("textOf() reads a file in whatever encoding it was saved", () => {
+Deno.test("textOf() reads a file regardless of its encoding", () => {
   const text = "totem {\n # für alle\n version: 2\n}\n";
   const wide = new Uint8Array(
     new Uint16Array([0xfeff, ...text].map((char) => {
@@ -180,7 +180,7 @@ Deno.test("textOf() reads a file in whatever encoding it was saved", () => {
   for (const [name, bytes] of files) assert.equal(textOf("corosync.conf", bytes), text, name);
 });
 
-Deno.test("corosync.conf is refused with the line that cannot be read", () => {
+Deno.test("an invalid corosync.conf is refused with the offending line", () => {
   const refused: readonly (readonly [string, RegExp])[] = [
     ["totem {\n version: 2\n", /line 1: the block "totem" is not closed/],
     ["totem {\n version: 2\n}\n}\n", /line 4: "}" has no matching opening brace/],

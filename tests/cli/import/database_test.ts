@@ -1,4 +1,4 @@
-/** `config.db` of Proxmox VE: whole, with its log, cut off, damaged, and of another program. */
+/** Proxmox VE's `config.db`: intact, with its log, truncated, damaged, or from another program. */
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
 import { cli, done, json } from "../world.ts";
@@ -7,7 +7,9 @@ const COLUMNS = "inode INTEGER PRIMARY KEY NOT NULL, parent INTEGER NOT NULL, " 
   "version INTEGER NOT NULL, writer INTEGER NOT NULL, mtime INTEGER NOT NULL, type INTEGER NOT NULL, " +
   "name TEXT NOT NULL, data BLOB";
 
-/** Makes a database with one machine; `body` gets its path while it is open, and may write to it. */
+/**
+ * Creates a database with one machine; `body` gets its path while it is open, and may write to it.
+ */
 async function withDatabase(
   body: (path: string, database: DatabaseSync) => Promise<void>,
 ): Promise<void> {
@@ -41,7 +43,7 @@ async function refused(path: string, why: RegExp): Promise<void> {
   assert.match(err, why);
 }
 
-Deno.test("config.db is read while Proxmox VE writes it, and as a copy", async () => {
+Deno.test("config.db can be read while Proxmox VE writes to it, and from a copy", async () => {
   await withDatabase(async (path, database) => {
     const read = async () =>
       json(await cli(["import", path, "--json"], { files: { [path]: Deno.readFileSync(path) } }));
@@ -59,7 +61,7 @@ Deno.test("config.db is read while Proxmox VE writes it, and as a copy", async (
   });
 });
 
-Deno.test("a copy of config.db that is incomplete or damaged is refused, and says what is wrong", async () => {
+Deno.test("an incomplete or damaged copy of config.db is refused with the reason", async () => {
   await withDatabase(async (path, database) => {
     database.exec("UPDATE tree SET version = 12 WHERE inode = 7");
     await refused(path, /"100.conf" is newer than the database/);

@@ -1,4 +1,4 @@
-/** `keepalived.conf` as people have it on two hosts, and who has the addresses in the end. */
+/** Real-world `keepalived.conf` files on two hosts, and which host ends up with the addresses. */
 import assert from "node:assert/strict";
 import { importKeepalived } from "../../../mod/cli/import/keepalived/keepalived.ts";
 import { withIncludes } from "../../../mod/cli/import/keepalived/files.ts";
@@ -197,7 +197,7 @@ for (const { means, hosts, events = [], placement, says = {} } of SAMPLES) {
   });
 }
 
-Deno.test("a sync group may name its instances with and without a block of their own", async () => {
+Deno.test("a sync group may list its instances with or without a nested block", async () => {
   const instances = instance(150) + instance(150, "", "VI_2", "192.0.2.7");
   const rules = async (group: string) => {
     const plan = await imported({ lb1: `vrrp_sync_group G1 {\n${group}\n}\n${instances}` });
@@ -207,7 +207,7 @@ Deno.test("a sync group may name its instances with and without a block of their
   assert.deepEqual(await rules(" group {\n  VI_1\n  VI_2\n }"), [["G1", "ip:VI_1,ip:VI_2"]]);
 });
 
-Deno.test("the file of one host says what is missing", async () => {
+Deno.test("importing the file of only one host reports what is missing", async () => {
   const plan = await imported({ lb1: CHECK + instance(150, TRACK) });
   assert.deepEqual(plan.rules.map(({ id }) => id), ["VI_1"]);
   assert.match(
@@ -228,7 +228,7 @@ Deno.test("keepalived.conf is read with comments, definitions and blocks in odd 
   });
 });
 
-Deno.test("keepalived.conf is refused with the place that cannot be read", async () => {
+Deno.test("an invalid keepalived.conf is refused with the location of the error", async () => {
   const refused: readonly (readonly [string, RegExp])[] = [
     ["vrrp_instance a {\n", /line 1: the block "vrrp_instance a" is not closed/],
     ["global_defs {\n}\n}\n", /line 3: "}" has no matching opening brace/],
@@ -244,7 +244,7 @@ Deno.test("keepalived.conf is refused with the place that cannot be read", async
   for (const [text, why] of refused) await assert.rejects(imported({ lb1: text }), why);
 });
 
-Deno.test("pentad import reads what keepalived.conf includes, also in a copy", async () => {
+Deno.test("pentad import follows the includes of keepalived.conf, even in a copy", async () => {
   const folder = Deno.makeTempDirSync();
   try {
     Deno.mkdirSync(`${folder}/lb1/conf.d`, { recursive: true });

@@ -1,4 +1,4 @@
-/** Plays an imported cluster in the simulator, as `pentad simulate` does with `--simulation`. */
+/** Runs an imported cluster in the simulator, as `pentad simulate` does with `--simulation`. */
 import { simulationFile } from "../../../mod/cli/import/simulation.ts";
 import type { Plan } from "../../../mod/cli/import/plan.ts";
 import { readSimulation, simulationOf } from "../../../mod/cli/simulate/file.ts";
@@ -7,7 +7,7 @@ import { simulate } from "../../../mod/sim/mod.ts";
 /** Where each resource runs in the end; null if it does not run. */
 export type Placement = Readonly<Record<string, string | null>>;
 
-/** Plays `events` in an imported cluster. `more` changes what is played. */
+/** Simulates `events` in an imported cluster. `more` overrides parts of the simulation. */
 export function played(
   plan: Plan,
   events: readonly object[] = [],
@@ -24,7 +24,7 @@ export function played(
   return { placement, isQuorate: quorate };
 }
 
-/** A power cut of a node. */
+/** A power failure on a node. */
 export function off(node: string): object {
   return { event: "power", node, to: "off" };
 }

@@ -1,4 +1,4 @@
-/** `/etc/pve` as people have it, and where the guests run after the loss of a node. */
+/** Real-world `/etc/pve` trees, and where the guests run after the loss of a node. */
 import assert from "node:assert/strict";
 import { importProxmox } from "../../../mod/cli/import/proxmox/proxmox.ts";
 import type { Plan } from "../../../mod/cli/import/plan.ts";
@@ -184,13 +184,13 @@ for (const { means, files, events = [], placement, says = {} } of SAMPLES) {
     for (const [found, line] of Object.entries(says)) {
       assert.ok(about(plan, found)[0]?.startsWith(line), `${found}: ${about(plan, found)}`);
     }
-    // Every file occurs in the report.
+    // Every file appears in the report.
     const told = new Set(plan.parts.map(({ file }) => file));
     assert.deepEqual(Object.keys(files).filter((path) => !told.has(path)), []);
   });
 }
 
-Deno.test("disks get their paths if qm will not be there, but not those of snapshots", () => {
+Deno.test("disks are resolved to paths if qm will be unavailable, except in snapshots", () => {
   const storages = "lvmthin: local-lvm\n\tvgname pve\n\nzfspool: tank\n\tpool tank/vm\n\n" +
     "nfs: nas\n\tserver 192.0.2.9\n\texport /srv\n\nrbd: ceph\n\tpool vm\n";
   const machine = "ide2: nas:iso/debian.iso,media=cdrom\nscsi0: local-lvm:vm-7-disk-0,size=8G\n" +
@@ -210,7 +210,7 @@ Deno.test("disks get their paths if qm will not be there, but not those of snaps
   );
 });
 
-Deno.test("HA files are refused with the line that cannot be read", () => {
+Deno.test("invalid HA files are refused with the offending line", () => {
   const refused: readonly (readonly [Texts, RegExp])[] = [
     [
       { "ha/resources.cfg": "vm: 100\n\tstate started\nvm 101\n" },

@@ -1,5 +1,6 @@
 /**
- * The program's files on its host, in a temporary folder: installed, repaired, changed and removed.
+ * The program's files on its host, in a temporary directory: installed, repaired, changed and
+ * removed.
  */
 import assert from "node:assert/strict";
 import { FORMATS } from "../../../mod/base/text/formats.ts";
@@ -87,7 +88,7 @@ Deno.test("install lists, writes, repairs, and keeps the administrator's setting
   });
 });
 
-Deno.test("a repeated install corrects the name and address, but not in edited settings", async () => {
+Deno.test("reinstalling corrects the name and address, unless the settings were edited", async () => {
   await withRoot(async (root, file) => {
     const path = `${root}/etc/pentad/settings.json`;
     const settings = () => Deno.readTextFileSync(path);
@@ -147,7 +148,7 @@ Deno.test("an incomplete copy of the program is refused, although it still runs 
   });
 });
 
-Deno.test("upgrade and rollback change one link, and refuse what could not go on", async () => {
+Deno.test("upgrade and rollback switch one link, and refuse a version that could not run", async () => {
   await withRoot(async (root, file) => {
     const run = (...words: string[]) => cli([...words, "--root", root], { file });
     const inUse = () => Deno.readLinkSync(`${root}/usr/local/bin/pentad`);
@@ -178,7 +179,7 @@ Deno.test("upgrade and rollback change one link, and refuse what could not go on
   });
 });
 
-Deno.test("each version gets its own unit, also after a rollback", async () => {
+Deno.test("each version gets its own unit, even after a rollback", async () => {
   await withRoot(async (root, file) => {
     const path = `${root}/etc/systemd/system/pentad.service`;
     const [old, next] = ["old", "new"].map((word) => `${UNIT}# ${word}\n`);
@@ -193,7 +194,7 @@ Deno.test("each version gets its own unit, also after a rollback", async () => {
       await run(...words);
       assert.equal(Deno.readTextFileSync(path), unit);
     }
-    // An upgrade that was interrupted after it had replaced the unit, and before the link.
+    // An upgrade that was interrupted after replacing the unit, but before switching the link.
     Deno.writeTextFileSync(path, next ?? "");
     Deno.symlinkSync("/opt/pentad/1.0.0/pentad", `${root}/opt/pentad/upgrading`);
     await run("rollback");
@@ -201,7 +202,7 @@ Deno.test("each version gets its own unit, also after a rollback", async () => {
   });
 });
 
-Deno.test("another build of the same version is an upgrade too, with a way back", async () => {
+Deno.test("another build of the same version counts as an upgrade, and can be rolled back", async () => {
   await withRoot(async (root, file) => {
     const run = (...words: string[]) => cli([...words, "--root", root], { file });
     const inUse = () =>
@@ -245,7 +246,7 @@ Deno.test("another build of the same version is an upgrade too, with a way back"
   });
 });
 
-Deno.test("an upgrade for which there is no room says so, and changes nothing", async () => {
+Deno.test("an upgrade without enough disk space reports it, and changes nothing", async () => {
   await withRoot(async (root, file) => {
     const run = (...words: string[]) => cli([...words, "--root", root], { file });
     await run("install", ...HOST);
@@ -271,7 +272,7 @@ Deno.test("an upgrade for which there is no room says so, and changes nothing", 
     } finally {
       Object.assign(Deno, { copyFileSync, symlinkSync });
     }
-    // The same if the executable itself finds no space to unpack.
+    // The same applies if the executable has no space to unpack itself.
     Deno.writeTextFileSync(
       next,
       "echo 'tar: x: Cannot write: No space left on device' >&2; exit 2",
@@ -281,7 +282,7 @@ Deno.test("an upgrade for which there is no room says so, and changes nothing", 
   });
 });
 
-Deno.test("uninstall refuses a member, and leaves nothing but what it names", async () => {
+Deno.test("uninstall refuses a member, and leaves behind only what it lists", async () => {
   await withRoot(async (root, file) => {
     const run = (...words: string[]) => cli([...words, "--root", root], { file });
     await run("install", ...HOST);
@@ -320,7 +321,7 @@ Deno.test("uninstall refuses a member, and leaves nothing but what it names", as
   });
 });
 
-Deno.test("install says what it cannot do", async () => {
+Deno.test("install reports what it cannot do", async () => {
   await withRoot(async (root, file) => {
     refused(await cli(["install", "--root", root]), 1, "install.no-file");
     assert.equal((await cli(["install", "--root", "here"], { file })).code, 2);
@@ -333,7 +334,7 @@ Deno.test("install says what it cannot do", async () => {
   });
 });
 
-Deno.test("install takes the place of the program that it installs, and of npm's link to it", async () => {
+Deno.test("install replaces the executable that it runs from, or npm's link to it", async () => {
   for (const isLink of [false, true]) {
     await withRoot(async (root, file) => {
       const place = `${root}/usr/local/bin/pentad`;
@@ -403,7 +404,7 @@ function codeOf(body: () => unknown): string {
   return "none";
 }
 
-Deno.test("who may not write, and a host of which nothing is known, are told by name", () => {
+Deno.test("missing write permission and an unknown host name or address have their own error codes", () => {
   const denied = () => asRoot(() => Deno.writeTextFileSync("/proc/sys/kernel/ostype", "x"));
   assert.equal(codeOf(denied), "install.not-root");
   for (const [name, address] of [["-", "192.0.2.1"], ["nodeA", null], ["", "192.0.2.1"]] as const) {

@@ -4,7 +4,7 @@ import { FORMATS } from "../../../mod/base/text/formats.ts";
 import { packageKind, refusePackaged } from "../../../mod/cli/install/packaged.ts";
 import { withDaemon } from "../world.ts";
 
-Deno.test("a program from a package is changed by its package manager only", () => {
+Deno.test("a packaged program can be changed only by its package manager", () => {
   const mark = Deno.makeTempFileSync();
   try {
     Deno.writeTextFileSync(mark, "deb\n");
@@ -23,7 +23,7 @@ Deno.test("a program from a package is changed by its package manager only", () 
   }
 });
 
-Deno.test("no node is upgraded while another one is away", async () => {
+Deno.test("no node is upgraded while another one is offline", async () => {
   await withDaemon(async ({ node, cli, directory }) => {
     const file = `${directory}/next`;
     const said = JSON.stringify({ schema: "pentad.version/1", version: "9.0.0", formats: FORMATS });

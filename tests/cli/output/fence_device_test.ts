@@ -1,4 +1,4 @@
-/** `pentad node fence-device …` with a daemon. */
+/** `pentad node fence-device …` against a daemon. */
 import assert from "node:assert/strict";
 import { warningsOf } from "../../../mod/explain/mod.ts";
 import { cli, done, type Ran, withDaemon } from "../world.ts";
@@ -21,7 +21,7 @@ function refused(ran: Ran, code: string, why: RegExp): void {
   assert.match(ran.err, why);
 }
 
-Deno.test("fence-device add, set, show and remove; secrets come by stdin and are not shown", async () => {
+Deno.test("fence-device add, set, show and remove; secrets are read from stdin and never shown", async () => {
   await withDaemon(async ({ node, cli }) => {
     const input = "# of the board\npassword=it's a secret\n";
     assert.match(
@@ -45,7 +45,7 @@ Deno.test("fence-device add, set, show and remove; secrets come by stdin and are
   });
 });
 
-Deno.test("a fence device is not taken that does not answer, or is another host's", async () => {
+Deno.test("a fence device is refused if it does not respond or belongs to another host", async () => {
   await withDaemon(async ({ node, cli }) => {
     node.power = { state: "failed", why: "fence_ipmilan exited with 1: login failed" };
     refused(await cli(ADD), "ha.fence-device-fails", /login failed/);
@@ -63,7 +63,7 @@ Deno.test("a fence device is not taken that does not answer, or is another host'
   });
 });
 
-Deno.test("fence-device refuses what is no parameter without repeating it", async () => {
+Deno.test("fence-device refuses a malformed parameter without echoing it", async () => {
   const ran = await cli([...ADD, "secret"]);
   refused(ran, "cli.usage", /parameter 3 is not NAME=VALUE/);
   assert.doesNotMatch(ran.err, /secret/);
@@ -74,7 +74,7 @@ Deno.test("fence-device refuses what is no parameter without repeating it", asyn
   );
 });
 
-Deno.test("a fence device that fails is a warning, unless its node is down", async () => {
+Deno.test("a failing fence device causes a warning, unless its node is down", async () => {
   await withDaemon(({ node: { document } }) => {
     const fence_devices = [{ name: "board", node: "nodeB", why: "login failed" }];
     const status = { ...document, ha: { ...document.ha, fence_devices } };
@@ -87,7 +87,7 @@ Deno.test("a fence device that fails is a warning, unless its node is down", asy
   });
 });
 
-Deno.test("fence-device test switches an empty node off and on, with consent", async () => {
+Deno.test("fence-device test power-cycles an empty node after confirmation", async () => {
   await withDaemon(async ({ node, cli }) => {
     const test = [...DEVICE, "test", "nodeB"];
     refused(await cli(test), "ha.no-such-fence-device", /has no fence device/);

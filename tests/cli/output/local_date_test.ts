@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { localDate } from "../../../mod/cli/output/status.ts";
 
-Deno.test("localDate() is the runtime's date in the Swedish format, which is ISO 8601", () => {
+Deno.test("localDate() matches the runtime's Swedish date format, which is ISO 8601", () => {
   const times = fc.date({ min: new Date("1971-01-01"), max: new Date("2999-01-01") });
   fc.assert(fc.property(times, (time) => {
     assert.equal(localDate(time.getTime()), time.toLocaleString("sv-SE"));

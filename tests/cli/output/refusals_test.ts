@@ -19,7 +19,7 @@ function refused(ran: Ran, code: ProblemCode, why?: RegExp): void {
   if (why) assert.match(lines[1] ?? "", why);
 }
 
-Deno.test("wrong usage is 2, with one suggestion where something is near", async () => {
+Deno.test("a usage error exits with 2, with one suggestion if there is a close match", async () => {
   const table: [string[], RegExp][] = [
     [["stauts"], /unknown command "stauts", did you mean "status"\?$/],
     [["config", "sett", "a"], /unknown command "sett", did you mean "set"\?$/],
@@ -53,7 +53,7 @@ Deno.test("wrong usage is 2, with one suggestion where something is near", async
   refused(await cli(["config", "set", "f", "--file", "no"]), "cli.usage", /"no" does not exist/);
 });
 
-Deno.test("a noun without its verb prints its help, on standard error, and is 2", async () => {
+Deno.test("a noun without a verb prints its help on standard error, and exits with 2", async () => {
   for (const words of [[], ["config"], ["ha"], ["join", "ticket"]]) {
     const ran = await cli(words);
     assert.equal(ran.code, 2);
@@ -62,7 +62,7 @@ Deno.test("a noun without its verb prints its help, on standard error, and is 2"
   }
 });
 
-Deno.test("every code that a daemon refuses with keeps its code and has its own exit code", async () => {
+Deno.test("every refusal by the daemon keeps its code and has its own exit code", async () => {
   await withDaemon(async ({ node, cli }) => {
     for (const code of Object.keys(PROBLEMS) as ProblemCode[]) {
       node.leave = () => Promise.reject(new ProblemError(code, "because"));
@@ -77,7 +77,7 @@ Deno.test("every code that a daemon refuses with keeps its code and has its own 
   });
 });
 
-Deno.test("what is not there is 9: paths, resources, nodes", async () => {
+Deno.test("a missing path, resource or node exits with 9", async () => {
   await withDaemon(async ({ node, cli }) => {
     node.put("f", "x");
     refused(await cli(["config", "get", "none"]), "config.not-found", /"none"/);
@@ -95,7 +95,7 @@ Deno.test("what is not there is 9: paths, resources, nodes", async () => {
   });
 });
 
-Deno.test("paths that are none, kinds that do not fit, and the root are refused", async () => {
+Deno.test("invalid paths, mismatched kinds and the root are refused", async () => {
   await withDaemon(async ({ node, cli }) => {
     node.put("f", "x");
     node.tree.set("d", { kind: "directory", data: new Uint8Array(), version: 5 });
@@ -113,7 +113,7 @@ Deno.test("paths that are none, kinds that do not fit, and the root are refused"
   });
 });
 
-Deno.test("a version that is not the one any more is 6, and no quorum is 4", async () => {
+Deno.test("a version mismatch exits with 6, and no quorum with 4", async () => {
   await withDaemon(async ({ node, cli }) => {
     node.put("f", "x");
     const stale = await cli(["config", "set", "f", "y", "--expect", "3"]);
@@ -129,7 +129,7 @@ Deno.test("a version that is not the one any more is 6, and no quorum is 4", asy
   });
 });
 
-Deno.test("resources that are wrong, and nodes that cannot take one", async () => {
+Deno.test("invalid resources and nodes that cannot run a resource are refused", async () => {
   await withDaemon(async ({ cli }) => {
     refused(await cli(["ha", "add", "vm:1"]), "ha.bad-resource");
     refused(await cli(["ha", "add", "exec:web"]), "ha.bad-resource", /"command" is missing/);
@@ -148,7 +148,7 @@ Deno.test("resources that are wrong, and nodes that cannot take one", async () =
   });
 });
 
-Deno.test("settings that cannot be opened say why", async () => {
+Deno.test("a settings file that cannot be opened is reported with the reason", async () => {
   const path = "/etc/pentad/settings.json";
   const daemon = (content: string | Uint8Array | Error) =>
     cli(["daemon"], { files: { [path]: content } });
@@ -166,7 +166,7 @@ Deno.test("settings that cannot be opened say why", async () => {
   assert.equal(unreadable(new Error("EIO")), "cannot be read: EIO");
 });
 
-Deno.test("a daemon that is not there, gone, or not for this user, is told apart", async () => {
+Deno.test("a daemon that is absent, has exited or denies access gets a distinct message", async () => {
   const directory = Deno.makeTempDirSync();
   try {
     const none = await cli(["status", "--socket", `${directory}/none`]);
@@ -199,7 +199,7 @@ Deno.test("a daemon that is not there, gone, or not for this user, is told apart
   }
 });
 
-Deno.test("over TCP an address or token that is none is wrong usage, and the token is never shown", async () => {
+Deno.test("over TCP, an invalid address or token is a usage error, and the token is never shown", async () => {
   const ask = (url: string, token?: string) =>
     cli(["status", "--api", url], token === undefined ? {} : { env: { PENTAD_TOKEN: token } });
   refused(await ask("http://127.0.0.1:9"), "cli.usage", /PENTAD_TOKEN/);
@@ -231,7 +231,7 @@ async function withServer(
   }
 }
 
-Deno.test("no name is looked up on the way to a socket: it works with every network down", async () => {
+Deno.test("connecting to a socket needs no name lookup, so it works with all networks down", async () => {
   let host: string | null = null;
   await withServer((request) => {
     host = request.headers.get("Host");
@@ -242,7 +242,7 @@ Deno.test("no name is looked up on the way to a socket: it works with every netw
   assert.equal(host, "127.0.0.1");
 });
 
-Deno.test("an answer that is no pentad's is told as that, not as a bug", async () => {
+Deno.test("a response that is not from pentad is reported as such, not as a bug", async () => {
   const answers: [() => Response, RegExp][] = [
     [() => new Response("<html>", { status: 404 }), /404: <html>/],
     [() => new Response("<html>"), /not JSON/],
@@ -257,7 +257,7 @@ Deno.test("an answer that is no pentad's is told as that, not as a bug", async (
   }
 });
 
-Deno.test("a daemon of another version that leaves out what we need is told as that, not as a bug", async () => {
+Deno.test("an incomplete response from another daemon version is reported as such, not as a bug", async () => {
   const other =
     /the daemon is running pentad 0\.0\.9, but this program is \d.*restart pentad.*[^]*node\.strange-answer/;
   for (
@@ -269,7 +269,7 @@ Deno.test("a daemon of another version that leaves out what we need is told as t
   }
 });
 
-Deno.test("an answer that breaks off is unreachable, and names the request to be repeated", async () => {
+Deno.test("a truncated response counts as unreachable, and names the request to retry", async () => {
   const directory = Deno.makeTempDirSync();
   const socket = `${directory}/s`;
   const listener = Deno.listen({ transport: "unix", path: socket });
@@ -296,7 +296,7 @@ Deno.test("an answer that breaks off is unreachable, and names the request to be
   }
 });
 
-Deno.test("a daemon that hangs is 8 after the limit, and names the request to be repeated", async () => {
+Deno.test("a hung daemon causes exit code 8 after the timeout, and names the request to retry", async () => {
   const gate = Promise.withResolvers<Response>();
   await withServer(() => gate.promise, async (socket) => {
     const client = new Client({ kind: "socket", path: socket }, () => {});
@@ -319,7 +319,7 @@ Deno.test("a daemon that hangs is 8 after the limit, and names the request to be
   });
 });
 
-Deno.test("Ctrl-C while a change is on its way says that it may still take effect", async () => {
+Deno.test("Ctrl-C during a change warns that it may still take effect", async () => {
   const [asked, gate] = [Promise.withResolvers<void>(), Promise.withResolvers<Response>()];
   const answer = () => {
     asked.resolve();
@@ -354,7 +354,7 @@ Deno.test("Ctrl-C while a change is on its way says that it may still take effec
   });
 });
 
-Deno.test("events gives up on a daemon that is silent, before its answer and within it", async () => {
+Deno.test("events gives up on a daemon that goes silent before or during its response", async () => {
   const silent = async (client: Client) => {
     const stream = await client.stream("/v1/events", new AbortController().signal, 1);
     await new Response(stream).text();
@@ -380,14 +380,14 @@ async function failing(failure: Error): Promise<Ran> {
   return await cli(["daemon"], { failure, files: { "/etc/pentad/settings.json": settings } });
 }
 
-Deno.test("what the system refuses is no bug in pentad", async () => {
+Deno.test("a refusal by the operating system is not reported as a bug in pentad", async () => {
   const denied = new Deno.errors.PermissionDenied("Permission denied: mkdir '/run/pentad'");
   const readOnly = new Error("Read-only file system (os error 30): mkdir '/var/lib/pentad'");
   refused(await failing(denied), "install.not-root", /mkdir '\/run\/pentad'$/);
   refused(await failing(readOnly), "install.read-only", /mkdir '\/var\/lib\/pentad'$/);
 });
 
-Deno.test("an exception within is 70 with its stack, in four parts", async () => {
+Deno.test("an internal exception exits with 70 and prints its stack, in four parts", async () => {
   const ran = await failing(new TypeError("Broken"));
   assert.equal(ran.code, 70);
   assert.match(
@@ -404,7 +404,7 @@ Deno.test("problemText() shows hostile text as text, and a stack on lines of its
   assert.equal(JSON.parse(problemText({ code: "bug", why: "\x1b" }, "json")).why, "\x1b");
 });
 
-Deno.test("wantsJson() sees what was asked for, though the rest is wrong", () => {
+Deno.test("wantsJson() detects a request for JSON even if the other arguments are invalid", () => {
   for (const args of ["--json", "x -o json", "x --output json", "--output=json x", "-ojson"]) {
     assert.ok(wantsJson(args.split(" ")), args);
   }

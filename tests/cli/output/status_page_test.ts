@@ -46,7 +46,7 @@ function codes(status: StatusDocument): string[] {
   return warningsOf(status).map(({ code }) => code);
 }
 
-Deno.test("printStatus() shows who, how many votes, which stream, what runs where", () => {
+Deno.test("printStatus() shows the nodes, votes, streams, and where each resource runs", () => {
   const at = localTime("2026-11-22T09:04:00.000Z").slice(0, 8);
   const expected = [
     "prod-a   quorate 3 of 3 votes, needs 2   armed: softdog   config v412   leader nodeA   " +
@@ -83,7 +83,7 @@ Deno.test("printStatus() names the newest incident for a week", () => {
   assert.equal(page({ ...status, incident: old }), page(status));
 });
 
-Deno.test("printStatus() names a resource that runs with an old definition, and is not degraded", () => {
+Deno.test("printStatus() names a resource that runs with an old definition, without reporting degraded", () => {
   const status = healthy();
   const resources = status.resources.map((each) => ({ ...each, detail: `${OUTDATED}; and more` }));
   assert.match(
@@ -93,16 +93,16 @@ Deno.test("printStatus() names a resource that runs with an old definition, and 
   assert.deepEqual(warningsOf({ ...status, resources }), warningsOf(status));
 });
 
-Deno.test("printStatus() loses nothing in a pipe: heads and words stay, symbols and colours go", () => {
+Deno.test("printStatus() keeps headings and words in a pipe, and drops symbols and colours", () => {
   const plain = page(healthy(), { terminal: false, env: {} });
   assert.match(plain, /\nNODE\tSTATE\tROLE\t/);
   assert.match(plain, /\nnodeB\tonline\tvoter\tyes\t1\/1\t0\.4 ms\t/);
-  // deno-lint-ignore no-control-regex -- escapes are what must not be there
+  // deno-lint-ignore no-control-regex -- checks that there are no escapes
   assert.doesNotMatch(plain, /[✓✗]|\x1b/);
   assert.doesNotMatch(page(healthy(), { format: "plain", quiet: true }), /NODE|STREAM/);
 });
 
-Deno.test("colours come on a terminal only, and NO_COLOR and TERM=dumb turn them off", () => {
+Deno.test("colours are used only on a terminal, and NO_COLOR and TERM=dumb turn them off", () => {
   // deno-lint-ignore no-control-regex -- SGR
   const coloured = /\x1b\[32mquorate\x1b\[0m/;
   assert.match(page(healthy(), { env: {} }), coloured);
@@ -113,13 +113,13 @@ Deno.test("colours come on a terminal only, and NO_COLOR and TERM=dumb turn them
   assert.doesNotMatch(page(healthy(), { terminal: false, env: {} }), coloured);
 });
 
-Deno.test("columns stand below one another whatever their colours", () => {
+Deno.test("columns stay aligned regardless of colours", () => {
   const coloured = page(healthy(), { env: {} });
   // deno-lint-ignore no-control-regex -- SGR
   assert.equal(coloured.replace(/\x1b\[\d+m/g, ""), page(healthy()));
 });
 
-Deno.test("text from elsewhere cannot steer the terminal", () => {
+Deno.test("untrusted text cannot control the terminal", () => {
   const status = healthy();
   const evil = "\x1b[2J\x07\u202e";
   const hostile: StatusDocument = {
@@ -135,11 +135,11 @@ Deno.test("text from elsewhere cannot steer the terminal", () => {
     }],
     watchdog: evil,
   };
-  // deno-lint-ignore no-control-regex -- escapes are what must not be there
+  // deno-lint-ignore no-control-regex -- checks that there are no escapes
   assert.doesNotMatch(page(hostile), /[\x1b\x07\u202e]/);
 });
 
-Deno.test("a host without a cluster says what to do, and is degraded", () => {
+Deno.test("a host without a cluster shows what to do, and is degraded", () => {
   const status: StatusDocument = {
     ...healthy(),
     cluster: null,
@@ -155,7 +155,7 @@ Deno.test("a host without a cluster says what to do, and is degraded", () => {
   assert.equal(exitOf(status), 3);
 });
 
-Deno.test("a member whose node does not run is neither a stranger nor removed", () => {
+Deno.test("a member whose node has not started is not shown as unconfigured or removed", () => {
   const silent = healthy();
   const node = { name: "nodeA", id: 0, boot: "" };
   const status: StatusDocument = { ...silent, node, quorate: false, nodes: [], resources: [] };
@@ -164,7 +164,7 @@ Deno.test("a member whose node does not run is neither a stranger nor removed", 
   assert.equal(exitOf(status), 4);
 });
 
-Deno.test("a full disk is named on the other nodes too, with what becomes of the resources", () => {
+Deno.test("a full disk is reported on the other nodes too, with its effect on the resources", () => {
   const fault = { state: "down", failed: "node.disk-full", proofs: [] } as const;
   const pair = { present: 1, expected: 2, needed: 2 };
   const [lone] = warningsOf({ ...other(fault), quorate: false, votes: pair })
@@ -192,7 +192,7 @@ Deno.test("a full disk is named on the other nodes too, with what becomes of the
   assert.match(what(1), /stay down until this node is back$/);
 });
 
-Deno.test("exitOf() is 0 exactly where there is nothing to warn of, and 4 without quorum", () => {
+Deno.test("exitOf() is 0 if and only if there are no warnings, and 4 without quorum", () => {
   const status = healthy();
   assert.equal(exitOf(status), 0);
   assert.deepEqual(codes(status), []);
@@ -257,7 +257,7 @@ Deno.test("exitOf() is 0 exactly where there is nothing to warn of, and 4 withou
   }
 });
 
-Deno.test("warningsOf() tells causes, not their consequences, worst first", () => {
+Deno.test("warningsOf() reports causes rather than consequences, worst first", () => {
   const status: StatusDocument = {
     ...other({ state: "down" }),
     quorate: false,
@@ -273,7 +273,7 @@ Deno.test("warningsOf() tells causes, not their consequences, worst first", () =
   assert.deepEqual(codes(status), ["config.no-quorum", "heartbeat.silent"]);
 });
 
-Deno.test("warningsOf() names no remedy that would be refused, or that has been taken", () => {
+Deno.test("warningsOf() suggests no remedy that would be refused or was already applied", () => {
   const down = other({ state: "down" });
   const fixes = (status: StatusDocument) => warningsOf(status).map(({ fix }) => fix);
   assert.match(fixes(down)[0] ?? "", /pentad node confirm-dead nodeB$/);
@@ -282,7 +282,7 @@ Deno.test("warningsOf() names no remedy that would be refused, or that has been 
   assert.doesNotMatch(fixes({ ...dead, quorate: false }).join("\n"), /confirm-dead|member remove/);
 });
 
-Deno.test("warningsOf() tells a node that was removed of that alone, for nothing else helps", () => {
+Deno.test("warningsOf() reports only the removal on a removed node, because nothing else helps", () => {
   const now = "nodeB says that this node was removed from the cluster at index 7; if that is so, x";
   const streams = [{ name: "config", state: "failed", now }] as const;
   const status = { ...other({ state: "down" }), quorate: false, streams };
@@ -292,7 +292,7 @@ Deno.test("warningsOf() tells a node that was removed of that alone, for nothing
   assert.equal(exitOf(status), 4);
 });
 
-Deno.test("warningsOf() warns of a running machine that would not start again", () => {
+Deno.test("warningsOf() warns about a running machine that would not start again", () => {
   const status = healthy();
   const [web] = status.resources;
   assert.ok(web);
@@ -304,7 +304,7 @@ Deno.test("warningsOf() warns of a running machine that would not start again", 
   assert.deepEqual(codes({ ...status, resources: [{ ...web, detail: "line 8: numa" }] }), []);
 });
 
-Deno.test("warningsOf() counts on a witness that keeps its vote for the survivor of a pair", () => {
+Deno.test("warningsOf() relies on a witness that reserves its vote for the survivor of a pair", () => {
   const votes = { present: 2, expected: 3, needed: 2 };
   assert.deepEqual(codes({ ...healthy(), votes }), []);
   const streams = [{ name: "storage", state: "failed", now: "0/1 disks ready" }] as const;
@@ -314,7 +314,7 @@ Deno.test("warningsOf() counts on a witness that keeps its vote for the survivor
   ]);
 });
 
-Deno.test("warningsOf() names each that was put out by force until it is confirmed dead", () => {
+Deno.test("warningsOf() names each forcibly removed node until it is confirmed dead", () => {
   const status = healthy();
   const [web] = status.resources;
   assert.ok(web);
@@ -325,19 +325,19 @@ Deno.test("warningsOf() names each that was put out by force until it is confirm
   assert.match(found[1]?.fix ?? "", /pentad node confirm-dead 4 --yes$/);
 });
 
-Deno.test("a software watchdog is called what it is", () => {
+Deno.test("a software watchdog is labelled as such", () => {
   assert.match(
     page({ ...healthy(), watchdog: "Software Watchdog" }),
     /armed: softdog \(software\) {3}/,
   );
 });
 
-Deno.test("localTime() shows what is no time as unknown", () => {
+Deno.test("localTime() shows an invalid time as unknown", () => {
   assert.match(localTime("2026-11-22T09:04:05.006Z"), /^\d\d:\d\d:05\.006$/);
   assert.equal(localTime("never"), "??:??:??.???");
 });
 
-Deno.test("warningsOf() calls a former member by what confirm-dead knows it by", () => {
+Deno.test("warningsOf() refers to a former member by the ID that confirm-dead accepts", () => {
   const status = healthy();
   const [web] = status.resources;
   assert.ok(web);
@@ -358,7 +358,7 @@ Deno.test("warningsOf() calls a former member by what confirm-dead knows it by",
   );
 });
 
-Deno.test("warningsOf() says of a silent node whether waiting helps, and how long", () => {
+Deno.test("warningsOf() reports whether waiting for a silent node helps, and for how long", () => {
   const what = (change: Partial<NodeStatus>) =>
     warningsOf(other({ state: "down", ...change }))[0]?.what;
   const head = "nodeB is down; takeover";
@@ -370,7 +370,7 @@ Deno.test("warningsOf() says of a silent node whether waiting helps, and how lon
   assert.equal(what({ proofs: [] }), `${head} only after its death is confirmed`);
 });
 
-Deno.test("a link that is out on this host is told as that, and nobody else is blamed", () => {
+Deno.test("a link that is down on this host is reported as local, and no peer is blamed", () => {
   const [first, second] = [
     { address: "192.0.2.1:5405", name: "eth0", up: false },
     { address: "198.51.100.1:5404", name: "eth1", up: true },
@@ -388,7 +388,7 @@ Deno.test("a link that is out on this host is told as that, and nobody else is b
   assert.deepEqual(codes(gone)[0], "heartbeat.no-address");
 });
 
-Deno.test("a node that has just started says so, and raises no alarm", () => {
+Deno.test("a node that has just started reports that, and raises no alarm", () => {
   const status = {
     ...other({ state: "unknown" }),
     quorate: false,
@@ -403,7 +403,7 @@ Deno.test("a node that has just started says so, and raises no alarm", () => {
   assert.equal(exitOf(status), 4);
 });
 
-Deno.test("a pair without a third vote is told what one death means, and is no worse for it", () => {
+Deno.test("a pair without a third vote gets a note about node failure, but is not degraded", () => {
   const status = { ...healthy(), votes: { present: 2, expected: 2, needed: 2 } };
   assert.match(
     page(status),
@@ -412,14 +412,14 @@ Deno.test("a pair without a third vote is told what one death means, and is no w
   assert.equal(exitOf(status), 0);
 });
 
-Deno.test("warningsOf() tells a clock that differs by more than beats can explain", () => {
+Deno.test("warningsOf() reports a clock offset larger than heartbeat delays can explain", () => {
   assert.deepEqual(codes(other({ clock_s: 5 })), []);
   const [clock] = warningsOf(other({ clock_s: -7200 }));
   assert.equal(clock?.code, "node.clock");
   assert.match(clock?.what ?? "", /^the clock on nodeB is 2 h 00 m behind this node's clock/);
 });
 
-Deno.test("warningsOf() names both nodes, the link and the share of a cable that loses heartbeats", () => {
+Deno.test("warningsOf() names both nodes, the link and the loss rate of a lossy path", () => {
   const lossy_paths = [
     { node: "nodeB", link: "10.0.0.2:5405", lost_percent: 42 },
     { node: "nodeB", link: "[fd00::2]:5405", lost_percent: 30 },
@@ -432,7 +432,7 @@ Deno.test("warningsOf() names both nodes, the link and the share of a cable that
   assert.equal(found[0]?.fix, "check the cable, the switch and the MTU");
 });
 
-Deno.test("a rule that names what does not exist is told with its line, and degrades nothing", () => {
+Deno.test("a rule with a dangling reference is reported with its line, and degrades nothing", () => {
   const why = 'rule "disks": there is no node "c3-n9", only nodeA, nodeB';
   const remarks = [{ file: "ha/rules.cfg", line: 7, why }];
   const status = { ...healthy(), ha: { ...healthy().ha, remarks } };
@@ -469,14 +469,14 @@ Deno.test("Printer lets no text steer a terminal, whichever command prints it, a
   assert.deepEqual(JSON.parse(out.join("")), { hostile });
 });
 
-Deno.test("a lease that is nearly over is told before it ends", () => {
+Deno.test("a lease that is about to expire is reported in advance", () => {
   const withMargin = (margin_ms: number) =>
     codes({ ...healthy(), guard: { state: "held", margin_ms } });
   assert.deepEqual(withMargin(healthy().guard.margin_ms), []);
   assert.deepEqual(withMargin(100), ["ha.guard-low"]);
 });
 
-Deno.test("two members that do not hear each other are told by a third one, which hears both", () => {
+Deno.test("two members that cannot reach each other are reported by a third that reaches both", () => {
   const status = healthy();
   const [self, nodeB] = status.nodes;
   assert.ok(self !== undefined && nodeB !== undefined);
@@ -487,12 +487,13 @@ Deno.test("two members that do not hear each other are told by a third one, whic
   const [cut, ...others] = withTouches(["nodeA", "nodeB"], ["nodeA", "nodeC"]);
   assert.match(cut?.what ?? "", /^nodeB and nodeC cannot reach each other/);
   assert.deepEqual([cut?.code, others], ["heartbeat.isolated", []]);
-  // One of them has just come, and has reported nothing yet, or the other one has not noticed.
+  // One of them has just come online and has reported nothing yet, or the other one has not
+  // noticed.
   assert.deepEqual(withTouches(["nodeA", "nodeB"], []), []);
   assert.deepEqual(withTouches(["nodeA", "nodeB", "nodeC"], ["nodeA", "nodeC"]), []);
 });
 
-Deno.test("a node that comes and goes is noted, also while all is well", () => {
+Deno.test("a flapping node is noted, even while everything is healthy", () => {
   const status = healthy();
   const [self, nodeB] = status.nodes;
   assert.ok(self !== undefined && nodeB !== undefined);

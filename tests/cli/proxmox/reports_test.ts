@@ -1,8 +1,8 @@
-/** What scripts for Proxmox VE read from its reports, they read from pentad's. */
+/** Scripts written for Proxmox VE's reports can read pentad's reports too. */
 import assert from "node:assert/strict";
 import { done, withDaemon } from "../world.ts";
 
-Deno.test("ha-manager and pvecm report in Proxmox VE's form, and change through pentad's commands", async () => {
+Deno.test("ha-manager and pvecm report in Proxmox VE's format, and make changes through pentad's commands", async () => {
   await withDaemon(async ({ cli }) => {
     const run = async (line: string) => done(await cli(line.split(" ")));
     const added = await run("ha-manager add ip:192.0.2.7 --max_restart 3");

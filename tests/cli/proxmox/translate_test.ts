@@ -1,4 +1,4 @@
-/** The commands of Proxmox VE's manual pages, and what they are here. */
+/** The commands in Proxmox VE's manual pages, and their pentad equivalents. */
 import assert from "node:assert/strict";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import { translated } from "../../../mod/cli/proxmox/translate.ts";
@@ -79,7 +79,7 @@ for (const [line, expected] of SAME) {
 }
 
 for (const [line, why] of REFUSED) {
-  Deno.test(`${line} is refused, with pentad's way`, () => {
+  Deno.test(`${line} is refused, with pentad's alternative`, () => {
     assert.throws(() => translate(line), (error) => {
       assert.ok(error instanceof ProblemError);
       assert.ok(["cli.usage", "cli.no-counterpart"].includes(error.problem.code));

@@ -21,7 +21,7 @@ for (const [name, use] of Object.entries(means)) {
 }`;
 
 for (const [what, left] of [["nothing", ""], ["programs", "programs\n"]] as const) {
-  Deno.test(`a shadow has ${what} left`, async () => {
+  Deno.test(`a shadow is left with access to ${what}`, async () => {
     const directory = await Deno.makeTempDir();
     try {
       await Deno.writeTextFile(`${directory}/try.ts`, TRY);

@@ -1,4 +1,4 @@
-/** The journal of a shadow survives power cuts, and refuses what is no journal. */
+/** The journal of a shadow survives power cuts, and other files are refused. */
 import assert from "node:assert/strict";
 import { JournalWriter, parseJournal } from "../../../mod/cli/shadow/journal.ts";
 import { cli } from "../world.ts";
@@ -21,7 +21,7 @@ async function startOf() {
   return first.start;
 }
 
-Deno.test("the journal grows with changes only, and is continued", async () => {
+Deno.test("the journal grows only on changes, and is appended to", async () => {
   await withFile(async (path) => {
     const start = await startOf();
     const writer = await JournalWriter.open(path, start, 1_000_000_000_000);
@@ -42,7 +42,7 @@ Deno.test("the journal grows with changes only, and is continued", async () => {
   });
 });
 
-Deno.test("a line that a power cut has damaged is left out; any other is refused", async () => {
+Deno.test("a line damaged by a power cut is skipped; any other damaged line is refused", async () => {
   const lines = (await journalOf("lb1", [[0, "online"], [5, "idle"], [9, "boot"], [9, "online"]]))
     .map((entry) => JSON.stringify(entry));
   const [start, first, second, ...rest] = lines;
@@ -53,7 +53,7 @@ Deno.test("a line that a power cut has damaged is left out; any other is refused
   assert.throws(() => parseJournal("j", broken), /"j" line 2 cannot be read/);
 });
 
-Deno.test("shadow report refuses what is no journal, and names the file", async () => {
+Deno.test("shadow report refuses a file that is not a journal, and names it", async () => {
   for (const text of ["", "{}", "hello\n", '{"at":1,"start":{"form":9}}\n', "\0".repeat(9)]) {
     const { code, err } = await cli(["shadow", "report", "lb1.jsonl"], {
       files: { "lb1.jsonl": text },

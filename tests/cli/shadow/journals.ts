@@ -7,9 +7,9 @@ import type { NodeState } from "../../../mod/cli/shadow/observe/observer.ts";
 export const ADDRESS = "192.0.2.100";
 
 /**
- * What a host sees from a second on: its state, and `+` if it has the address. `end`: a person ended
- * the shadow; `cut`: the journal breaks off; `boot`: the host has started again; `copied`: the same,
- * without a start of the host.
+ * What a host sees from a given second on: its state, and `+` if it has the address. `end`: the
+ * user stopped the shadow; `cut`: the journal breaks off; `boot`: the host has rebooted; `copied`:
+ * the same, but without a reboot.
  */
 export type Looks = readonly (readonly [second: number, what: string])[];
 

@@ -1,4 +1,4 @@
-/** What the state files and programs of other cluster managers mean. */
+/** How the state files and program output of other cluster managers are interpreted. */
 import assert from "node:assert/strict";
 import { withIncludes } from "../../../mod/cli/import/keepalived/files.ts";
 import { importKeepalived } from "../../../mod/cli/import/keepalived/keepalived.ts";
@@ -18,7 +18,7 @@ function resource(id: string, on: readonly string[]): string {
     on.map((name) => `<node name="${name}" id="1"/>`).join("") + "</resource>";
 }
 
-Deno.test("crm_mon tells the state of nodes and resources", () => {
+Deno.test("the state of nodes and resources is read from crm_mon", () => {
   const nodes = [
     node("a", { online: true }),
     node("b", { online: true, standby: true }),
@@ -43,14 +43,14 @@ Deno.test("crm_mon tells the state of nodes and resources", () => {
   });
 });
 
-Deno.test("a node on which Pacemaker does not run takes no services", () => {
+Deno.test("a node that is not running Pacemaker accepts no services", () => {
   const sight = { nodes: { a: "idle" }, services: {}, isQuorate: false };
   assert.deepEqual(pacemaker("a", { code: 102, text: "" }), sight);
   assert.throws(() => pacemaker("a", { code: 124, text: "x\ncrm_mon: Timed out\n" }), /Timed out/);
   assert.throws(() => pacemaker("a", { code: 0, text: "<nodes>" }), /crm_mon/);
 });
 
-Deno.test("Proxmox VE's files tell the state of nodes and resources", () => {
+Deno.test("the state of nodes and resources is read from Proxmox VE's files", () => {
   const members = {
     nodename: "pve1",
     cluster: { name: "old", nodes: 4, quorate: 1 },
@@ -78,7 +78,7 @@ Deno.test("Proxmox VE's files tell the state of nodes and resources", () => {
   assert.deepEqual(proxmox({}, {}), { nodes: {}, services: {}, isQuorate: false });
 });
 
-Deno.test("a journal contains no passwords of Proxmox VE and Pacemaker", () => {
+Deno.test("a journal contains no Proxmox VE or Pacemaker passwords", () => {
   const bytes = (text: string) => new TextEncoder().encode(text);
   const guest = "memory: 512\ncipassword: geheim\n";
   const plan = importProxmox(
@@ -97,7 +97,7 @@ Deno.test("a journal contains no passwords of Proxmox VE and Pacemaker", () => {
   assert.match(text, /vm:100.*heartbeat:mysql/);
 });
 
-Deno.test("a journal contains no passwords of keepalived, and can still be imported", async () => {
+Deno.test("a journal contains no keepalived passwords, and can still be imported", async () => {
   const text = 'vrrp_script db { script "mysqladmin -pgeheim ping" }\n' +
     "vrrp_instance front {\n  authentication { auth_type PASS\n auth_pass geheim }\n" +
     "  notify_master /bin/tell --token geheim\n  virtual_ipaddress { 192.0.2.7/24 }\n" +

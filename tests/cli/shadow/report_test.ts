@@ -42,7 +42,7 @@ const CASES: readonly Case[] = [
     says: ["lb1 died: lb2 after 4 s; pentad: down; differs"],
   },
   {
-    what: "the first host starts again, and takes the address back",
+    what: "the first host reboots, and takes the address back",
     lb1: [[0, "online+"], [100, "cut"], [400, "boot"], [401, "online"], [405, "online+"]],
     lb2: [[0, "online"], [104, "online+"], [405, "online"], [500, "end"]],
     says: [
@@ -51,13 +51,13 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    what: "the first host starts again and takes the address back, but nobody watches it any more",
+    what: "the first host reboots and takes the address back, but its shadow is not restarted",
     lb1: [[0, "online+"], [100, "cut"]],
     lb2: [[0, "online"], [104, "online+"], [405, "online"], [500, "end"]],
     says: ["lb1 died: lb2 after 4 s; pentad: lb2 after 60 s; same"],
   },
   {
-    what: "the first host starts again, and is watched again only later",
+    what: "the first host reboots, and its shadow is restarted only later",
     lb1: [[0, "online+"], [100, "cut"], [600, "boot"], [601, "online+"], [900, "end"]],
     lb2: [[0, "online"], [104, "online+"], [405, "online"], [900, "end"]],
     says: [
@@ -66,7 +66,7 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    what: "after the death of the first host, keepalived is stopped on the other one, too",
+    what: "the first host fails, and then keepalived is stopped on the other one",
     lb1: [[0, "online+"], [100, "cut"]],
     lb2: [[0, "online"], [104, "online+"], [405, "idle"], [500, "end"]],
     says: [
@@ -75,7 +75,7 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    what: "the first host is rebooted in order",
+    what: "the first host is rebooted cleanly",
     lb1: [[0, "online+"], [100, "end"], [190, "boot"], [191, "online+"], [500, "end"]],
     lb2: [[0, "online"], [101, "online+"], [191, "online"], [500, "end"]],
     says: [
@@ -84,7 +84,7 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    what: "a person ends one shadow, and the address moves much later",
+    what: "the user stops one shadow, and the address moves much later",
     lb1: [[0, "online+"], [100, "end"]],
     lb2: [[0, "online"], [1000, "online+"], [2000, "end"]],
     says: ["no node changed: lb2 after < 1 s; pentad: –; beyond"],
@@ -105,19 +105,19 @@ const CASES: readonly Case[] = [
     says: ["no node changed: lb2 after 2 s; pentad: –; beyond"],
   },
   {
-    what: "the hosts do not hear each other, and both have the address",
+    what: "the hosts cannot reach each other, and both have the address",
     lb1: [[0, "online+"], [400, "end"]],
     lb2: [[0, "online"], [100, "online+"], [130, "online"], [400, "end"]],
     says: ["no node changed: lb1, no downtime; pentad: –; differs"],
   },
   {
-    what: "only the shadow ends for a while, and nothing can be said about that time",
+    what: "only the shadow stops for a while, so that period is unknown",
     lb1: [[0, "online+"], [100, "end"], [200, "restart"], [201, "online+"], [300, "end"]],
     lb2: [[0, "online"], [300, "end"]],
     says: [],
   },
   {
-    what: "the shadow is killed, and the host lives on",
+    what: "the shadow is killed, and the host keeps running",
     lb1: [[0, "online+"], [100, "cut"], [200, "restart"], [201, "online+"], [300, "end"]],
     lb2: [[0, "online"], [300, "end"]],
     says: [],
@@ -146,7 +146,7 @@ for (const { what, lb1, lb2, alone, says } of CASES) {
   });
 }
 
-Deno.test("the report says how long two hosts had the same address", async () => {
+Deno.test("the report shows how long two hosts had the same address", async () => {
   const lb1 = await journalOf("lb1", [[0, "online+"], [400, "end"]]);
   const looks: Looks = [[0, "online"], [100, "online+"], [130, "online"], [400, "end"]];
   const report = shadowReport([lb1, await journalOf("lb2", looks)], {
@@ -159,14 +159,17 @@ Deno.test("the report says how long two hosts had the same address", async () =>
   );
 });
 
-/** What Pacemaker on three nodes shows from a second on: the nodes that are not online, and the service's node. */
+/**
+ * What Pacemaker on three nodes shows from a given second on: the nodes that are not online, and
+ * the service's node.
+ */
 type ClusterLooks = readonly (readonly [
   second: number,
   states: Readonly<Record<string, NodeState>>,
   on: string,
 ])[];
 
-/** A journal that knows the whole cluster, and ends after its last look. */
+/** A journal that covers the whole cluster, and ends after its last poll. */
 function clusterJournal(
   node: string,
   looks: ClusterLooks,
@@ -196,7 +199,7 @@ const PREFERS_SECOND = {
   properties: { resources: "systemd:web", nodes: "n2" },
 };
 
-Deno.test("where no rule prefers a node, the report says that any will do", () => {
+Deno.test("if no rule prefers a node, the report says that any node will do", () => {
   const leaves: ClusterLooks = [[1, {}, "n1"], [100, { n1: "idle" }, "n3"]];
   const returns: ClusterLooks = [[1, { n1: "idle" }, "n2"], [100, {}, "n1"]];
   const cases = [
@@ -218,7 +221,7 @@ Deno.test("where no rule prefers a node, the report says that any will do", () =
   }
 });
 
-Deno.test("the others tell about a node whose shadow was not started again", () => {
+Deno.test("the other journals cover a node whose shadow was not restarted", () => {
   const looks: ClusterLooks = [[1, {}, "n2"], [104, { n2: "lost" }, "n1"], [400, {}, "n1"]];
   const journals = [
     clusterJournal("n1", [...looks, [600, {}, "n2"]]),
@@ -251,7 +254,7 @@ Deno.test("the report says what may have happened to a service while all nodes w
   }
 });
 
-Deno.test("an address that moves for an hour makes incidents of bounded length", async () => {
+Deno.test("an address that keeps moving for an hour produces incidents of bounded length", async () => {
   const turns = Array.from({ length: 120 }, (_, at) => at);
   const looks = (odd: number): Looks =>
     turns.map((at) => [30 * at, at % 2 === odd ? "online+" : "online"]);

@@ -17,7 +17,7 @@ function fileOf(more: object = {}): string {
   });
 }
 
-Deno.test("simulate() begins where resources are, keeps rules, and says who was fenced and why", () => {
+Deno.test("simulate() starts from the current placement, obeys rules, and reports who was fenced and why", () => {
   const { lines, resources, fenced, quorate } = simulate(simulationOf(readSimulation(fileOf())));
   assert.deepEqual(
     resources.map(({ id, node, runs }) => [id, node, runs]),
@@ -30,7 +30,7 @@ Deno.test("simulate() begins where resources are, keeps rules, and says who was 
   }
 });
 
-Deno.test("simulate() begins where resources are though a node hears no majority at first", () => {
+Deno.test("simulate() starts from the current placement even if a node has no majority at first", () => {
   const nodes = ["node1", "node2", "node3"].map((name) => ({ name }));
   const resources = [{ id: "exec:db", node: "node3" }, { id: "exec:web", node: "node1" }];
   const file = fileOf({ ...{ profile: "standard", rules: "", events: [] }, nodes, resources });
@@ -41,7 +41,7 @@ Deno.test("simulate() begins where resources are though a node hears no majority
   );
 });
 
-Deno.test("simulate() leaves alone what had failed before, until it is ordered anew", () => {
+Deno.test("simulate() leaves a failed resource alone until it is requested again", () => {
   const resources = [{ id: "exec:web", node: "pve1" }, { id: "exec:db", failed: "disk full" }];
   const end = (events: object[]) => {
     const file = readSimulation(fileOf({ resources, events }));
@@ -56,7 +56,7 @@ Deno.test("simulate() leaves alone what had failed before, until it is ordered a
   assert.deepEqual(end([...anew, { ...wish, state: "started" }]).slice(0, 2), ["started", true]);
 });
 
-Deno.test("a dry run counts as no change what had failed before", async () => {
+Deno.test("a dry run does not count an earlier failure as a change", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const [web] = node.document.resources;
@@ -70,14 +70,14 @@ Deno.test("a dry run counts as no change what had failed before", async () => {
   });
 });
 
-Deno.test("simulate() plays agents whose parameters nobody knows here", () => {
+Deno.test("simulate() accepts agents whose parameters are unknown on this host", () => {
   const properties = { agent: "heartbeat:IPaddr2", params: "ip=192.0.2.9 cidr_netmask=24" };
   const file = fileOf({ resources: [{ id: "ocf:vip", node: "pve1", properties }], rules: "" });
   const [vip] = simulate(simulationOf(readSimulation(file))).resources;
   assert.deepEqual([vip?.state, vip?.runs, vip?.node === "pve1"], ["started", true, false]);
 });
 
-Deno.test("simulate() runs machines where they are, and takes them over", () => {
+Deno.test("simulate() runs machines on their current nodes, and takes them over", () => {
   const resources = [{ id: "vm:100", node: "pve1" }, { id: "vm:101" }, { id: "exec:web" }];
   const events = [
     { event: "define", id: "vm:102", properties: {} },
@@ -92,7 +92,7 @@ Deno.test("simulate() runs machines where they are, and takes them over", () => 
   assert.ok(ran.resources.every(({ node }) => node !== "pve1"));
 });
 
-Deno.test("simulate() plays each kind of event, and the same file always alike", () => {
+Deno.test("simulate() handles every kind of event, and is deterministic", () => {
   const events = [
     { event: "migrate", id: "exec:web", node: "pve2" },
     { at: 3, event: "maintenance", node: "pve2", to: "on" },
@@ -113,7 +113,7 @@ Deno.test("simulate() plays each kind of event, and the same file always alike",
   assert.ok(first.fenced.includes("pve3"));
 });
 
-Deno.test("simulate() leaves what runs to the next daemon where one is restarted", () => {
+Deno.test("simulate() hands running resources to the new daemon after a restart", () => {
   const events = [{ event: "shutdown", node: "pve1", how: "restart" }];
   const { lines, resources, fenced } = simulate(simulationOf(readSimulation(fileOf({ events }))));
   const texts = lines.filter(({ at }) => at >= 0).map(({ node, text }) => `${node} ${text}`);
@@ -124,7 +124,7 @@ Deno.test("simulate() leaves what runs to the next daemon where one is restarted
 });
 
 for (const [how, then] of [["reboot", "boot"], ["poweroff", null], ["stop", null]] as const) {
-  Deno.test(`simulate() ends a host in order: ${how}`, () => {
+  Deno.test(`simulate() shuts a host down cleanly: ${how}`, () => {
     const events = [{ event: "shutdown", node: "pve1", how }];
     const ask = simulationOf(readSimulation(fileOf({ events, seconds: 60 })));
     const { lines, resources, fenced } = simulate(ask);
@@ -137,7 +137,7 @@ for (const [how, then] of [["reboot", "boot"], ["poweroff", null], ["stop", null
   });
 }
 
-Deno.test("simulate() carries out all that is asked in one moment", () => {
+Deno.test("simulate() carries out all requests made at the same moment", () => {
   const events = [
     { event: "migrate", id: "exec:web", node: "pve2" },
     { event: "migrate", id: "exec:db", node: "pve1" },
@@ -153,7 +153,7 @@ Deno.test("simulate() carries out all that is asked in one moment", () => {
   assert.ok(resources.every(({ runs }) => runs));
 });
 
-Deno.test("simulate() keeps trying what no majority can accept yet, and does it once", () => {
+Deno.test("simulate() retries a request until a majority accepts it, and applies it once", () => {
   const events = [
     { event: "power", node: "pve1", to: "off" },
     { event: "power", node: "pve2", to: "off" },
@@ -175,7 +175,7 @@ Deno.test("simulate() keeps trying what no majority can accept yet, and does it 
   }
 });
 
-Deno.test("readSimulation() goes by the time of the events, and not by their order in the file", () => {
+Deno.test("readSimulation() orders events by time, not by their position in the file", () => {
   const events = [
     { at: 9, event: "remove", id: "exec:web" },
     { at: 5, event: "service", id: "exec:web", state: "stopped" },
@@ -197,7 +197,7 @@ Deno.test("simulate() repeats each event in full", () => {
   ]);
 });
 
-Deno.test("simulate() says what cannot be read, and plays the rest", () => {
+Deno.test("simulate() reports what it cannot read, and runs the rest", () => {
   const file = fileOf({
     resources: [{ id: "exec:web" }, { id: "ip:web" }],
     rules: "no rule",
@@ -256,13 +256,13 @@ for (const [more, expected] of REFUSED) {
   });
 }
 
-Deno.test("readSimulation() takes comments and trailing commas, and names the line of a mistake", () => {
+Deno.test("readSimulation() accepts comments and trailing commas, and reports the line of an error", () => {
   const edited = fileOf().replace("{", "{ // our pair\n").replace(/\}$/, ",\n}");
   assert.deepEqual(readSimulation(edited), readSimulation(fileOf()));
   assert.throws(() => readSimulation('{\n  "nodes": [}'), /the file is not JSON: line 2: /);
 });
 
-Deno.test("pentad simulate reads a file without a daemon, and prints or answers JSON", async () => {
+Deno.test("pentad simulate reads a file without a daemon, and prints text or JSON", async () => {
   const files = { "pair.json": fileOf(), "bad.json": "{" };
   const human = { terminal: true, env: { NO_COLOR: "1" }, files };
   const page = done(await cli(["simulate", "pair.json"], human)).out;
@@ -280,7 +280,7 @@ Deno.test("pentad simulate reads a file without a daemon, and prints or answers 
   assert.ok("nodes" in schema.properties && "events" in schema.properties);
 });
 
-Deno.test("what runs nowhere in the end is told by exit code 3", async () => {
+Deno.test("a resource that ends up running nowhere causes exit code 3", async () => {
   const alone = fileOf({
     rules: "node-affinity: only\n\tresources exec:web\n\tnodes pve1\n\tstrict 1\n",
   });
@@ -289,7 +289,7 @@ Deno.test("what runs nowhere in the end is told by exit code 3", async () => {
   assert.match(ran.out, /no node can run exec:web: rule "only" excludes pve2/);
 });
 
-Deno.test("a dry run of a rolling reboot plays a node that has something to move", async () => {
+Deno.test("a dry run of a rolling reboot simulates a node that has resources to move", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const { nodes, resources } = node.document;
@@ -304,7 +304,7 @@ Deno.test("a dry run of a rolling reboot plays a node that has something to move
   });
 });
 
-Deno.test("the cluster as it is: simulate, --dry-run and ok-to-stop change nothing", async () => {
+Deno.test("live cluster: simulate, --dry-run and ok-to-stop change nothing", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const before = node.text("ha/resources.cfg");
@@ -347,7 +347,7 @@ Deno.test("the cluster as it is: simulate, --dry-run and ok-to-stop change nothi
   });
 });
 
-Deno.test("ok-to-stop waits until it is known whether a silent node lives", async () => {
+Deno.test("ok-to-stop waits until it is known whether a silent node is alive", async () => {
   await withDaemon(async ({ node, cli }) => {
     const [first, second] = node.document.nodes;
     assert.ok(first && second);
@@ -367,7 +367,7 @@ Deno.test("ok-to-stop waits until it is known whether a silent node lives", asyn
   });
 });
 
-Deno.test("the cluster as it is: the dead stay dead in a simulation, and a learner has no vote", async () => {
+Deno.test("live cluster: dead nodes stay dead in a simulation, and a learner has no vote", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const [first, second] = node.document.nodes;
@@ -427,7 +427,7 @@ Deno.test("the cluster as it is: the dead stay dead in a simulation, and a learn
   });
 });
 
-Deno.test("docs/simulate.md: the file is played as it says, and each kind of event is in it", async () => {
+Deno.test("docs/simulate.md: the example runs as described, and contains every kind of event", async () => {
   const text = Deno.readTextFileSync(new URL("../../../docs/simulate.md", import.meta.url));
   const blockOf = (kind: string) => text.split(`\`\`\`${kind}\n`)[1]?.split("\n```")[0] ?? "";
   const { out } = done(await cli(["simulate", "-"], { input: blockOf("json") }));
@@ -440,7 +440,7 @@ Deno.test("docs/simulate.md: the file is played as it says, and each kind of eve
   assert.deepEqual(kinds.filter((kind: string) => !told.includes(kind)), []);
 });
 
-Deno.test("a simulation promises no takeover from a node whose death nothing proves", async () => {
+Deno.test("a simulation predicts no takeover from a node that cannot be proven dead", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const [first, second] = node.document.nodes;
@@ -481,7 +481,7 @@ Deno.test("a simulation promises no takeover from a node whose death nothing pro
   });
 });
 
-Deno.test("a witness that is no disk gives a pair its third vote, and no storage proof", async () => {
+Deno.test("a non-disk witness gives a pair its third vote, but no storage proof", async () => {
   const play = async (witness: unknown) => {
     const properties = { command: "x", recover_on: "storage" };
     const input = JSON.stringify({

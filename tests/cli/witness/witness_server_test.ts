@@ -18,7 +18,7 @@ async function withFolder(body: (folder: string) => Promise<void>): Promise<void
   }
 }
 
-Deno.test("witness ticket makes a volume, list shows it, remove forgets it", async () => {
+Deno.test("witness ticket creates a volume, list shows it, and remove deletes it", async () => {
   await withFolder(async (folder) => {
     const run = (...words: string[]) => cli(["witness", ...words, "--state", `${folder}/state`]);
     const made = await run("ticket", "--address", "10.0.0.9", "w.example:7000");
@@ -38,7 +38,7 @@ Deno.test("witness ticket makes a volume, list shows it, remove forgets it", asy
   });
 });
 
-Deno.test("a damaged volume hinders no other one, is named, and can be removed", async () => {
+Deno.test("a damaged volume does not affect others, is reported, and can be removed", async () => {
   await withFolder(async (folder) => {
     const run = (...words: string[]) => cli(["witness", ...words, "--state", folder]);
     const damaged = "d".repeat(32);
@@ -53,7 +53,7 @@ Deno.test("a damaged volume hinders no other one, is named, and can be removed",
   });
 });
 
-Deno.test("witness serve refuses a folder that another server has, and says why it cannot listen", async () => {
+Deno.test("witness serve refuses a directory in use by another server, and reports why it cannot listen", async () => {
   await withFolder(async (folder) => {
     using taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
     const { port } = taken.addr as Deno.NetAddr;
@@ -67,7 +67,7 @@ Deno.test("witness serve refuses a folder that another server has, and says why 
   });
 });
 
-Deno.test("witness install puts program and unit in place, and refuses a member", async () => {
+Deno.test("witness install installs the program and the unit, and refuses a member", async () => {
   await withFolder(async (folder) => {
     const said = JSON.stringify({ schema: "pentad.version/1", version: "1.0.0", formats: FORMATS });
     const file = `${folder}/pentad`;
@@ -140,7 +140,7 @@ Deno.test("a witness server counts as running once it listens, whatever an earli
   });
 });
 
-Deno.test("settings of a witness server: options, then the file, then the usual", async () => {
+Deno.test("witness server settings: options override the file, which overrides the defaults", async () => {
   await withFolder((folder) => {
     const path = `${folder}/witness.json`;
     const usual = { listen: "[::]:5407", state: "/var/lib/pentad-witness" };
@@ -157,7 +157,7 @@ Deno.test("settings of a witness server: options, then the file, then the usual"
   });
 });
 
-Deno.test("witness serve starts at once only with options that it knows", () => {
+Deno.test("witness serve takes the fast startup path only with known options", () => {
   assert.deepEqual(plainOptions([]), {});
   assert.deepEqual(plainOptions(["--listen", "1", "--state", "/s"]), { listen: "1", state: "/s" });
   for (const words of [["--help"], ["--listen"], ["--state", "--help"], ["x"], ["--json", "1"]]) {

@@ -22,7 +22,7 @@ function big(number: number, bytes = MIB) {
   return transactionOf(number, operations);
 }
 
-Deno.test("Backlog keeps the order, counts bytes and entries, and knows who waits already", () => {
+Deno.test("Backlog keeps the order, counts bytes and entries, and knows which writes are already queued", () => {
   const backlog = new WriteQueue();
   const waiter = (local: number, bytes: number) => ({
     requester: { local },
@@ -47,7 +47,7 @@ Deno.test("Backlog keeps the order, counts bytes and entries, and knows who wait
   assert.equal(backlog.size, 0);
 });
 
-Deno.test("writes past the bound wait in order, go into the log as it empties, and are all done", () => {
+Deno.test("writes over the limit are queued in order, enter the log as it drains, and all complete", () => {
   const lone = new Lone();
   lone.lead(2);
   const count = 28;
@@ -62,7 +62,7 @@ Deno.test("writes past the bound wait in order, go into the log as it empties, a
   assert.ok([...lone.outcomes.values()].every(({ ok }) => ok));
 });
 
-Deno.test("a forwarded write waits too, is answered once, and its retries add nothing", () => {
+Deno.test("a forwarded write is queued too, is answered once, and its retries add nothing", () => {
   const lone = new Lone();
   lone.lead(2);
   for (let at = 0; at < 15; at++) lone.propose(`t${at}`, big(at));
@@ -81,12 +81,12 @@ Deno.test("a forwarded write waits too, is answered once, and its retries add no
   assert.equal(replies.length, 1);
 });
 
-Deno.test("a write whose time ends while it waits was not written, and never is", () => {
+Deno.test("a write that times out in the queue is never written", () => {
   const lone = new Lone();
   lone.lead(2);
   for (let at = 0; at < 15; at++) lone.propose(`t${at}`, big(at));
   lone.propose("late", big(99));
-  // The leader hears its peers all the time, but nothing can be committed.
+  // The leader keeps hearing from its peers, but nothing can be committed.
   for (let ms = 0; ms < 3000; ms += 50) {
     lone.pass(50);
     lone.acknowledge(2, 1);
@@ -100,7 +100,7 @@ Deno.test("a write whose time ends while it waits was not written, and never is"
   assert.notEqual(lone.core.stat("f0"), null);
 });
 
-Deno.test("what waits at a leader that is deposed goes to the next one", () => {
+Deno.test("writes queued at a deposed leader go to the next leader", () => {
   const lone = new Lone();
   lone.lead(2);
   for (let at = 0; at < 16; at++) lone.propose(`t${at}`, big(at));
@@ -111,7 +111,7 @@ Deno.test("what waits at a leader that is deposed goes to the next one", () => {
   assert.equal(lone.outcomes.size, 0);
 });
 
-Deno.test("writes that come together are one persist and one frame to each, and each is answered", () => {
+Deno.test("simultaneous writes share one persist and one frame per peer, and each is answered", () => {
   const lone = new Lone();
   lone.lead(2);
   const proposals = Array.from({ length: 5 }, (_, at) => ({

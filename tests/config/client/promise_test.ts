@@ -29,7 +29,7 @@ Deno.test("ConfigCore.step() does not acknowledge a write whose entry another le
   assert.equal(lone.last(3, "forward")?.ask.kind, "propose", "it is asked for anew");
 });
 
-Deno.test("an append of an older term is refused, and changes nothing", () => {
+Deno.test("an append from an older term is refused, and changes nothing", () => {
   const lone = new Lone();
   const entry = (term: number) => entryOfTerm(term);
   const append = { kind: "append", round: 0, prevIndex: 0, prevTerm: 0 } as const;
@@ -45,7 +45,7 @@ Deno.test("an append of an older term is refused, and changes nothing", () => {
   }
 });
 
-Deno.test("a leader of an older term than the register's steps down and does not widen its set", () => {
+Deno.test("a leader whose term is older than the register's steps down and does not widen its set", () => {
   const lone = new Lone(specOf(2, true));
   lone.lead(2);
   const register: WitnessRegister = {
@@ -87,7 +87,7 @@ Deno.test("one node of a pair with a witness cannot remove the other behind its 
   assert.notEqual(desk.outcomes.get("remove")?.ok, true);
 });
 
-Deno.test("the survivor of a pair removes the dead one, for the witness names it alone", () => {
+Deno.test("the survivor of a pair can remove the dead node, because the witness names only the survivor", () => {
   const desk = new Desk(12, specOf(2, true));
   desk.until(() => desk.register.set.length === 2);
   desk.crash(desk.node(1));
@@ -133,7 +133,7 @@ Deno.test("a third voter joins a pair with a witness, one leaves, and the regist
   assert.deepEqual([...desk.register.set].sort(), [leader.id, third.id].sort());
 });
 
-Deno.test("a leader that was removed leads until that is committed and no longer", () => {
+Deno.test("a removed leader leads only until its removal is committed", () => {
   const desk = new Desk(14, specOf(3, false));
   desk.until(() => desk.leader() !== undefined);
   const first = desk.leader();
@@ -153,7 +153,7 @@ Deno.test("a leader that was removed leads until that is committed and no longer
   assert.equal(desk.outcomes.get(tag)?.ok, true);
 });
 
-Deno.test("a busy leader's refusal of a repeated write is no answer: the first may be in its log", () => {
+Deno.test("a busy leader's refusal of a retried write is not final: the first attempt may be in its log", () => {
   const lone = new Lone();
   lone.lead(2);
   const data = new Uint8Array(1024 * 1024);

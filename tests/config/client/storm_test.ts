@@ -1,10 +1,10 @@
-/** Two nodes must not answer each other for ever: no answer may always cause the next. */
+/** Two nodes must not reply to each other forever: no reply may always trigger another one. */
 import assert from "node:assert/strict";
 import { askOf } from "../../../mod/config/client/pending.ts";
 import { specOf } from "../cluster.ts";
 import { Lone, transactionOf } from "../lone.ts";
 
-Deno.test("a leader does not answer each refusal that names an entry after its own log", () => {
+Deno.test("a leader does not reply to every refusal that names an entry beyond its own log", () => {
   const lone = new Lone();
   lone.lead(2);
   const reply = {
@@ -20,7 +20,7 @@ Deno.test("a leader does not answer each refusal that names an entry after its o
   assert.ok(lone.sent.length > before, "the next heartbeat asks again");
 });
 
-Deno.test("a leader does not answer each ack of a member that differs and gets no entries", () => {
+Deno.test("a leader does not reply to every ack from a diverged member that gets no entries", () => {
   const lone = new Lone(specOf(2, false));
   lone.lead(2);
   const { term, stateCrc: state, content } = lone.core.view();
@@ -35,8 +35,8 @@ Deno.test("a leader does not answer each ack of a member that differs and gets n
   } as const;
   lone.hear(2, reply);
   assert.ok(lone.facts.some(({ fact }) => fact === "config.diverged"));
-  // The member does not know yet that it differs, and forwards a write. It cannot be committed,
-  // because the only other replica does not count.
+  // The member does not know yet that it has diverged, and forwards a write. It cannot be
+  // committed, because the only other replica does not count.
   const transaction = transactionOf(1, [{ op: "create", path: "a" }]);
   lone.hear(2, {
     kind: "forward",

@@ -17,7 +17,7 @@ function desk(): { bench: Bench; system: System; seat: Seat } {
   return { bench, system: new System(bench.first), seat: bench.first };
 }
 
-Deno.test("what is written to a file is one transaction, made when it is closed", () => {
+Deno.test("writes to a file form one transaction, committed on close", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "new");
@@ -33,7 +33,7 @@ Deno.test("what is written to a file is one transaction, made when it is closed"
   ]);
 });
 
-Deno.test("close is answered when the transaction is applied, and not before", () => {
+Deno.test("close returns only once the transaction is applied", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", WRITE);
   system.write(fd, "N");
@@ -45,7 +45,7 @@ Deno.test("close is answered when the transaction is applied, and not before", (
   assert.equal(seat.text("f"), "Nld");
 });
 
-Deno.test("a child that only inherited the descriptor commits nothing of what its parent writes", () => {
+Deno.test("a child that only inherited the descriptor does not commit its parent's writes", () => {
   const { system, seat, bench } = desk();
   const [parent, child] = [1n, 2n];
   const { node, handle } = system.opened("f", WRITE);
@@ -73,7 +73,7 @@ Deno.test("a child that only inherited the descriptor commits nothing of what it
   assert.equal(seat.text("f"), "HALF and HALF", "who wrote some of it commits it");
 });
 
-Deno.test("a temporary file that was written to can be read by the program that is started then", () => {
+Deno.test("a program can read a temporary file that was written before it started", () => {
   const { system, seat } = desk();
   const { node, handle } = system.opened("tmp.1", { ...WRITE, exclusive: true }, true);
   const data = new TextEncoder().encode("for the child");
@@ -82,7 +82,7 @@ Deno.test("a temporary file that was written to can be read by the program that 
   assert.equal(system.cat("tmp.1"), "for the child");
 });
 
-Deno.test("the writer sees what it wrote, others the old content until it is committed", () => {
+Deno.test("the writer sees its own writes; others see the old content until the commit", () => {
   const { system, bench } = desk();
   const reader = system.opened("f", READ);
   const fd = system.opened("f", { ...CUT, read: true });
@@ -101,7 +101,7 @@ Deno.test("the writer sees what it wrote, others the old content until it is com
   assert.equal(bench.log.length, 2);
 });
 
-Deno.test("who reads on reads one version to its end, and the next one from its beginning", () => {
+Deno.test("a sequential reader reads one version to the end, and the next one from the start", () => {
   const { bench, system } = desk();
   const replace = (text: string) =>
     bench.elsewhere({ op: "truncate", path: "f", size: 0 }, {
@@ -122,7 +122,7 @@ Deno.test("who reads on reads one version to its end, and the next one from its 
   assert.equal(system.read(fd, 7, 4), "long", "another place is another read");
 });
 
-Deno.test("a new file is seen here at once and elsewhere only whole", () => {
+Deno.test("a new file is visible locally at once, and on other nodes only when complete", () => {
   const bench = new Bench(2);
   const [here, there] = [new System(bench.seat(1)), new System(bench.seat(2))];
   const fd = here.opened("new", CUT, true);
@@ -135,7 +135,7 @@ Deno.test("a new file is seen here at once and elsewhere only whole", () => {
   assert.equal(bench.log.length, 1, "created and written in one transaction");
 });
 
-Deno.test("a file keeps its number when it is committed, until the kernel forgets it", () => {
+Deno.test("a file keeps its inode number after a commit, until the kernel forgets it", () => {
   const bench = new Bench();
   const [system, seat] = [new System(bench.first), bench.first];
   const fd = system.opened("new", CUT, true);
@@ -149,7 +149,7 @@ Deno.test("a file keeps its number when it is committed, until the kernel forget
   assert.equal(system.node("new"), row.ino);
 });
 
-Deno.test("with O_EXCL a file is created in the cluster at once, and only by one", () => {
+Deno.test("O_EXCL creates a file cluster-wide immediately, and only one caller succeeds", () => {
   const bench = new Bench(2);
   const flags = { ...WRITE, exclusive: true };
   const call = { call: "create", name: "lock", flags, mode: 0 } as const;
@@ -162,7 +162,7 @@ Deno.test("with O_EXCL a file is created in the cluster at once, and only by one
   assert.equal(word(bench.seat(2).answers.get(second)), "EEXIST");
 });
 
-Deno.test("a shell's redirection never shows the file empty: open, dup2, close, write", () => {
+Deno.test("a shell redirection never exposes an empty file: open, dup2, close, write", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   assert.equal(system.flush(fd), "ok", "the first descriptor is closed before anything is written");
@@ -173,7 +173,7 @@ Deno.test("a shell's redirection never shows the file empty: open, dup2, close, 
   assert.equal(bench.log.length, 2);
 });
 
-Deno.test("what was only emptied or created is committed when the last descriptor is closed", () => {
+Deno.test("a file that was only truncated or created is committed on the last close", () => {
   const { system, seat } = desk();
   const emptied = system.opened("f", CUT);
   assert.equal(system.close(emptied), "ok");
@@ -186,14 +186,14 @@ Deno.test("what was only emptied or created is committed when the last descripto
   assert.equal(seat.text("more"), "", "fsync does not wait for the close");
 });
 
-Deno.test("what was emptied only is no false success without quorum", () => {
+Deno.test("closing a file that was only truncated fails without quorum", () => {
   const { system, seat } = desk();
   const fd = system.opened("f", CUT);
   seat.setFrozen(true);
   assert.equal(system.flush(fd), "EROFS");
 });
 
-Deno.test("fsync commits what is written so far, and the rest follows at close", () => {
+Deno.test("fsync commits the data written so far, and close commits the rest", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "one");
@@ -206,7 +206,7 @@ Deno.test("fsync commits what is written so far, and the rest follows at close",
   assert.equal(seat.text("f"), "onetwo");
 });
 
-Deno.test("a write with O_SYNC is committed when it is answered, or never", () => {
+Deno.test("a write with O_SYNC is committed by the time it returns, or never", () => {
   const { bench, system, seat } = desk();
   const { node, handle } = system.opened("f", { ...WRITE, append: true });
   const write = (text: string) => {
@@ -230,7 +230,7 @@ Deno.test("a write with O_SYNC is committed when it is answered, or never", () =
   assert.equal(seat.text("f"), "older");
 });
 
-Deno.test("what is written while a commit is under way is the next one's", () => {
+Deno.test("data written during a commit goes into the next commit", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", { ...CUT, read: true });
   system.write(fd, "one");
@@ -248,7 +248,7 @@ Deno.test("what is written while a commit is under way is the next one's", () =>
   assert.equal(seat.text("f"), "onetwo");
 });
 
-Deno.test("another writer's close in between: the draft is laid over the newer version", () => {
+Deno.test("if another writer commits first, the draft is applied on top of the newer version", () => {
   const bench = new Bench(2);
   const [here, there] = [new System(bench.seat(1)), new System(bench.seat(2))];
   here.put("f", "0123456789");
@@ -265,7 +265,7 @@ Deno.test("another writer's close in between: the draft is laid over the newer v
   assert.equal(new Set(codes).size, codes.length, "a new try is a new request");
 });
 
-Deno.test("what two nodes append at once is all there", () => {
+Deno.test("concurrent appends from two nodes are all kept", () => {
   const bench = new Bench(2);
   const [here, there] = [new System(bench.seat(1)), new System(bench.seat(2))];
   here.put("log", "0\n");
@@ -282,7 +282,7 @@ Deno.test("what two nodes append at once is all there", () => {
   assert.equal(here.cat("log"), "0\nhere\nthere\n");
 });
 
-Deno.test("who appends without a pause does not keep others of its node from it", () => {
+Deno.test("a continuous appender does not starve other writers on its node", () => {
   const { bench, system, seat } = desk();
   const append = { ...WRITE, append: true };
   const close = (text: string) => {
@@ -303,7 +303,7 @@ Deno.test("who appends without a pause does not keep others of its node from it"
   assert.equal(seat.text("f"), "old+other");
 });
 
-Deno.test("thousands may wait for their turn on a file that is gone by then", () => {
+Deno.test("thousands of requests can be queued on a file that is then removed", () => {
   const { bench, system, seat } = desk();
   const open = Array.from({ length: 4000 }, () => system.opened("f", CUT));
   bench.auto = false;
@@ -316,7 +316,7 @@ Deno.test("thousands may wait for their turn on a file that is gone by then", ()
   assert.equal(bench.waiting.length, 0);
 });
 
-Deno.test("a writer that always comes second gives up in the end, where the leader reads no patches", () => {
+Deno.test("a writer that always loses the race eventually gives up if the leader does not support patches", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", WRITE);
   system.write(fd, "x");
@@ -333,7 +333,7 @@ Deno.test("a writer that always comes second gives up in the end, where the lead
   assert.equal(seat.text("f"), "old");
 });
 
-Deno.test("the same name created on two nodes: the second one writes to the first one's file", () => {
+Deno.test("if two nodes create the same name, the second writes to the first one's file", () => {
   const bench = new Bench(2);
   const [here, there] = [new System(bench.seat(1)), new System(bench.seat(2))];
   const fds = [here.opened("f", CUT, true), there.opened("f", CUT, true)] as const;
@@ -345,7 +345,7 @@ Deno.test("the same name created on two nodes: the second one writes to the firs
   assert.equal(here.cat("f"), "short", "O_TRUNC holds for the file that came to be");
 });
 
-Deno.test("truncate(2) is a transaction of its own, and cuts what others have not committed", () => {
+Deno.test("truncate(2) is a separate transaction, and also truncates others' uncommitted writes", () => {
   const { bench, system, seat } = desk();
   assert.equal(system.truncate("f", 1), "ok");
   assert.equal(seat.text("f"), "o");
@@ -360,7 +360,7 @@ Deno.test("truncate(2) is a transaction of its own, and cuts what others have no
   assert.equal(bench.log.length, 5);
 });
 
-Deno.test("ftruncate(2) belongs to what is written through the handle", () => {
+Deno.test("ftruncate(2) is committed together with the writes through its handle", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", WRITE);
   const set = { size: 1 };
@@ -391,7 +391,7 @@ Deno.test("ftruncate(2) and fallocate(2) extend what O_TRUNC emptied, not the ol
   }
 });
 
-Deno.test("many changes of a large file fit into one transaction, however long its path is", () => {
+Deno.test("many changes to a large file fit into one transaction, however long its path is", () => {
   const { bench, system, seat } = desk();
   const names = Array.from({ length: 8 }, () => "n".repeat(250));
   const paths = names.map((_, at) => names.slice(0, at + 1).join("/"));
@@ -407,7 +407,7 @@ Deno.test("many changes of a large file fit into one transaction, however long i
   assert.equal(seat.replica.tree.find(path)?.data.filter((byte) => byte === 65).length, 1_024_000);
 });
 
-Deno.test("scattered writes undo nothing that another node committed meanwhile, however many", () => {
+Deno.test("no number of scattered writes undoes what another node committed in the meantime", () => {
   for (const count of [EXTENTS_MAX, EXTENTS_MAX + 1]) {
     for (const isLate of [false, true]) {
       const { bench, system, seat } = desk();
@@ -440,7 +440,7 @@ Deno.test("a write that leaves too many separate ranges is refused, and nothing 
   assert.equal(seat.text("f"), "old");
 });
 
-Deno.test("the time that is set on what is being written is part of its transaction", () => {
+Deno.test("a time set on a file that is being written is part of its transaction", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("copy", CUT, true);
   system.write(fd, "x");
@@ -453,7 +453,7 @@ Deno.test("the time that is set on what is being written is part of its transact
   assert.equal(bench.log.length, 3);
 });
 
-Deno.test("a handle that is released without a flush is committed all the same", () => {
+Deno.test("a handle that is released without a flush is still committed", () => {
   const { system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "sent away");

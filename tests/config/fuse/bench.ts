@@ -109,7 +109,9 @@ export class Seat {
     return unique;
   }
 
-  /** Sends a request that must be answered at once; with `bench.auto`, commits what it proposed. */
+  /**
+   * Sends a request that must be answered immediately; with `bench.auto`, commits what it proposed.
+   */
   call(node: number, call: FuseCall, caller = ROOT): FuseReply {
     const unique = this.ask(node, call, caller);
     if (this.bench.auto) this.bench.commitAll();
@@ -174,11 +176,11 @@ export class Bench {
   readonly log: Proposal[] = [];
   /** Proposals that are not committed yet, oldest first. */
   readonly waiting: Proposal[] = [];
-  /** Commits at once, for tests that do not depend on the order. */
+  /** Commits immediately, for tests that do not depend on the order. */
   auto = true;
   /**
-   * Whether the leader applies patches to the current content; one of the first release commits the
-   * transaction unchanged.
+   * Whether the leader applies patches to the current content; a leader that runs the first release
+   * commits the transaction unchanged.
    */
   patches = true;
   /** Whether proposals reach the leader; those that do not can be withdrawn. */

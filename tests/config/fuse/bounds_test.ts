@@ -1,4 +1,4 @@
-/** No call waits for ever, and no program gets a wrong answer. */
+/** No call waits forever, and no program gets a wrong answer. */
 import assert from "node:assert/strict";
 import type { RequestId } from "../../../mod/base/id.ts";
 import { problem } from "../../../mod/base/problem/problem.ts";
@@ -12,7 +12,7 @@ import { CALL_MS, ROOT, word } from "./bench.ts";
 import { desk, flush } from "./desk.ts";
 import { CUT, READ, WRITE } from "./system.ts";
 
-Deno.test("a close that reached no leader in time is EAGAIN, and surely not done", () => {
+Deno.test("a close that reaches no leader in time returns EAGAIN, and is definitely not committed", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "new");
@@ -26,7 +26,7 @@ Deno.test("a close that reached no leader in time is EAGAIN, and surely not done
   assert.equal(bench.waiting.length, 0, "it was taken back");
 });
 
-Deno.test("a close that may be committed is ETIMEDOUT, never ok and never 'not done'", () => {
+Deno.test("a close that may have been committed returns ETIMEDOUT, never ok or 'not done'", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "new");
@@ -39,7 +39,7 @@ Deno.test("a close that may be committed is ETIMEDOUT, never ok and never 'not d
   assert.equal(seat.text("f"), "new", "it was");
 });
 
-Deno.test("what is unknown is sent again under its request id: once committed, it counts once", () => {
+Deno.test("a write with an unknown outcome is resent under its request id, and applied only once", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", { ...WRITE, append: true });
   system.write(fd, "er");
@@ -56,7 +56,7 @@ Deno.test("what is unknown is sent again under its request id: once committed, i
   assert.equal(system.flush(fd), "ok");
 });
 
-Deno.test("what is unknown and was committed all along is found out when it is applied", () => {
+Deno.test("an unknown outcome is resolved when the original write is applied", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", { ...WRITE, append: true });
   system.write(fd, "er");
@@ -72,7 +72,7 @@ Deno.test("what is unknown and was committed all along is found out when it is a
   assert.equal(seat.text("f"), "older");
 });
 
-Deno.test("a retry is not ok before what was written since is committed, too", () => {
+Deno.test("a retry succeeds only once later writes are committed too", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", { ...WRITE, append: true });
   system.write(fd, "er");
@@ -89,7 +89,7 @@ Deno.test("a retry is not ok before what was written since is committed, too", (
   assert.equal(seat.text("f"), "older!");
 });
 
-Deno.test("who waits behind an unknown commit is not told that nothing is done", () => {
+Deno.test("a call queued behind a commit with an unknown outcome is not told that it failed", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", { ...WRITE, append: true });
   system.write(fd, "er");
@@ -105,7 +105,7 @@ Deno.test("who waits behind an unknown commit is not told that nothing is done",
   assert.equal(seat.text("f"), "older");
 });
 
-Deno.test("quorum lost before the leader saw it: EROFS, and a later sync may still commit it", () => {
+Deno.test("losing quorum before the leader gets a write returns EROFS; a later sync may still commit it", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "new");
@@ -118,7 +118,7 @@ Deno.test("quorum lost before the leader saw it: EROFS, and a later sync may sti
   assert.equal(seat.text("f"), "new");
 });
 
-Deno.test("what a program was told is not committed is not committed behind its back", () => {
+Deno.test("a write reported as not committed is never committed behind the program's back", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "new");
@@ -132,7 +132,7 @@ Deno.test("what a program was told is not committed is not committed behind its 
   assert.deepEqual(seat.notices.filter((each) => each.notice === "inode").length > 0, true);
 });
 
-Deno.test("what was only emptied, and refused at close, is not done when quorum is back", () => {
+Deno.test("a truncation refused at close is not applied when quorum returns", () => {
   const { system, seat } = desk();
   const fd = system.opened("f", CUT);
   seat.setFrozen(true);
@@ -142,7 +142,7 @@ Deno.test("what was only emptied, and refused at close, is not done when quorum 
   assert.equal(seat.text("f"), "old");
 });
 
-Deno.test("a commit that nobody waits for and that fails is said", () => {
+Deno.test("a failed commit that no program waits for is logged", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("new", WRITE, true);
   assert.equal(system.flush(fd), "ok");
@@ -155,7 +155,7 @@ Deno.test("a commit that nobody waits for and that fails is said", () => {
   assert.deepEqual(seat.notices.filter(({ notice }) => notice === "delete"), [gone]);
 });
 
-Deno.test("a write that is dropped after its file was closed is said, and no other one", () => {
+Deno.test("a write is logged as dropped only if it is dropped after its file was closed", () => {
   const cases = [
     { synced: "", refusal: "config.full", text: "old", isSaid: true },
     { synced: "N", refusal: null, text: "Nld", isSaid: true },
@@ -181,7 +181,7 @@ Deno.test("a write that is dropped after its file was closed is said, and no oth
   }
 });
 
-Deno.test("every call that waits is answered within its bound", () => {
+Deno.test("every waiting call is answered within its time limit", () => {
   const { bench, system, seat } = desk();
   [bench.auto, bench.reachable] = [false, false];
   const { node } = system.opened("f", READ);
@@ -204,7 +204,7 @@ Deno.test("every call that waits is answered within its bound", () => {
   assert.equal(seat.mount.deadline(), Infinity);
 });
 
-Deno.test("a request that waits for another one's commit has one time for both", () => {
+Deno.test("a request that waits for another request's commit has one timeout for both", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("tmp", CUT, true);
   system.write(fd, "x");
@@ -218,7 +218,7 @@ Deno.test("a request that waits for another one's commit has one time for both",
   assert.equal(word(seat.answers.get(unlink)), "ETIMEDOUT");
 });
 
-Deno.test("a signal ends the waiting with EINTR; what was sent may be committed, once", () => {
+Deno.test("a signal interrupts the wait with EINTR; data already sent is committed at most once", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", { ...WRITE, append: true });
   system.write(fd, "er");
@@ -236,7 +236,7 @@ Deno.test("a signal ends the waiting with EINTR; what was sent may be committed,
   seat.ask(fd.node, { call: "interrupt", target: first });
 });
 
-Deno.test("what may be committed is not refused for sure when it cannot be sent again", () => {
+Deno.test("a write that may be committed is not reported as failed when it cannot be resent", () => {
   for (const code of ["config.no-quorum", "api.busy", "config.expired-request"] as const) {
     const { bench, system, seat } = desk();
     const fd = system.opened("f", { ...WRITE, append: true });
@@ -258,7 +258,7 @@ Deno.test("what may be committed is not refused for sure when it cannot be sent 
   }
 });
 
-Deno.test("a signal takes back what was not sent yet", () => {
+Deno.test("a signal withdraws a write that was not sent yet", () => {
   const { bench, seat } = desk();
   [bench.auto, bench.reachable] = [false, false];
   const unique = seat.ask(1, { call: "mkdir", name: "d", mode: 0 });
@@ -268,7 +268,7 @@ Deno.test("a signal takes back what was not sent yet", () => {
   assert.equal(bench.waiting.length, 0);
 });
 
-Deno.test("a signal that comes while a lock is made does not hide from its maker that it has it", () => {
+Deno.test("a signal during the creation of a lock does not hide from the caller that it holds the lock", () => {
   const { bench, seat } = desk();
   bench.auto = false;
   const unique = seat.ask(1, { call: "mkdir", name: "lock", mode: 0 });
@@ -277,7 +277,7 @@ Deno.test("a signal that comes while a lock is made does not hide from its maker
   assert.equal(word(seat.answers.get(unique)), "ok");
 });
 
-Deno.test("what became of a write of the mount before is not taken for the answer to a new one", () => {
+Deno.test("the outcome of a previous mount's write is not mistaken for the answer to a new one", () => {
   const { bench, system, seat } = desk();
   bench.auto = false;
   const write = (path: string) => {
@@ -297,7 +297,7 @@ Deno.test("what became of a write of the mount before is not taken for the answe
   assert.deepEqual([word(seat.answers.get(asked)), seat.text("new")], ["ok", "x"]);
 });
 
-Deno.test("a transaction is forgotten when its outcome is unknown, though its call has timed out", () => {
+Deno.test("a transaction with an unknown outcome is forgotten even if its call has timed out", () => {
   const { bench, seat } = desk();
   const proposals: { readonly tag: string; readonly request: RequestId }[] = [];
   const parts = {

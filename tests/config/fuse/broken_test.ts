@@ -1,10 +1,13 @@
-/** After a refused write, the incomplete content is not committed, whoever waits for it. */
+/**
+ * After a refused write, the incomplete content is not committed, no matter which call waits for
+ * it.
+ */
 import assert from "node:assert/strict";
 import { FILE_BYTES_MAX } from "../../../mod/config/wire/messages.ts";
 import { Bench, CALL_MS, word } from "./bench.ts";
 import { System, WRITE } from "./system.ts";
 
-Deno.test("what is not whole is not committed behind a commit that was under way", () => {
+Deno.test("incomplete content is not committed after a commit that was in progress", () => {
   const bench = new Bench();
   const seat = bench.first;
   const system = new System(seat);
@@ -42,7 +45,7 @@ Deno.test("thousands of handles whose writes were refused are unlocked", () => {
   assert.equal(word(seat.call(node, { ...lock, range: { ...range, kind: "unlock" } })), "ok");
 });
 
-Deno.test("a write with O_SYNC that was refused is not committed by who gives back a lock", () => {
+Deno.test("releasing a lock does not commit a refused O_SYNC write", () => {
   const bench = new Bench();
   const seat = bench.first;
   const system = new System(seat);

@@ -65,7 +65,7 @@ function performed(content: Uint8Array, operations: readonly Operation[]): Uint8
   return now;
 }
 
-Deno.test("a draft is what the same edits make of the bytes, as view, as length and as transaction", () => {
+Deno.test("a draft matches the same edits on plain bytes in its view, length and transaction", () => {
   fc.assert(fc.property(BASE, fc.array(EDIT, { maxLength: 12 }), (base, edits) => {
     const draft = new Draft();
     let expected: Uint8Array = base;
@@ -80,7 +80,7 @@ Deno.test("a draft is what the same edits make of the bytes, as view, as length 
   }));
 });
 
-Deno.test("one draft absorbs another that was laid over it", () => {
+Deno.test("a draft absorbs another one that was layered on top of it", () => {
   const edits = fc.array(EDIT, { maxLength: 6 });
   fc.assert(fc.property(BASE, edits, edits, (base, before, after) => {
     const [lower, upper] = [new Draft(), new Draft()];
@@ -93,7 +93,7 @@ Deno.test("one draft absorbs another that was laid over it", () => {
   }));
 });
 
-Deno.test("what was appended goes to the end of whatever is there by then", () => {
+Deno.test("appended data goes to the end of the file's content at commit time", () => {
   const draft = new Draft();
   const [one, two] = [Uint8Array.of(1), Uint8Array.of(9, 9, 9)];
   draft.append(Uint8Array.of(7), one);
@@ -104,7 +104,7 @@ Deno.test("what was appended goes to the end of whatever is there by then", () =
   ]);
 });
 
-Deno.test("an O_TRUNC that nothing follows is no write of the program's, and still an operation", () => {
+Deno.test("O_TRUNC alone does not count as a write, but still produces an operation", () => {
   const draft = new Draft();
   draft.clear();
   assert.deepEqual([draft.empty, draft.written], [false, false]);
@@ -114,7 +114,7 @@ Deno.test("an O_TRUNC that nothing follows is no write of the program's, and sti
   assert.deepEqual(operationsOfDraft(new Draft(), Uint8Array.of(1)), []);
 });
 
-Deno.test("the time that was set comes last", () => {
+Deno.test("setting the time is the last operation", () => {
   const draft = new Draft();
   draft.write(0, Uint8Array.of(1), new Uint8Array(0));
   draft.touch(77);
@@ -122,7 +122,7 @@ Deno.test("the time that was set comes last", () => {
   assert.deepEqual(made.at(-1), { op: "utime", path: "f", mtime: 77 });
 });
 
-Deno.test("extents are apart from each other, in order, and copies of what was written", () => {
+Deno.test("extents are disjoint, ordered, and hold copies of the written data", () => {
   fc.assert(fc.property(fc.array(fc.tuple(fc.nat(60), DATA), { maxLength: 20 }), (writes) => {
     const extents = new Extents();
     const bytes = new Map<number, number>();

@@ -1,5 +1,5 @@
 /**
- * Locks of programs on complete replicas, despite lost messages, crashes, dead nodes and elections.
+ * File locks on complete replicas, despite lost messages, crashes, dead nodes and elections.
  */
 import assert from "node:assert/strict";
 import { decodeText, encodeText } from "../../../mod/base/codec/bytes.ts";
@@ -95,7 +95,7 @@ function increment(program: SimProgram, done: (ok: boolean) => void): void {
   });
 }
 
-Deno.test("whoever gets a lock reads on in what is there now, not in what it began to read", () => {
+Deno.test("after acquiring a lock, a reader sees the current content, not the version it started with", () => {
   const world = new LockWorld();
   const text = (program: SimProgram, file: OpenFile, offset: number) => {
     const read = world.wait<Uint8Array>((done) => program.read(file, offset, 4, done));
@@ -124,7 +124,7 @@ Deno.test("whoever gets a lock reads on in what is there now, not in what it beg
 });
 
 for (const seed of [1, 2, 3]) {
-  Deno.test(`programs of all nodes count in one file, and no increment is lost (${seed})`, () => {
+  Deno.test(`programs on all nodes increment a counter in one file, and no increment is lost (${seed})`, () => {
     const world = new LockWorld(seed);
     world.desk.loss = 0.1;
     let counted = 0;
@@ -161,7 +161,7 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
-Deno.test("a node that starts anew gives back what its former life had", () => {
+Deno.test("a restarted node releases the locks of its previous incarnation", () => {
   const world = new LockWorld();
   const node = world.follower();
   assert.equal((world.lock(node.id), world.desk.run(500), world.locksOf(node.id)[0]), 1);
@@ -175,7 +175,7 @@ Deno.test("a node that starts anew gives back what its former life had", () => {
   assert.ok(isDone(waiting.outcome));
 });
 
-Deno.test("a snapshot carries the locks to who was away", () => {
+Deno.test("a snapshot carries the locks to a node that was offline", () => {
   const world = new LockWorld(1, {
     ...CONFIG_LIMITS,
     tailBytes: 1,
@@ -201,7 +201,7 @@ Deno.test("a snapshot carries the locks to who was away", () => {
   assert.deepEqual(world.locksOf(holder.id), [1, 1, 1], "and they are on its disk");
 });
 
-Deno.test("a dead node's locks are given back when it surely writes no more, not before", () => {
+Deno.test("a dead node's locks are released only once it can no longer write", () => {
   const world = new LockWorld();
   const node = world.follower();
   world.lock(node.id);
@@ -219,7 +219,7 @@ Deno.test("a dead node's locks are given back when it surely writes no more, not
   assert.ok(isDone(waiting.outcome) && world.locksOf(node.id).every((count) => count === 0));
 });
 
-Deno.test("a mount that is gone gives back all, though its programs have files open", () => {
+Deno.test("a lost mount releases all its locks, even if its programs still have files open", () => {
   const world = new LockWorld();
   const node = world.follower();
   world.lock(node.id);
@@ -229,13 +229,13 @@ Deno.test("a mount that is gone gives back all, though its programs have files o
   assert.equal(waiting.outcome, null);
   world.desk.feed(node, { kind: "fuse", bytes: new Uint8Array(0) });
   world.desk.run(100);
-  // The node stopped in order, so nobody declares it dead or takes its locks away.
+  // The node stopped cleanly, so no node declares it dead or revokes its locks.
   world.desk.crash(node);
   world.desk.until(() => waiting.outcome !== null);
   assert.ok(isDone(waiting.outcome));
 });
 
-Deno.test("who is removed has no locks any more", () => {
+Deno.test("a removed node loses its locks", () => {
   const world = new LockWorld();
   const node = world.follower();
   world.lock(node.id);
@@ -253,7 +253,7 @@ Deno.test("who is removed has no locks any more", () => {
   assert.ok(isDone(waiting.outcome));
 });
 
-Deno.test("a leader that leads through its own removal gets no lock any more", () => {
+Deno.test("a leader that is committing its own removal gets no more locks", () => {
   const world = new LockWorld();
   const leader = world.desk.leader();
   assert.ok(leader);
@@ -269,7 +269,7 @@ Deno.test("a leader that leads through its own removal gets no lock any more", (
   assert.deepEqual(world.locksOf(leader.id), [0, 0, 0], "nobody would ever give it back");
 });
 
-Deno.test("what is given back without quorum is free when it is there again", () => {
+Deno.test("a lock released without quorum becomes free when quorum returns", () => {
   const world = new LockWorld();
   const node = world.follower();
   const held = world.lock(node.id);
@@ -286,7 +286,7 @@ Deno.test("what is given back without quorum is free when it is there again", ()
   assert.ok(isDone(waiting.outcome));
 });
 
-Deno.test("F_GETLK names a lock that was granted on another node just now", () => {
+Deno.test("F_GETLK reports a lock that was just granted on another node", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const world = new LockWorld(seed);
     const [taker, requester] = [world.desk.leader()?.id ?? 0, world.follower().id];

@@ -1,7 +1,7 @@
 /**
  * Random operations on one file through two descriptors of a process, compared with plain bytes.
- * Like fsx, but repeatable from a seed. PENTAD_FSX_OPERATIONS and PENTAD_FSX_SEEDS set other
- * amounts.
+ * Like fsx, but repeatable from a seed. PENTAD_FSX_OPERATIONS and PENTAD_FSX_SEEDS override the
+ * defaults.
  *
  * @module
  */
@@ -9,12 +9,12 @@ import assert from "node:assert/strict";
 import { equalBytes } from "../../../mod/base/codec/bytes.ts";
 import { Prng } from "../../../mod/base/prng.ts";
 
-/** Longest content: longer files find no more bugs, and take longer to compare. */
+/** Maximum file length: longer files find no more bugs, and take longer to compare. */
 const SIZE_MAX = 48 * 1024;
 const WRITE_MAX = 9 * 1024;
 /**
- * All written data is taken from here, without zeros: drawing each byte would take most of the
- * time.
+ * All written data comes from this pool, which has no zeros: generating each byte would take most
+ * of the time.
  */
 const BYTES = bytesWithoutZeros(8 * WRITE_MAX);
 /** Number of recent operations that a failure message lists. */

@@ -33,7 +33,7 @@ function opener(bench: Bench): Open {
 }
 
 for (let seed = 1; seed <= seeds; seed++) {
-  Deno.test(`${operations} random operations on a file are what they are on plain bytes (seed ${seed})`, () => {
+  Deno.test(`${operations} random operations on a file match those on plain bytes (seed ${seed})`, () => {
     new Fsx(seed, opener(new Bench())).run(operations);
   });
 }

@@ -17,7 +17,7 @@ function desk(nodes = 2): Bench {
   return bench;
 }
 
-Deno.test("guestOf() knows a guest's file by its path and nothing else", () => {
+Deno.test("guestOf() recognizes a guest's file by its path alone", () => {
   const qemu = { vmid: "100", node: "a", kind: "qemu" };
   assert.deepEqual(guestOf("nodes/a/qemu-server/100.conf"), qemu);
   assert.deepEqual(guestOf("nodes/a/lxc/7.conf"), { vmid: "7", node: "a", kind: "lxc" });
@@ -29,7 +29,7 @@ Deno.test("guestOf() knows a guest's file by its path and nothing else", () => {
   for (const path of none) assert.equal(guestOf(path), null, path);
 });
 
-Deno.test("two nodes create the same VMID at once: the log's second one is refused, everywhere", () => {
+Deno.test("if two nodes create the same VMID at once, all nodes refuse the second log entry", () => {
   const bench = desk();
   const [here, there] = [new System(bench.seat(1)), new System(bench.seat(2))];
   const fds = [here.opened(`${A}/100.conf`, CUT, true), there.opened(`${B}/100.conf`, CUT, true)];
@@ -45,7 +45,7 @@ Deno.test("two nodes create the same VMID at once: the log's second one is refus
   assert.equal(bench.seat(1).replica.crc, bench.seat(2).replica.crc);
 });
 
-Deno.test("two nodes move the same guest at once: one of them does", () => {
+Deno.test("if two nodes move the same guest at once, only one succeeds", () => {
   const bench = desk();
   const [here, there] = [new System(bench.seat(1)), new System(bench.seat(2))];
   here.put(`${A}/100.conf`, "x");
@@ -59,7 +59,7 @@ Deno.test("two nodes move the same guest at once: one of them does", () => {
   assert.equal(word(bench.seat(2).answers.get(asked[1] ?? 0)), "ENOENT");
 });
 
-Deno.test("a pending file takes no VMID, but it cannot be committed to one that was given since", () => {
+Deno.test("a pending file reserves no VMID, and cannot be committed if its VMID was taken since", () => {
   const bench = desk();
   const system = new System(bench.first);
   const fd = system.opened("tmp", CUT, true);
@@ -70,7 +70,7 @@ Deno.test("a pending file takes no VMID, but it cannot be committed to one that 
   assert.equal(system.fsync(fd), "ok");
 });
 
-Deno.test("a program that saves by a rename replaces a guest's definition, committed or not", () => {
+Deno.test("saving by rename replaces a guest's definition, whether or not it is committed", () => {
   for (const dir of [A, B]) {
     const system = new System(desk().first);
     system.put(`${dir}/100.conf`, "old");
@@ -113,7 +113,7 @@ class Rules {
   }
 }
 
-Deno.test("the rule looks at a transaction's end, survives refusals and a restart", () => {
+Deno.test("the VMID rule checks the result of a transaction, and survives refusals and a restart", () => {
   let rules = new Rules();
   for (const path of ["nodes", "nodes/node1", "nodes/node2", A, B]) {
     assert.equal(rules.apply({ op: "mkdir", path }), null);
@@ -146,7 +146,7 @@ Deno.test("the rule looks at a transaction's end, survives refusals and a restar
   assert.equal(rules.apply(write), null, "writing to the one that is there is fine");
 });
 
-Deno.test("a tree older than the rule may have a VMID twice: it can be repaired, not made worse", () => {
+Deno.test("a tree that predates the rule may have a duplicate VMID: it can be repaired, but not made worse", () => {
   const index = new GuestIndex();
   const guest = { vmid: "1", node: "a", kind: "qemu" } as const;
   index.add(1, guest);

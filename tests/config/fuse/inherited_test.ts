@@ -50,7 +50,7 @@ class Family {
   }
 }
 
-Deno.test("what a child wrote, and could not commit when it ended, is committed by who closes next", () => {
+Deno.test("data that an exiting child could not commit is committed by the next close", () => {
   const family = new Family();
   const { bench, seat } = family;
   family.write(CHILD, "new");
@@ -66,7 +66,7 @@ Deno.test("what a child wrote, and could not commit when it ended, is committed 
   assert.equal(seat.text("f"), "new");
 });
 
-Deno.test("who closes while what it wrote is on its way waits for that, whoever writes on", () => {
+Deno.test("close waits for the caller's in-flight writes, even if others keep writing", () => {
   const family = new Family();
   const { bench, seat } = family;
   family.write(PARENT, "N");
@@ -81,14 +81,14 @@ Deno.test("who closes while what it wrote is on its way waits for that, whoever 
   assert.equal(seat.text("f")?.slice(0, 2), "NE");
 });
 
-Deno.test("who closes what is not whole, for a child's write was refused, is told so", () => {
+Deno.test("close reports an error if a child's refused write left the content incomplete", () => {
   const family = new Family();
   family.write(CHILD, "new");
   assert.equal(family.write(CHILD, "x", FILE_BYTES_MAX), "EFBIG");
   assert.equal(family.answer(family.close(PARENT)), "EFBIG");
 });
 
-Deno.test("what a program wrote that just ended, and could not be committed, is said by the node", () => {
+Deno.test("the node logs data of an exited program that could not be committed", () => {
   const family = new Family();
   const { bench, seat } = family;
   family.write(PARENT, "new");
@@ -102,7 +102,7 @@ Deno.test("what a program wrote that just ended, and could not be committed, is 
   assert.deepEqual(seat.sayings, ["f was closed but not committed"]);
 });
 
-Deno.test("who lengthened a file with fallocate(2) commits that by closing it, whoever writes to it", () => {
+Deno.test("closing a file commits the caller's fallocate(2), even if others write to it", () => {
   const family = new Family();
   family.allocate(5);
   family.write(CHILD, "new");
@@ -112,7 +112,7 @@ Deno.test("who lengthened a file with fallocate(2) commits that by closing it, w
 });
 
 for (const [name, created] of [["f", false], ["new", true]] as const) {
-  Deno.test(`what a child writes by way of /dev/stdout stays: the ${created ? "new" : "old"} file`, () => {
+  Deno.test(`a child's writes through /dev/stdout are kept: the ${created ? "new" : "old"} file`, () => {
     const { bench, seat } = new Family();
     const system = new System(seat);
     const stdout = system.opened(name, CUT, created);
@@ -128,7 +128,7 @@ for (const [name, created] of [["f", false], ["new", true]] as const) {
   });
 }
 
-Deno.test("what is appended by way of /dev/stdout comes to the file that O_TRUNC emptied", () => {
+Deno.test("appends through /dev/stdout go to the file that O_TRUNC emptied", () => {
   const { bench, seat } = new Family();
   const system = new System(seat);
   const stdout = system.opened("f", CUT);
@@ -142,7 +142,7 @@ Deno.test("what is appended by way of /dev/stdout comes to the file that O_TRUNC
   assert.equal(seat.text("f"), "one\ntwo\n");
 });
 
-Deno.test("who wrote a file whole has it whole, though another did so after it was emptied", () => {
+Deno.test("rewriting a file replaces all of it, even if another writer committed after the O_TRUNC", () => {
   const { seat } = new Family();
   const system = new System(seat);
   const [first, second] = [system.opened("f", CUT), system.opened("f", CUT)];
@@ -170,7 +170,7 @@ for (const how of ["ftruncate", "fallocate"] as const) {
   });
 }
 
-Deno.test("a time that is set after O_TRUNC does not empty what is committed later", () => {
+Deno.test("setting the time after O_TRUNC does not empty content that is committed later", () => {
   const { bench, seat } = new Family();
   const system = new System(seat);
   const stdout = system.opened("f", CUT);
@@ -184,7 +184,7 @@ Deno.test("a time that is set after O_TRUNC does not empty what is committed lat
   assert.equal(seat.text("f"), "hello");
 });
 
-Deno.test("truncate(2) comes after O_TRUNC, which then empties nothing that is committed later", () => {
+Deno.test("truncate(2) supersedes O_TRUNC, which then does not empty content that is committed later", () => {
   const { bench, seat } = new Family();
   const system = new System(seat);
   const stdout = system.opened("f", CUT);

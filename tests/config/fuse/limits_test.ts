@@ -16,7 +16,7 @@ import { Bench, CALL_MS, word } from "./bench.ts";
 import { desk, flush } from "./desk.ts";
 import { CUT, type Fd, getattr, READ, System, WRITE } from "./system.ts";
 
-Deno.test("rewinddir(3) of an ordinary user leaves room for the names that root lists", () => {
+Deno.test("rewinddir(3) by an ordinary user leaves room for root's directory listings", () => {
   const names = (count: number) =>
     new Array<Entry>(count).fill({ name: "f", node: 2, kind: "file" });
   const handles = new Handles();
@@ -30,7 +30,7 @@ Deno.test("rewinddir(3) of an ordinary user leaves room for the names that root 
   assert.equal(handles.renew(roots, () => grown), grown);
 });
 
-Deno.test("better: a file of 1 MiB and one byte is EFBIG, and the old content is whole", () => {
+Deno.test("better: exceeding 1 MiB per file by one byte returns EFBIG, and keeps the old content", () => {
   const { system, seat } = desk();
   const whole = new Uint8Array(FILE_BYTES_MAX).fill(65);
   assert.equal(system.put("g", whole), "ok");
@@ -49,7 +49,7 @@ Deno.test("better: a file of 1 MiB and one byte is EFBIG, and the old content is
   assert.equal(word(seat.call(node, { call: "setattr", handle: null, set })), "EFBIG");
 });
 
-Deno.test("better: 128 MiB and one byte is ENOSPC before anything is buffered", () => {
+Deno.test("better: exceeding 128 MiB by one byte returns ENOSPC before anything is buffered", () => {
   const bench = new Bench();
   const system = new System(bench.first);
   const data = new Uint8Array(FILE_BYTES_MAX);
@@ -65,7 +65,7 @@ Deno.test("better: 128 MiB and one byte is ENOSPC before anything is buffered", 
   assert.equal(system.put("more", "x"), "ok");
 });
 
-Deno.test("a file can be replaced by a shorter one although the tree is too large", () => {
+Deno.test("a file can be replaced by a shorter one even if the tree is too large", () => {
   const bench = new Bench(1, { bytes: 8, inodes: 9 });
   const system = new System(bench.first);
   assert.equal(system.put("f", "12345678"), "ok");
@@ -79,7 +79,7 @@ Deno.test("a file can be replaced by a shorter one although the tree is too larg
   assert.equal(bench.first.text("f"), "shorter");
 });
 
-Deno.test("better: one inode too many is ENOSPC, those counted that are here only", () => {
+Deno.test("better: one inode too many returns ENOSPC, counting uncommitted local files", () => {
   const bench = new Bench(2, { bytes: 100, inodes: 3 });
   const [system, other] = [new System(bench.first), new System(bench.seat(2))];
   assert.equal(system.put("a", ""), "ok");
@@ -92,7 +92,7 @@ Deno.test("better: one inode too many is ENOSPC, those counted that are here onl
   assert.equal(system.write(fd, new Uint8Array(101)), "ENOSPC");
 });
 
-Deno.test("better: a warning is said at 80 %, once until there was room again", () => {
+Deno.test("better: a warning is logged at 80 %, and not again until usage has dropped", () => {
   const bench = new Bench(1, { bytes: 100, inodes: 100 });
   const [system, seat] = [new System(bench.first), bench.first];
   system.put("a", new Uint8Array(79));
@@ -109,7 +109,7 @@ Deno.test("better: a warning is said at 80 %, once until there was room again", 
   assert.ok(seat.codes.has("config.filling"));
 });
 
-Deno.test("better: statfs tells how much room there is, and is never negative", () => {
+Deno.test("better: statfs reports the free space, which is never negative", () => {
   const { seat } = desk();
   assert.deepEqual(seat.call(1, { call: "statfs" }), {
     ...{ reply: "statfs", blocks: 32_768, free: 32_767, files: 262_144, filesFree: 262_143 },
@@ -117,7 +117,7 @@ Deno.test("better: statfs tells how much room there is, and is never negative", 
   });
 });
 
-Deno.test("a close for which there was no room is not committed behind its program's back", () => {
+Deno.test("a close refused for lack of space is not committed behind the program's back", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "new");
@@ -135,7 +135,7 @@ Deno.test("a close for which there was no room is not committed behind its progr
   assert.equal(seat.text("g"), null);
 });
 
-Deno.test("open files, waiting requests and bytes that are not committed are bounded", () => {
+Deno.test("open files, waiting requests and uncommitted bytes are bounded", () => {
   const { bench, system, seat } = desk();
   const node = system.node("f");
   const open = () => word(seat.call(node, { call: "open", flags: READ }));
@@ -168,7 +168,7 @@ Deno.test("no user but root can have so much open that others are kept out, and 
   assert.equal(held(0), HANDLES_MAX - OTHERS_HANDLES_MAX);
 });
 
-Deno.test("bytes that are written and not committed are bounded over all files", () => {
+Deno.test("uncommitted bytes are bounded across all files", () => {
   const bench = new Bench();
   const system = new System(bench.first);
   const data = new Uint8Array(FILE_BYTES_MAX);
@@ -180,7 +180,7 @@ Deno.test("bytes that are written and not committed are bounded over all files",
   assert.equal(system.write(again, data), "ok", "what is committed makes room");
 });
 
-Deno.test("names of open directories are bounded too", () => {
+Deno.test("the entries of open directories are bounded too", () => {
   const bench = new Bench();
   for (let at = 0; at < 16; at++) {
     bench.elsewhere(...Array.from({ length: 1024 }, (_, each) => {
@@ -193,7 +193,7 @@ Deno.test("names of open directories are bounded too", () => {
   assert.equal(opened, Math.floor(1024 * 1024 / (16 * 1024 + 12)));
 });
 
-Deno.test("names are as long as a file system's may be, and hold no control characters", () => {
+Deno.test("names have the usual file system length limit, and contain no control characters", () => {
   const { system } = desk();
   assert.equal(system.put("n".repeat(255), "x"), "ok");
   assert.equal(system.stat("n".repeat(256)), "ENAMETOOLONG");
@@ -206,7 +206,7 @@ Deno.test("names are as long as a file system's may be, and hold no control char
   assert.equal(system.mkdir(`${path}/d`), "ENAMETOOLONG");
 });
 
-Deno.test("what the kernel cannot know is no reason to fail", () => {
+Deno.test("unknown handles and inode numbers return an error instead of crashing", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", { ...WRITE, read: true });
   const { handle, node } = fd;
@@ -249,7 +249,7 @@ Deno.test("what the kernel cannot know is no reason to fail", () => {
   assert.equal(bench.log.length, 1);
 });
 
-Deno.test("a new connection of the kernel begins with nothing open and nothing waiting", () => {
+Deno.test("a new kernel connection starts with no open files and no waiting requests", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "new");

@@ -1,4 +1,4 @@
-/** How a node's lock commands get into the log, and which locks are released because of that. */
+/** How a node's lock commands get into the log, and which locks are released as a result. */
 import assert from "node:assert/strict";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { bootId, nodeId } from "../../../mod/base/id.ts";
@@ -63,7 +63,7 @@ function command(ino: number, kind: LockCommand["kind"] = "write"): LockCommand 
   return { type: "posix", kind, ino, owner: 1n, start: 0n, end: 9n, pid: 0 };
 }
 
-Deno.test("LockCourier: one entry is under way; what comes meanwhile goes with the next", () => {
+Deno.test("LockCourier: one entry is in flight at a time; later commands go into the next one", () => {
   const desk = new Desk();
   desk.submit(1);
   desk.submit(2);
@@ -78,7 +78,7 @@ Deno.test("LockCourier: one entry is under way; what comes meanwhile goes with t
   assert.deepEqual(desk.results, ["done", "done", "done"]);
 });
 
-Deno.test("LockCourier: an entry is bounded, and all of a submission is in one", () => {
+Deno.test("LockCourier: entries are bounded, and a submission is never split", () => {
   const desk = new Desk();
   desk.submit(1);
   for (let ino = 2; ino <= COMMANDS_MAX; ino++) desk.submit(ino);
@@ -89,7 +89,7 @@ Deno.test("LockCourier: an entry is bounded, and all of a submission is in one",
   assert.deepEqual(desk.last().commands.map(({ ino }) => ino), [998, 999]);
 });
 
-Deno.test("LockCourier: it is sent again until it is applied, by the same number", () => {
+Deno.test("LockCourier: an entry is resent with the same number until it is applied", () => {
   const desk = new Desk();
   desk.lead = { ...desk.lead, leader: null };
   desk.submit(1);
@@ -117,7 +117,7 @@ Deno.test("LockCourier: it is sent again until it is applied, by the same number
   assert.deepEqual(desk.results, ["done"], "applied once");
 });
 
-Deno.test("LockCourier: a new life frees what the last one had, without being asked", () => {
+Deno.test("LockCourier: a new incarnation automatically releases the locks of the previous one", () => {
   const former = {
     node: 1,
     incarnation: "b".repeat(16),
@@ -135,7 +135,7 @@ Deno.test("LockCourier: a new life frees what the last one had, without being as
   assert.deepEqual(desk.table.run({ ...former, seq: 6 }).changed, [], "that one is over");
 });
 
-Deno.test("LockCourier: where another life came between, it follows that one", () => {
+Deno.test("LockCourier: if another incarnation came in between, it succeeds that one", () => {
   const desk = new Desk();
   desk.submit(1);
   const refused = desk.last();
@@ -155,7 +155,7 @@ Deno.test("LockCourier: where another life came between, it follows that one", (
   assert.equal(desk.table.count(1), 1);
 });
 
-Deno.test("LockCourier: taken for dead, it is told, and goes on as another life", () => {
+Deno.test("LockCourier: when declared dead, it reports the loss and continues as a new incarnation", () => {
   const desk = new Desk();
   let lost = 0;
   desk.courier.onLost = () => lost++;
@@ -187,7 +187,7 @@ function health(over: Partial<MemberHealth>, armed = true): MemberHealth {
   };
 }
 
-Deno.test("LockCourier: it goes on as another life if a snapshot shows the first one, and its end", () => {
+Deno.test("LockCourier: it continues as a new incarnation if a snapshot shows that the first one ended", () => {
   const desk = new Desk();
   const lost: number[] = [];
   desk.courier.onLost = () => lost.push(desk.sent.length);
@@ -207,7 +207,7 @@ Deno.test("LockCourier: it goes on as another life if a snapshot shows the first
   assert.equal(desk.sent.length, 2);
 });
 
-Deno.test("LockDeaths: only who was armed, is down, and silent for long enough by a majority's word", () => {
+Deno.test("LockDeaths: a node is due only if it was armed, is down, and a majority saw it silent long enough", () => {
   const table = new LockTable();
   const incarnation = "d".repeat(16);
   table.run({ node: 1, incarnation, before: NO_INCARNATION, seq: 1, commands: [command(1)] });
@@ -238,7 +238,7 @@ function treeOf(files: Readonly<Record<string, string>>): Tree {
   return tree;
 }
 
-Deno.test("LockDeaths: not who may have let go of its watchdog since it last said that it has one", () => {
+Deno.test("LockDeaths: a node is not due if it may have released its watchdog since its last report", () => {
   const table = new LockTable();
   const incarnation = "d".repeat(16);
   table.run({ node: 1, incarnation, before: NO_INCARNATION, seq: 1, commands: [command(1)] });
@@ -267,7 +267,7 @@ Deno.test("LockDeaths: not who may have let go of its watchdog since it last sai
   for (const files of open) assert.equal(due(files), 0, JSON.stringify(files));
 });
 
-Deno.test("LockDeaths: also whom a person vouches for, once its lease is over", () => {
+Deno.test("LockDeaths: a node confirmed dead by an administrator is due once its lease has expired", () => {
   const table = new LockTable();
   const incarnation = "d".repeat(16);
   table.run({ node: 1, incarnation, before: NO_INCARNATION, seq: 1, commands: [command(1)] });
@@ -283,7 +283,7 @@ Deno.test("LockDeaths: also whom a person vouches for, once its lease is over", 
   assert.equal(due(true, { state: "unheard" }), 0, "somebody hears it");
 });
 
-Deno.test("LockDeaths: each life once a term, and again where another leads", () => {
+Deno.test("LockDeaths: each incarnation is released once per term, and again under a new leader", () => {
   const table = new LockTable();
   const incarnation = "d".repeat(16);
   table.run({ node: 1, incarnation, before: NO_INCARNATION, seq: 1, commands: [command(1)] });

@@ -25,7 +25,7 @@ const ENTRIES = fc.array(
   { maxLength: 60 },
 );
 
-Deno.test("ClusterLog: in whatever order and however often entries come, each is there once", () => {
+Deno.test("ClusterLog: each entry is stored once, despite reordering and duplicates", () => {
   fc.assert(fc.property(ENTRIES, ENTRIES, (some, others) => {
     const [one, two] = [new ClusterLog(), new ClusterLog()];
     one.merge("c", some);
@@ -38,7 +38,7 @@ Deno.test("ClusterLog: in whatever order and however often entries come, each is
   }));
 });
 
-Deno.test("ClusterLog: the oldest make room, and a node counts on from what others remember of it", () => {
+Deno.test("ClusterLog: the oldest entries are evicted, and a node resumes numbering from its peers' copies", () => {
   const log = new ClusterLog();
   for (let at = 1; at <= LOG_KEPT_MAX + 5; at++) log.add("a", { time: at, pri: 6, msg: "x" });
   assert.equal(log.newest().length, LOG_SHOWN_MAX);
@@ -112,7 +112,7 @@ function say(log: ClusterLog, node: string, msg: string): void {
   log.add(node, { time: 1, pri: 6, msg });
 }
 
-Deno.test("LogCourier: a node without a mount asks nobody, and nobody sends unasked", () => {
+Deno.test("LogCourier: a node without a mount requests nothing, and no node sends unrequested entries", () => {
   const pair = new Pair();
   const [one, two] = pair.ends as [End, End];
   one.hears(2, BOOT);
@@ -123,7 +123,7 @@ Deno.test("LogCourier: a node without a mount asks nobody, and nobody sends unas
   assert.deepEqual([one.texts(), two.texts()], [[], ["hello"]]);
 });
 
-Deno.test("LogCourier: who asks gets what was said, and soon what is said later, a gap between", () => {
+Deno.test("LogCourier: a requester gets existing entries, and later ones in rate-limited batches", () => {
   const pair = new Pair();
   const [one, two] = pair.ends as [End, End];
   say(two.log, "n2", "first");
@@ -142,7 +142,7 @@ Deno.test("LogCourier: who asks gets what was said, and soon what is said later,
   assert.deepEqual(pair.kinds, [], "nothing new, nothing sent");
 });
 
-Deno.test("LogCourier: what was lost comes with the next answer; a new life is asked at once", () => {
+Deno.test("LogCourier: lost entries come with the next reply; a new incarnation is queried immediately", () => {
   const pair = new Pair();
   const [one, two] = pair.ends as [End, End];
   one.courier.reads = true;
@@ -166,7 +166,7 @@ Deno.test("LogCourier: what was lost comes with the next answer; a new life is a
   assert.deepEqual(pair.kinds, ["2 log-ask"]);
 });
 
-Deno.test("LogCourier: who is silent, or no member any more, is neither asked nor answered", () => {
+Deno.test("LogCourier: silent nodes and former members are neither queried nor answered", () => {
   const pair = new Pair();
   const [one, two] = pair.ends as [End, End];
   one.courier.reads = true;
@@ -180,7 +180,7 @@ Deno.test("LogCourier: who is silent, or no member any more, is neither asked no
   assert.deepEqual(one.texts(), []);
 });
 
-Deno.test("messageFault() refuses entries of the cluster log that are none", () => {
+Deno.test("messageFault() refuses malformed cluster log entries", () => {
   const whole = entry("n1", 1, 1);
   const fault = (odd: Partial<LogEntry>) =>
     messageFault({ kind: "log", entries: [{ ...whole, ...odd }] });

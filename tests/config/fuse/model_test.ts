@@ -189,7 +189,7 @@ function compare(system: System, model: Model): void {
   }
 }
 
-Deno.test("random programs on two nodes see one file system, the model's", () => {
+Deno.test("random programs on two nodes see one file system that matches the model", () => {
   const steps = fc.array(fc.tuple(fc.boolean(), STEP), { maxLength: 40, size: "max" });
   fc.assert(
     fc.property(steps, (program) => {
@@ -262,7 +262,7 @@ function act(bench: Bench, seat: Seat, open: { fd: Fd; path: string }[], step: A
   }
 }
 
-Deno.test("whatever is open, committed, refused and late: every call is answered, once, and all comes to rest", () => {
+Deno.test("with any mix of opens, commits, refusals and delays, every call is answered once and all settles", () => {
   fc.assert(
     fc.property(fc.array(ACT, { maxLength: 50, size: "max" }), (acts) => {
       const bench = new Bench();

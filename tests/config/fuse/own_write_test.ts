@@ -40,7 +40,7 @@ function desk() {
   return { bench, system, me: new Process(bench.first, 1n), other: new Process(bench.first, 2n) };
 }
 
-Deno.test("who reads a line, overwrites the next and syncs, reads that one next", () => {
+Deno.test("a program that reads a line, overwrites the next and syncs then reads the new line", () => {
   const { system, me } = desk();
   const fd = system.opened("f", BOTH);
   assert.equal(me.read(fd, 0, 5), "old1\n");
@@ -50,7 +50,7 @@ Deno.test("who reads a line, overwrites the next and syncs, reads that one next"
   assert.equal(me.read(fd, 5, 5), "new2\n");
 });
 
-Deno.test("a process reads through another descriptor what it wrote and has not committed", () => {
+Deno.test("a process reads its own uncommitted writes through another descriptor", () => {
   const { system, me, other } = desk();
   const [writer, reader] = [system.opened("f", WRITE), system.opened("f", READ)];
   me.write(writer, 5, "new2\n");
@@ -58,7 +58,7 @@ Deno.test("a process reads through another descriptor what it wrote and has not 
   assert.equal(other.read(reader, 0, 99), "old1\nold2\n", "to others it is not there yet");
 });
 
-Deno.test("a process that reads on through another descriptor finds what it has committed meanwhile", () => {
+Deno.test("a process that keeps reading through another descriptor sees its own later commits", () => {
   const { system, me, other } = desk();
   const [mine, theirs] = [system.opened("f", READ), system.opened("f", READ)];
   assert.equal(me.read(mine, 0, 5), "old1\n");
@@ -70,7 +70,7 @@ Deno.test("a process that reads on through another descriptor finds what it has 
   assert.equal(other.read(theirs, 5, 5), "old2\n", "who did not write it reads one version whole");
 });
 
-Deno.test("a new file that is written through two descriptors is read as the sum of both", () => {
+Deno.test("a new file written through two descriptors shows the writes of both", () => {
   const { system, me, other } = desk();
   const first = system.opened("new", { ...CUT, read: true }, true);
   me.write(first, 0, "begin");
@@ -84,7 +84,7 @@ Deno.test("a new file that is written through two descriptors is read as the sum
   assert.equal(system.cat("new"), "beginning");
 });
 
-Deno.test("fsync commits what was written through the file's other descriptors too", () => {
+Deno.test("fsync also commits writes made through the file's other descriptors", () => {
   const { system, me, other } = desk();
   const [writer, reader] = [system.opened("f", WRITE), system.opened("f", READ)];
   me.write(writer, 5, "new2\n");
@@ -94,7 +94,7 @@ Deno.test("fsync commits what was written through the file's other descriptors t
   assert.equal(other.read(theirs, 0, 99), "old1\nnew2\n");
 });
 
-Deno.test("fsync of one descriptor leaves a file alone that another has only emptied", () => {
+Deno.test("fsync on one descriptor does not commit a mere truncation through another", () => {
   const { system } = desk();
   const emptied = system.opened("f", CUT);
   assert.equal(system.fsync(system.opened("f", READ)), "ok");

@@ -30,7 +30,7 @@ class Follower extends Lone {
     this.#serve();
   }
 
-  /** The result of a program's call; null if there is none at once. */
+  /** The result of a program's call; null if it does not return immediately. */
   run<T>(begin: (done: Done<T>) => void): T | null {
     let value: T | null = null;
     begin((outcome) => value = outcome.ok ? outcome.value : null);
@@ -81,7 +81,7 @@ function writing(): Follower {
   return node;
 }
 
-Deno.test("a new mount gives back the locks of the old one when the end of its writes is known", () => {
+Deno.test("a new mount releases the old mount's locks once the outcome of its writes is known", () => {
   const node = writing();
   const write = node.last(2, "forward")?.ask;
   assert.ok(write?.kind === "propose");
@@ -96,7 +96,7 @@ Deno.test("a new mount gives back the locks of the old one when the end of its w
   assert.equal(node.asks, before + 1);
 });
 
-Deno.test("a new mount waits for what the old one sent only when it ended, too", () => {
+Deno.test("a new mount also waits for writes that the old one sent only as it shut down", () => {
   const node = new Follower();
   node.commit({ kind: "transaction", writer: 2, transaction: transactionOf(1, [CREATE]) });
   node.mount();
@@ -121,7 +121,7 @@ Deno.test("a new mount waits for what the old one sent only when it ended, too",
   assert.equal(node.asks, before, "it may be sent again, and would come behind another's write");
 });
 
-Deno.test("a node that stops gives back all locks though the end of a write is not known", () => {
+Deno.test("a stopping node releases all locks even if the outcome of a write is unknown", () => {
   const node = writing();
   const before = node.asks;
   node.request({ request: "ha.shutdown", tag: "stop", how: "stop" });
@@ -158,7 +158,7 @@ function commitAll(lone: Lone): void {
 
 const LIFE = { node: nodeId(3), incarnation: "a".repeat(16), before: "0".repeat(16), seq: 1 };
 
-Deno.test("a leader puts a node's word about locks behind what that node wrote before", () => {
+Deno.test("a leader appends a node's lock commands after that node's earlier writes", () => {
   const lone = crowded();
   const full = lone.core.view().lastIndex;
   const message = { kind: "locks", ...LIFE, commands: [] } as const;
@@ -169,7 +169,7 @@ Deno.test("a leader puts a node's word about locks behind what that node wrote b
   assert.ok(last && equalBytes(last.body, encodeEntry(message)));
 });
 
-Deno.test("a node that is removed while its word about locks waits for room gets no lock", () => {
+Deno.test("a node that is removed while its lock commands wait for log space gets no lock", () => {
   const lone = crowded();
   const range = { start: 0n, end: OFFSET_MAX } as const;
   const lock = { ino: 1, type: "flock", owner: 1n, kind: "write", pid: 1, ...range } as const;

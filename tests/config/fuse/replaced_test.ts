@@ -4,14 +4,14 @@ import { OFFSET_MAX } from "../../../mod/config/wire/locks.ts";
 import { Bench, CALL_MS, type Seat, word } from "./bench.ts";
 import { CUT, READ, System, WRITE } from "./system.ts";
 
-/** Two nodes, of which the first does not apply committed entries. */
+/** Two nodes; the first does not apply committed entries. */
 function desk(): { bench: Bench; late: Seat; ahead: Seat; system: System } {
   const bench = new Bench(2);
   bench.elsewhere({ op: "create", path: "a" }, { op: "create", path: "user.cfg" });
   return { bench, late: bench.seat(1), ahead: bench.seat(2), system: new System(bench.seat(1)) };
 }
 
-Deno.test("files that were pending, open and gone are sorted out when the tree is replaced", () => {
+Deno.test("pending, open and deleted files are reconciled when the tree is replaced", () => {
   const { bench, late, ahead, system } = desk();
   const pending = system.opened("new", CUT, true);
   system.write(pending, "mine");
@@ -48,7 +48,7 @@ Deno.test("files that were pending, open and gone are sorted out when the tree i
   assert.equal(system.open("user.cfg", READ), "ENOENT");
 });
 
-Deno.test("a conflict whose entry never is applied here ends the commit all the same", () => {
+Deno.test("a conflict ends the commit even if its entry is never applied locally", () => {
   const { bench, late, ahead, system } = desk();
   const fd = system.opened("a", WRITE);
   system.write(fd, "x");
@@ -64,7 +64,7 @@ Deno.test("a conflict whose entry never is applied here ends the commit all the 
   assert.equal(late.mount.deadline(), Infinity);
 });
 
-Deno.test("a commit that came with the tree has ended, and what its file had locked is free", () => {
+Deno.test("a commit contained in the installed tree completes, and its file's locks are released", () => {
   const { bench, late, ahead, system } = desk();
   const fd = system.opened("a", WRITE);
   const range = { kind: "write", start: 0n, end: OFFSET_MAX, pid: 7 } as const;
@@ -75,8 +75,8 @@ Deno.test("a commit that came with the tree has ended, and what its file had loc
   late.ask(fd.node, { call: "flush", handle: fd.handle, owner: 1n });
   const tag = bench.waiting[0]?.tag ?? "";
   bench.commit([ahead]);
-  // The leader's answer, delivered after the time limit because this replica has not applied so
-  // much yet.
+  // The leader's answer, delivered after the time limit because this replica has not applied that
+  // far yet.
   late.mount.onOutcome(tag, { ok: true, index: bench.index, crc32: 0 }, bench.now);
   bench.pass(CALL_MS);
   late.adopt(ahead);
@@ -86,7 +86,7 @@ Deno.test("a commit that came with the tree has ended, and what its file had loc
   assert.equal(ahead.replica.locks.count(late.id), 0);
 });
 
-Deno.test("what was moved meanwhile is found at its new place, and not at its old one", () => {
+Deno.test("a file moved in the meantime is found at its new path, and not at its old one", () => {
   const { bench, late, ahead, system } = desk();
   bench.elsewhere({ op: "mkdir", path: "here" }, { op: "mkdir", path: "there" });
   bench.elsewhere({ op: "rename", path: "a", to: "here/a" });

@@ -15,7 +15,7 @@ function page(version: 1 | 2): Uint8Array {
   return bytes;
 }
 
-Deno.test("the mark of a write-ahead log is refused, and the database goes on as it was", () => {
+Deno.test("switching a database to WAL mode is refused, and the database keeps working", () => {
   const { system, seat } = desk();
   assert.equal(system.put("d", page(1)), "ok");
   const fd = system.opened("d", { ...WRITE, read: true });
@@ -28,7 +28,7 @@ Deno.test("the mark of a write-ahead log is refused, and the database goes on as
   assert.deepEqual([data.length, data[18], data[19]], [4097, 1, 1]);
 });
 
-Deno.test("a database with the mark can be copied here, and changed back", () => {
+Deno.test("a database in WAL mode can be copied to the mount, and switched back", () => {
   const { system, seat } = desk();
   for (const version of [2, 1, 2] as const) {
     assert.equal(system.put("d", page(version)), "ok");

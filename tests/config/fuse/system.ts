@@ -1,4 +1,7 @@
-/** Programs on one node: system calls by path, as the requests that the kernel makes of them. */
+/**
+ * Programs on one node: system calls by path, translated into the requests that the kernel would
+ * send.
+ */
 import assert from "node:assert/strict";
 import type {
   Attributes,

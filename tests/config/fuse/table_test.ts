@@ -46,7 +46,7 @@ Deno.test("read, stat and readdir work with and without quorum", () => {
   }
 });
 
-Deno.test("better: opening for writing without quorum is EROFS at once, not at the first write", () => {
+Deno.test("better: opening for writing without quorum returns EROFS at once, not at the first write", () => {
   const { seat, system } = desk();
   assert.ok(typeof system.open("f", WRITE) !== "string");
   seat.setFrozen(true);
@@ -56,7 +56,7 @@ Deno.test("better: opening for writing without quorum is EROFS at once, not at t
   assert.ok(typeof system.open("f", READ) !== "string");
 });
 
-Deno.test("better: without quorum what changes is EROFS, which tells it from EACCES", () => {
+Deno.test("better: without quorum, changes return EROFS rather than EACCES", () => {
   const { bench, seat, system } = desk();
   const fd = system.opened("f", WRITE);
   seat.setFrozen(true);
@@ -73,7 +73,7 @@ Deno.test("better: without quorum what changes is EROFS, which tells it from EAC
   assert.equal(bench.log.length, 1, "nothing was proposed");
 });
 
-Deno.test("with quorum what changes is done, on all nodes", () => {
+Deno.test("with quorum, changes are applied on all nodes", () => {
   const { system, other } = desk();
   assert.equal(system.mkdir("new"), "ok");
   assert.equal(system.put("new/f", "text"), "ok");
@@ -98,7 +98,7 @@ Deno.test("modes follow from the path; the one that is asked for is ignored", ()
   assert.deepEqual(modes(system, ".debug"), ["640"]);
 });
 
-Deno.test("without quorum the write bits are gone, but for the root's", () => {
+Deno.test("without quorum the write bits are cleared, except on the root directory", () => {
   const { seat, system } = desk();
   seat.setFrozen(true);
   assert.deepEqual(modes(system, "", "d", "f"), ["755", "555", "440"]);
@@ -107,7 +107,7 @@ Deno.test("without quorum the write bits are gone, but for the root's", () => {
   assert.deepEqual(modes(system, ".members", ".debug"), ["440", "640"]);
 });
 
-Deno.test("everything belongs to root and the group; times are one, in whole seconds", () => {
+Deno.test("everything belongs to root and the group; all times are equal, in whole seconds", () => {
   const { bench, system } = desk();
   bench.pass(5500);
   assert.equal(system.put("f", "x"), "ok");
@@ -137,7 +137,7 @@ Deno.test("chmod is ok where nobody gets more than was asked for, else EPERM (PV
   assert.equal(system.chmod("f", 0o440), "ok", "what is shown without quorum may be copied back");
 });
 
-Deno.test("chmod of a file that is being written is ok, as mkstemp(3) wants it, and no longer", () => {
+Deno.test("chmod succeeds only while a file is open for writing, as mkstemp(3) requires", () => {
   const { system } = desk();
   const writer = system.opened("f", WRITE);
   assert.equal(system.chmod("f", 0o600), "ok");
@@ -145,7 +145,7 @@ Deno.test("chmod of a file that is being written is ok, as mkstemp(3) wants it, 
   assert.equal(system.chmod("f", 0o600), "EPERM");
 });
 
-Deno.test("chown to root and the group is ok, to anybody else EPERM", () => {
+Deno.test("chown to root and the group succeeds; any other owner returns EPERM", () => {
   const { system } = desk();
   assert.equal(system.chown("f", { uid: 0, gid: 0 }), "ok");
   assert.equal(system.chown("f", { uid: 0, gid: GID }), "ok");
@@ -153,7 +153,7 @@ Deno.test("chown to root and the group is ok, to anybody else EPERM", () => {
   assert.equal(system.chown("f", { gid: 1 }), "EPERM");
 });
 
-Deno.test("symlinks, devices and sockets are ENOSYS, hard links EPERM", () => {
+Deno.test("symlinks, devices and sockets return ENOSYS, hard links EPERM", () => {
   const { seat } = desk();
   assert.equal(word(seat.call(1, { call: "symlink", name: "l", target: "f" })), "ENOSYS");
   assert.equal(word(seat.call(1, { call: "mknod", name: "p", mode: 0o010644 })), "ENOSYS");
@@ -161,14 +161,14 @@ Deno.test("symlinks, devices and sockets are ENOSYS, hard links EPERM", () => {
   assert.equal(word(seat.call(1, { call: "link", target: 1025, name: "l" })), "EPERM");
 });
 
-Deno.test("extended attributes are ENOSYS, of which Linux makes EOPNOTSUPP for good", () => {
+Deno.test("extended attributes return ENOSYS, which Linux turns into a permanent EOPNOTSUPP", () => {
   const { seat } = desk();
   for (const call of ["setxattr", "getxattr", "listxattr", "removexattr"] as const) {
     assert.equal(word(seat.call(1, { call })), "ENOSYS");
   }
 });
 
-Deno.test("no file goes through the kernel's pages: they are one for all who have it open", () => {
+Deno.test("all files bypass the page cache, which all open handles would share", () => {
   const { seat, system } = desk();
   const node = system.node("f");
   for (const [at, flags] of [[node, READ], [node, WRITE], [2, READ]] as const) {
@@ -179,14 +179,14 @@ Deno.test("no file goes through the kernel's pages: they are one for all who hav
   assert.ok(created.reply === "created" && created.direct);
 });
 
-Deno.test("better: locks of files are the cluster's, and the kernel is told so", () => {
+Deno.test("better: file locks are cluster-wide, and the kernel is told so", () => {
   const { seat } = desk();
   const offer = { major: 7, minor: 41, flags: 0n, maxReadahead: 1 };
   const reply = seat.call(1, { call: "init", ...offer });
   assert.ok(reply.reply === "init" && reply.posixLocks && reply.flockLocks);
 });
 
-Deno.test("better: fsync commits what is written so far", () => {
+Deno.test("better: fsync commits the data written so far", () => {
   const { system, other } = desk();
   const fd = system.opened("f", WRITE);
   system.write(fd, "N");
@@ -210,7 +210,7 @@ Deno.test("O_APPEND, sparse writes, truncate up and down: holes are zeros", () =
   assert.equal(system.cat("f"), "ol\0\0");
 });
 
-Deno.test("fallocate lengthens a file and does nothing else", () => {
+Deno.test("fallocate extends a file and does nothing else", () => {
   const { seat, system } = desk();
   const { node, handle } = system.opened("f", WRITE);
   const allocate = (offset: number, length: number, mode: number) =>
@@ -223,7 +223,7 @@ Deno.test("fallocate lengthens a file and does nothing else", () => {
   assert.equal(system.cat("f"), "old\0\0\0");
 });
 
-Deno.test("better: O_EXCL on an existing file is EEXIST, in the whole cluster", () => {
+Deno.test("better: O_EXCL on an existing file returns EEXIST, cluster-wide", () => {
   const { system } = desk();
   const exclusive = { ...WRITE, exclusive: true };
   assert.equal(system.open("f", exclusive, true), "EEXIST");
@@ -234,7 +234,7 @@ Deno.test("better: O_EXCL on an existing file is EEXIST, in the whole cluster", 
   assert.equal(system.cat("new"), "x");
 });
 
-Deno.test("rename over a file is atomic, one transaction", () => {
+Deno.test("rename over a file is one atomic transaction", () => {
   const { bench, system, other } = desk();
   system.put("tmp", "new");
   const before = bench.log.length;
@@ -244,7 +244,7 @@ Deno.test("rename over a file is atomic, one transaction", () => {
   assert.equal(other.stat("tmp"), "ENOENT");
 });
 
-Deno.test("rename and rmdir of a directory that is not empty are ENOTEMPTY", () => {
+Deno.test("rename and rmdir of a non-empty directory return ENOTEMPTY", () => {
   const { system } = desk();
   assert.equal(system.rename("full", "other"), "ENOTEMPTY");
   assert.equal(system.rmdir("full"), "ENOTEMPTY");
@@ -258,14 +258,14 @@ Deno.test("rename and rmdir of a directory that is not empty are ENOTEMPTY", () 
   assert.equal(system.rmdir("e"), "ok");
 });
 
-Deno.test("rename of or to a lock is EACCES", () => {
+Deno.test("rename from or to a lock returns EACCES", () => {
   const { system } = desk();
   assert.equal(system.mkdir("priv/lock/l"), "ok");
   assert.equal(system.rename("priv/lock/l", "d2"), "EACCES");
   assert.equal(system.rename("d", "priv/lock/m"), "EACCES");
 });
 
-Deno.test("better: what the manager decided is read and removed, and written by nobody", () => {
+Deno.test("better: the manager's status file can be read and removed, but not written", () => {
   const { bench, system } = desk();
   const path = "ha/manager_status";
   const data = new TextEncoder().encode("{}");
@@ -287,7 +287,7 @@ Deno.test("better: what the manager decided is read and removed, and written by 
   assert.equal(system.open(path, CUT, true), "EACCES");
 });
 
-Deno.test("rename keeps to what its flags and the kinds allow", () => {
+Deno.test("rename respects its flags and the file types", () => {
   const { system } = desk();
   system.put("g", "x");
   assert.equal(system.rename("f", "g", { noReplace: true }), "EEXIST");
@@ -304,7 +304,7 @@ Deno.test("rename keeps to what its flags and the kinds allow", () => {
   assert.equal(system.rename("e", "e/below"), "EINVAL");
 });
 
-Deno.test("unlink and rmdir tell files from directories", () => {
+Deno.test("unlink and rmdir distinguish files from directories", () => {
   const { system } = desk();
   assert.equal(system.unlink("d"), "EISDIR");
   assert.equal(system.rmdir("f"), "ENOTDIR");
@@ -313,7 +313,7 @@ Deno.test("unlink and rmdir tell files from directories", () => {
   assert.equal(system.mkdir("f"), "EEXIST");
 });
 
-Deno.test("better: .members is EACCES when it is opened for writing, not EIO when it is written", () => {
+Deno.test("better: .members returns EACCES when opened for writing, not EIO when written", () => {
   const { seat } = desk();
   for (let node = 2; node <= 6; node++) {
     assert.equal(word(seat.call(node, { call: "open", flags: WRITE })), "EACCES");
@@ -322,7 +322,7 @@ Deno.test("better: .members is EACCES when it is opened for writing, not EIO whe
   }
 });
 
-Deno.test("virtual files and links cannot be removed, replaced or made", () => {
+Deno.test("virtual files and links cannot be removed, replaced or created", () => {
   const { seat, system } = desk();
   for (const name of [".members", ".debug", "local", "openvz"]) {
     assert.equal(system.unlink(name), "EACCES");
@@ -333,7 +333,7 @@ Deno.test("virtual files and links cannot be removed, replaced or made", () => {
   assert.equal(word(seat.call(8, { call: "open", flags: READ })), "EINVAL");
 });
 
-Deno.test(".debug is written with and without quorum, on this node only", () => {
+Deno.test(".debug is writable with or without quorum, and affects only this node", () => {
   const { seat, system, other } = desk();
   seat.setFrozen(true);
   assert.equal(system.cat(".debug"), "0\n");
@@ -345,7 +345,7 @@ Deno.test(".debug is written with and without quorum, on this node only", () => 
   assert.match(seat.sayings.at(-1) ?? "", /open of inode \d+ failed: EROFS/);
 });
 
-Deno.test("a VMID that is there is EEXIST: at once, and for every kind and node", () => {
+Deno.test("an existing VMID returns EEXIST immediately, for every guest type and node", () => {
   const { system } = desk();
   for (const path of ["nodes/node2/qemu-server/100.conf", "nodes/node2/lxc/100.conf"]) {
     assert.equal(system.open(path, CUT, true), "EEXIST");
@@ -354,7 +354,7 @@ Deno.test("a VMID that is there is EEXIST: at once, and for every kind and node"
   }
 });
 
-Deno.test("moving a guest's file to another node is one transaction: the change of its owner", () => {
+Deno.test("moving a guest's file to another node changes its owner in one transaction", () => {
   const { bench, system, other } = desk();
   const before = bench.log.length;
   const to = "nodes/node2/qemu-server/100.conf";
@@ -363,7 +363,7 @@ Deno.test("moving a guest's file to another node is one transaction: the change 
   assert.equal(JSON.parse(other.cat(".vmlist")).ids["100"].node, "node2");
 });
 
-Deno.test("access(2) is answered as the modes say, and EROFS for writing without quorum", () => {
+Deno.test("access(2) follows the modes, and returns EROFS for writing without quorum", () => {
   const { seat, system } = desk();
   const ask = (path: string, mask: number, uid: number, gid: number) =>
     word(seat.call(system.node(path), { call: "access", mask }, { ...ROOT, uid, gid }));

@@ -43,7 +43,7 @@ function writer(world: World, id: number, { path, pid }: { path: string; pid: nu
   return { program, file: opened.value };
 }
 
-Deno.test("of many files that are closed at once one goes to the log, and then the others together", () => {
+Deno.test("when many files are closed at once, one goes to the log first and the rest in one batch", () => {
   const world = new World(3);
   const leader = world.desk.leader()?.id ?? 0;
   const steps = logOf(world, leader);
@@ -58,7 +58,7 @@ Deno.test("of many files that are closed at once one goes to the log, and then t
   assert.deepEqual(steps.map(({ length }) => length), [1, 7]);
 });
 
-Deno.test("what a program wrote that is killed while others write is committed", () => {
+Deno.test("the writes of a program that is killed while others write are committed", () => {
   const world = new World(3);
   const leader = world.desk.leader()?.id ?? 0;
   for (const id of [leader, (leader % 3) + 1]) {
@@ -70,7 +70,7 @@ Deno.test("what a program wrote that is killed while others write is committed",
   }
 });
 
-Deno.test("what was closed goes to the log before the unlock that came after it", () => {
+Deno.test("a closed file's writes go to the log before a later unlock", () => {
   const world = new World(3);
   const leader = world.desk.leader()?.id ?? 0;
   const { program, file } = writer(world, leader, { path: "lock", pid: 2 });
@@ -86,7 +86,7 @@ Deno.test("what was closed goes to the log before the unlock that came after it"
   const steps = logOf(world, leader);
   let isFree = false;
   for (const other of others) other.program.close(other.file, () => {});
-  // This close is answered at once, and committed when the last descriptor is closed.
+  // This close is answered immediately, and committed when the last descriptor is closed.
   program.close(emptied.value, () => {
     program.lock(file, { kind: "unlock", ...range }, () => isFree = true);
   });

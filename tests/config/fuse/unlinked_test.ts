@@ -16,7 +16,7 @@ function desk(): { bench: Bench; system: System; seat: Seat } {
   return { bench, system: new System(bench.first), seat: bench.first };
 }
 
-Deno.test("the inode is followed when it is renamed while somebody writes to it", () => {
+Deno.test("writes follow the inode when an open file is renamed", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "new");
@@ -42,7 +42,7 @@ Deno.test("late writes to an unlinked file vanish without an error", () => {
   assert.equal(word(seat.call(fd.node, { call: "getattr", handle: null })), "ESTALE");
 });
 
-Deno.test("better: who writes to a file that another node replaced is told that it is nowhere", () => {
+Deno.test("better: writing to a file that another node replaced fails with ESTALE", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("f", CUT);
   system.write(fd, "late");
@@ -51,7 +51,7 @@ Deno.test("better: who writes to a file that another node replaced is told that 
   assert.equal(seat.text("f"), "", "the new file is untouched");
 });
 
-Deno.test("a pending file is unlinked here only", () => {
+Deno.test("unlinking a pending file is purely local", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("new", { ...CUT, read: true }, true);
   system.write(fd, "x");
@@ -62,7 +62,7 @@ Deno.test("a pending file is unlinked here only", () => {
   assert.equal(bench.log.length, 1);
 });
 
-Deno.test("a pending file is renamed before it is created, and over what is there", () => {
+Deno.test("a pending file can be renamed before it is committed, even over an existing file", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("tmp", CUT, true);
   system.write(fd, "new");
@@ -77,7 +77,7 @@ Deno.test("a pending file is renamed before it is created, and over what is ther
   assert.equal(seat.text("f"), "newer");
 });
 
-Deno.test("a temporary file replaces another one with what was written to it, not empty", () => {
+Deno.test("a temporary file renamed over another file has its written content, and is not empty", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("tmp", { ...WRITE, exclusive: true }, true);
   system.write(fd, "new");
@@ -109,7 +109,7 @@ Deno.test("a file that cannot be committed does not replace another one", () => 
   assert.equal(system.rename("tmp", "tmp2"), "ok", "a free name is no loss");
 });
 
-Deno.test("a rename and an unlink of a file whose creation is under way wait for it", () => {
+Deno.test("rename and unlink wait for a file's creation that is in progress", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("tmp", CUT, true);
   system.write(fd, "new");
@@ -133,7 +133,7 @@ Deno.test("a rename and an unlink of a file whose creation is under way wait for
   assert.equal(seat.text("other"), null);
 });
 
-Deno.test("a file that may have been created is renamed and unlinked once that is known", () => {
+Deno.test("rename and unlink of a file that may have been created wait until the outcome is known", () => {
   const { bench, system, seat } = desk();
   const doubtful = (path: string) => {
     const fd = system.opened(path, CUT, true);
@@ -159,7 +159,7 @@ Deno.test("a file that may have been created is renamed and unlinked once that i
   assert.equal(word(seat.answers.get(unlink)), "ETIMEDOUT", "it is still not known");
 });
 
-Deno.test("a file that is renamed over a pending one unlinks that, and is not written to by it", () => {
+Deno.test("renaming a file over a pending one unlinks the pending file and discards its writes", () => {
   const { bench, system, seat } = desk();
   const fd = system.opened("new", CUT, true);
   system.write(fd, "pending");
@@ -179,7 +179,7 @@ Deno.test("a file that is renamed over a pending one unlinks that, and is not wr
   assert.equal(seat.text("late"), "old", "the same where nobody waits for the rename any more");
 });
 
-Deno.test("a pending file that is renamed over another one unlinks that", () => {
+Deno.test("renaming a pending file over another one unlinks the target", () => {
   const { system, seat } = desk();
   const fds = [system.opened("a", CUT, true), system.opened("b", CUT, true)] as const;
   system.write(fds[0], "a");
@@ -191,7 +191,7 @@ Deno.test("a pending file that is renamed over another one unlinks that", () => 
   assert.equal(seat.text("b"), "a");
 });
 
-Deno.test("a pending file of which only a reader is left is renamed over what is there", () => {
+Deno.test("a pending file that is open only for reading can be renamed over an existing file", () => {
   const { bench, system, seat } = desk();
   const creator = system.opened("new", CUT, true);
   const reader = system.opened("new", READ);
@@ -204,7 +204,7 @@ Deno.test("a pending file of which only a reader is left is renamed over what is
   assert.equal(system.close(reader), "ok");
 });
 
-Deno.test("an unlinked file keeps what was written, for everybody who has it open, after fsync and close", () => {
+Deno.test("an unlinked file keeps its data for all open handles, even after fsync and close", () => {
   const { bench, system, seat } = desk();
   const [writer, other] = [system.opened("f", { ...CUT, read: true }), system.opened("f", READ)];
   assert.equal(system.unlink("f"), "ok");
@@ -225,7 +225,7 @@ Deno.test("an unlinked file keeps what was written, for everybody who has it ope
   assert.equal(bench.log.length, before, "nobody else hears of it");
 });
 
-Deno.test("an unlinked file that was never committed is a temporary file, too", () => {
+Deno.test("an unlinked file that was never committed also works as a temporary file", () => {
   const { system } = desk();
   const fd = system.opened("new", { ...CUT, read: true }, true);
   assert.equal(system.unlink("new"), "ok");
@@ -234,7 +234,7 @@ Deno.test("an unlinked file that was never committed is a temporary file, too", 
   assert.equal(system.read(fd), "x");
 });
 
-Deno.test("what is written to unlinked files is bounded, and the program is told", () => {
+Deno.test("writes to unlinked files are bounded, and the program gets an error", () => {
   const { system } = desk();
   const whole = new Uint8Array(FILE_BYTES_MAX);
   const answers = new Set<string>();

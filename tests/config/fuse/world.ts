@@ -53,7 +53,7 @@ export class World {
     return this.#programs.get(id) ?? assert.fail();
   }
 
-  /** Lets time pass until the operation has ended. */
+  /** Lets time pass until the operation has finished. */
   wait<T>(begin: (done: Done<T>) => void): Outcome<T> {
     let outcome: Outcome<T> | null = null;
     begin((ended) => outcome = ended);

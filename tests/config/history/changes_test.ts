@@ -49,7 +49,7 @@ function plain(rows: readonly { path: string; row: StoredRow | null }[]) {
     .sort();
 }
 
-Deno.test("changesOf() tells of each transaction what the tree did, before and after", () => {
+Deno.test("changesOf() reports the state before and after each transaction, matching the tree", () => {
   fc.assert(fc.property(transactions, (all) => {
     const { records, states } = history(all);
     for (const record of records) {
@@ -72,7 +72,7 @@ Deno.test("changesOf() tells of each transaction what the tree did, before and a
   }));
 });
 
-Deno.test("an undo record says where each row was, so that the tree can be rolled back to any index", () => {
+Deno.test("an undo record stores each row's old location, so the tree can be rolled back to any index", () => {
   fc.assert(fc.property(transactions, (all) => {
     const { records, states } = history(all);
     const newest = states.length - 1;
@@ -93,7 +93,7 @@ Deno.test("an undo record says where each row was, so that the tree can be rolle
   }));
 });
 
-Deno.test("changesOf() leaves out what was renamed to itself: nothing happened to it", () => {
+Deno.test("changesOf() omits a file that was renamed to itself", () => {
   const { records, states } = history([
     [{ op: "create", path: "a" }],
     [{ op: "rename", path: "a", to: "a" }, { op: "create", path: "b" }],
@@ -104,7 +104,7 @@ Deno.test("changesOf() leaves out what was renamed to itself: nothing happened t
   assert.deepEqual(changesOf(record)?.map(({ path }) => path), ["b"]);
 });
 
-Deno.test("changesOf() knows nothing of what is not kept, and nothing happened where it was refused", () => {
+Deno.test("changesOf() returns null without an undo record, and no changes for a refused transaction", () => {
   const { records } = history([[{ op: "create", path: "a" }]]);
   const [record] = records;
   assert.ok(record !== undefined);

@@ -1,5 +1,5 @@
 /**
- * An administrator forces one node to continue alone: possible only if that is really needed, and
+ * An administrator forces one node to continue alone: this is allowed only if really needed, and is
  * permanent.
  */
 import assert from "node:assert/strict";
@@ -31,7 +31,7 @@ function force(desk: Desk, by: number, commit: boolean): Forced {
   return first;
 }
 
-/** A cluster that has committed a write, and of which only some nodes are left. */
+/** A cluster that has committed a write, and has since lost some of its nodes. */
 function left(seed: number, nodes: number, alive: readonly number[], witness = false): Desk {
   const desk = new Desk(seed, specOf(nodes, witness));
   desk.until(() => desk.leader() !== undefined);
@@ -49,7 +49,7 @@ function written(desk: Desk, by: number, number: number): boolean {
   return desk.outcomes.get(tag)?.ok === true;
 }
 
-Deno.test("without consent it says what it would cost and changes nothing", () => {
+Deno.test("without confirmation, forcing reports the cost and changes nothing", () => {
   const desk = left(1, 3, [1]);
   const { problem, index, report } = force(desk, 1, false);
   assert.equal(problem, null);
@@ -68,7 +68,7 @@ Deno.test("without consent it says what it would cost and changes nothing", () =
   assert.equal(written(desk, 1, 1), false);
 });
 
-Deno.test("with consent it writes again, after a restart too, and the history tells on whose word", () => {
+Deno.test("a forced node accepts writes, even after a restart, and the history records who forced it", () => {
   const desk = left(2, 3, [1]);
   const { index, report } = force(desk, 1, true);
   assert.ok(index !== null);
@@ -92,7 +92,7 @@ Deno.test("with consent it writes again, after a restart too, and the history te
   assert.ok("code" in undone && undone.code === "config.cannot-undo");
 });
 
-Deno.test("it is refused at the leader, where a leader is heard, and where a majority answers", () => {
+Deno.test("forcing is refused on the leader, while a leader is reachable, or if a majority responds", () => {
   const whole = left(3, 3, [1, 2, 3]);
   for (const by of [1, 2, 3]) {
     const { problem, index } = force(whole, by, true);
@@ -110,7 +110,7 @@ Deno.test("it is refused at the leader, where a leader is heard, and where a maj
   assert.equal(written(two, 1, 1), true, "they went on by themselves");
 });
 
-Deno.test("it is refused where one who answers holds newer entries: there it would lose less", () => {
+Deno.test("forcing is refused if a responding node has newer entries, and so would lose less", () => {
   const fresh = new Desk(6, specOf(5, false));
   fresh.until(() => fresh.leader() !== undefined);
   fresh.crash(fresh.node(1));
@@ -127,7 +127,7 @@ Deno.test("it is refused where one who answers holds newer entries: there it wou
   assert.notEqual(fresh.node(2).core?.stat("f1"), null);
 });
 
-/** Of three nodes, one is back without its database, and one is dead for good. */
+/** One of three nodes is back without its database, and another has failed permanently. */
 function withOneRecovering(seed: number): Desk {
   const desk = left(seed, 3, [1]);
   const lost = desk.node(2);
@@ -140,7 +140,7 @@ function withOneRecovering(seed: number): Desk {
   return desk;
 }
 
-Deno.test("a voter that lives and lost its database is neither a majority nor against it", () => {
+Deno.test("a live voter that lost its database neither forms a majority nor blocks forcing", () => {
   const desk = withOneRecovering(11);
   const { problem, index } = force(desk, 1, true);
   assert.equal(problem, null, problem?.why);
@@ -150,7 +150,7 @@ Deno.test("a voter that lives and lost its database is neither a majority nor ag
   assert.equal(written(desk, 1, 2), true);
 });
 
-Deno.test("it is against it where it got back what the asker lacks", () => {
+Deno.test("a recovering voter blocks forcing if it has regained entries that the requester lacks", () => {
   const desk = withOneRecovering(12);
   const lost = desk.node(2);
   const requester = desk.node(1).database.content;
@@ -168,7 +168,7 @@ Deno.test("it is against it where it got back what the asker lacks", () => {
   assert.equal(problem?.code, "config.force-refused");
 });
 
-Deno.test("who is put out disturbs nobody when it comes back, and is told", () => {
+Deno.test("a forcibly removed node disrupts nothing when it returns, and learns of its removal", () => {
   const desk = left(7, 2, [1]);
   assert.notEqual(force(desk, 1, true).index, null);
   assert.equal(written(desk, 1, 1), true);
@@ -182,7 +182,7 @@ Deno.test("who is put out disturbs nobody when it comes back, and is told", () =
   assert.equal(desk.node(2).core?.stat("f1"), null, "it gets nothing either");
 });
 
-Deno.test("who was put out does not force itself back while one lives who went on without it", () => {
+Deno.test("a forcibly removed node cannot force itself back while a node that continued is alive", () => {
   const desk = left(7, 2, [1]);
   assert.notEqual(force(desk, 1, true).index, null);
   assert.equal(written(desk, 1, 1), true);
@@ -194,7 +194,7 @@ Deno.test("who was put out does not force itself back while one lives who went o
   assert.equal(written(desk, 2, 2), false);
 });
 
-Deno.test("it takes the register, so that nobody else can win with the witness", () => {
+Deno.test("forcing claims the register, so that no other node can win with the witness", () => {
   const desk = left(8, 2, [1], true);
   // The cascade: the other node committed alone, and is lost.
   desk.register = { ...desk.register, version: 50, term: 40, vote: nodeId(2), set: [nodeId(2)] };
@@ -219,7 +219,7 @@ Deno.test("it takes the register, so that nobody else can win with the witness",
   assert.equal(written(desk, 1, 2), true);
 });
 
-Deno.test("a disk that does not answer does not hold it up, but is warned of", () => {
+Deno.test("an unresponsive disk does not block forcing, but causes a warning", () => {
   const lone = new Lone(specOf(2, true));
   lone.pass(1000);
   const ask = {
@@ -245,7 +245,7 @@ Deno.test("a disk that does not answer does not hold it up, but is warned of", (
   assert.equal(lone.database.content.term, lone.core.view().term);
 });
 
-Deno.test("two halves that are both forced never hear each other again", () => {
+Deno.test("two halves that are both forced never communicate again", () => {
   const desk = left(9, 2, []);
   desk.cut.add("1-2").add("2-1");
   for (const node of desk.nodes) desk.start(node);

@@ -30,7 +30,7 @@ function patched(old: string, hunks: string): string {
 const anyText = fc.tuple(fc.array(fc.constantFrom("a", "b", "c", "", "dd"), { maxLength: 40 }))
   .chain(([lines]) => fc.constantFrom(lines.join("\n"), lines.map((line) => `${line}\n`).join("")));
 
-Deno.test("unifiedHunks() makes the new text of the old one, whatever they are", () => {
+Deno.test("unifiedHunks() transforms any old text into any new text", () => {
   fc.assert(fc.property(anyText, anyText, (old, young) => {
     const hunks = unifiedHunks(old, young);
     assert.equal(patched(old, hunks), young);
@@ -52,7 +52,7 @@ Deno.test("unifiedHunks() prints what diff -u prints", () => {
   assert.equal(unifiedHunks("a\nb\n", ""), "@@ -1,2 +0,0 @@\n-a\n-b\n");
 });
 
-Deno.test("unifiedHunks() of two large texts with nothing in common takes one for the other", () => {
+Deno.test("unifiedHunks() replaces the whole text if two large texts have nothing in common", () => {
   const text = (word: string) =>
     Array.from({ length: 20_000 }, (_, at) => `${word}${at}\n`).join("");
   const [old, young] = [`same\n${text("a")}`, `same\n${text("b")}`];
@@ -66,7 +66,7 @@ function row(kind: StoredRow["kind"], data: Uint8Array | string): StoredRow {
   return { ino: 1, parent: 0, name: "x", kind, mtime: 0, version: 1, writer: 1, data: bytes };
 }
 
-Deno.test("fileDiffs() shows texts, sums up what is none, and says what it leaves out", () => {
+Deno.test("fileDiffs() shows text files, summarizes the others, and reports what it omits", () => {
   const binary = row("file", Uint8Array.of(1, 0, 2));
   const { files, omitted } = fileDiffs([
     { path: "new", change: "added", before: null, after: row("file", "x\n") },

@@ -1,4 +1,6 @@
-/** Log entries are written while derived data is, and nothing counts as durable too early. */
+/**
+ * Log entries are written concurrently with derived data, and nothing counts as durable too early.
+ */
 import assert from "node:assert/strict";
 import { nodeId } from "../../../mod/base/id.ts";
 import { Prng } from "../../../mod/base/prng.ts";
@@ -16,12 +18,12 @@ interface Commit {
 }
 
 /**
- * A driver with a database that writes log entries beside derived data. The tests number the writes:
- * the number is the index or the term in the write.
+ * A driver with a database that writes log entries concurrently with derived data. The tests number
+ * the writes: the number is the index or the term in the write.
  */
 class Bench {
   readonly clock = new HandClock();
-  /** Commits under way: those that keep their order, and derived data. */
+  /** Commits in progress: those that keep their order, and derived data. */
   readonly ordered: Commit[] = [];
   readonly derived: Commit[] = [];
   /** Numbers of the durable writes. */
@@ -103,13 +105,13 @@ class Bench {
     this.driver.history(ask, (page) => assert.ok(!("failure" in page)));
   }
 
-  /** Ends the oldest commit of one kind. */
+  /** Completes the oldest commit of one kind. */
   end(commits: Commit[]): void {
     const commit = commits.shift();
     if (commit === undefined) return;
     const { entries = [], hardState, applied } = commit.batch;
     for (const { index } of entries) this.durable.add(index);
-    // Only the last vote and the last applied state of joined writes are in the batch.
+    // Only the last vote and the last applied state of merged writes are in the batch.
     for (const number of this.#strict) {
       if (hardState && number <= hardState.term) this.durable.add(number);
     }
@@ -126,7 +128,7 @@ function rowsOf(bytes: number): readonly StoredRow[] {
   return [{ ino: 2, parent: 1, name: "a", kind: "file", mtime: 0, version: 1, writer: 1, data }];
 }
 
-Deno.test("PersistDriver lets no more large files pile up than a small disk can take", () => {
+Deno.test("PersistDriver limits the backlog of large files to what a small disk can handle", () => {
   const bench = new Bench();
   const whole = LATER_BYTES_MAX / 2;
   bench.write("applied", whole);
@@ -144,7 +146,7 @@ Deno.test("PersistDriver lets no more large files pile up than a small disk can 
   assert.deepEqual([bench.ordered.length, bench.derived.length], [1, 1]);
 });
 
-Deno.test("PersistDriver writes entries while the disk is busy with what was applied", () => {
+Deno.test("PersistDriver writes entries while the disk is busy with applied state", () => {
   const bench = new Bench();
   bench.write("applied");
   bench.clock.pass(LAZY_MS);
@@ -159,7 +161,7 @@ Deno.test("PersistDriver writes entries while the disk is busy with what was app
   assert.equal(bench.ordered.length, 1);
 });
 
-Deno.test("PersistDriver sends, reads and reports nothing too early, in whatever order commits end", () => {
+Deno.test("PersistDriver sends, reads and reports nothing too early, in any order of commit completion", () => {
   for (let seed = 1; seed <= 500; seed++) {
     const random = new Prng(seed);
     const bench = new Bench();

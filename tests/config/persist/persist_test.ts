@@ -1,4 +1,4 @@
-/** Persisting: effects wait for the disk, writes are joined, and a failed write stops the node. */
+/** Persisting: effects wait for the disk, writes are merged, and a failed write stops the node. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { nodeId } from "../../../mod/base/id.ts";
@@ -17,7 +17,7 @@ import type { DatabaseBatch, StoredRow } from "../../../mod/host/ports.ts";
 import { HandClock } from "../channels.ts";
 import { FakeDatabase } from "../cluster.ts";
 
-/** A driver whose commits end when the test says so. */
+/** A driver whose commits complete when the test says so. */
 class Bench {
   readonly clock = new HandClock();
   readonly log: string[] = [];
@@ -88,7 +88,7 @@ class Bench {
   }
 }
 
-Deno.test("PersistDriver holds frames behind the persists before them, and eager ones not", () => {
+Deno.test("PersistDriver holds back frames until earlier persists finish, except eager frames", () => {
   const bench = new Bench();
   bench.frame(1);
   bench.persist(1);
@@ -105,7 +105,7 @@ Deno.test("PersistDriver holds frames behind the persists before them, and eager
   assert.deepEqual(bench.take(), ["send 4", "persisted 2", "send 5"]);
 });
 
-Deno.test("PersistDriver joins what came while the disk was busy, and tells the last number", () => {
+Deno.test("PersistDriver merges writes queued while the disk was busy, and reports the last number", () => {
   const bench = new Bench();
   for (let number = 1; number <= 5; number++) bench.persist(number);
   bench.end();
@@ -115,7 +115,7 @@ Deno.test("PersistDriver joins what came while the disk was busy, and tells the 
   assert.deepEqual(bench.take(), ["persisted 5"]);
 });
 
-Deno.test("PersistDriver makes no frame wait for a lazy persist, and writes it soon all the same", () => {
+Deno.test("PersistDriver delays no frame for a lazy persist, but still writes it soon", () => {
   const bench = new Bench();
   bench.entry(1, 1, true);
   bench.frame(1);
@@ -129,7 +129,7 @@ Deno.test("PersistDriver makes no frame wait for a lazy persist, and writes it s
   assert.equal(bench.clock.pending, 0);
 });
 
-Deno.test("PersistDriver lets entries overtake what was applied, and nothing else", () => {
+Deno.test("PersistDriver lets entries overtake applied state, and nothing else", () => {
   const bench = new Bench();
   bench.entry(1, 1, true);
   bench.entry(2, 2);
@@ -145,7 +145,7 @@ Deno.test("PersistDriver lets entries overtake what was applied, and nothing els
   assert.equal(bench.clock.pending, 0);
 });
 
-Deno.test("PersistDriver writes what was applied in the end, however many entries come", () => {
+Deno.test("PersistDriver eventually writes applied state, however many entries arrive", () => {
   const bench = new Bench();
   bench.entry(1, 1);
   for (let number = 2; number <= LATER_MAX + 1; number++) bench.entry(number, number, true);
@@ -166,7 +166,7 @@ Deno.test("PersistDriver writes what was applied in the end, however many entrie
   assert.equal(bench.batches[3]?.applied?.index, 3);
 });
 
-Deno.test("PersistDriver ends at a failed write: nothing is sent, written or told after it", () => {
+Deno.test("PersistDriver stops at a failed write: nothing is sent, written or reported afterwards", () => {
   const bench = new Bench();
   bench.persist(1);
   bench.frame(1);
@@ -181,7 +181,7 @@ Deno.test("PersistDriver ends at a failed write: nothing is sent, written or tol
   assert.deepEqual(bench.take(), []);
 });
 
-Deno.test("PersistDriver tells nothing after close, not even of the commit under way", () => {
+Deno.test("PersistDriver reports nothing after close, not even the commit in progress", () => {
   const bench = new Bench();
   bench.persist(1);
   bench.frame(1);
@@ -192,7 +192,7 @@ Deno.test("PersistDriver tells nothing after close, not even of the commit under
   assert.equal(bench.clock.pending, 0);
 });
 
-Deno.test("PersistDriver bounds what one transaction holds and how many frames wait", () => {
+Deno.test("PersistDriver bounds the size of a transaction and the number of waiting frames", () => {
   const bench = new Bench();
   bench.persist(1);
   for (let number = 2; number <= GROUP_MAX + 3; number++) bench.persist(number);
@@ -206,7 +206,7 @@ Deno.test("PersistDriver bounds what one transaction holds and how many frames w
   assert.equal(bench.take().filter((line) => line.startsWith("send")).length, HELD_MAX);
 });
 
-Deno.test("joinBatches(): one write of the joined leaves the database as one write after the other", () => {
+Deno.test("joinBatches(): writing the merged batch equals writing the batches one by one", () => {
   interface Move {
     readonly cut: number;
     readonly add: number;
@@ -255,7 +255,7 @@ Deno.test("joinBatches(): one write of the joined leaves the database as one wri
   }));
 });
 
-Deno.test("PersistDriver writes a state that is taken over alone, in its turn", () => {
+Deno.test("PersistDriver writes an installed snapshot in its own commit, in order", () => {
   const bench = new Bench();
   const install = (number: number) => {
     const base = { index: number, term: 1, chain: 0 };
@@ -281,7 +281,7 @@ Deno.test("PersistDriver writes a state that is taken over alone, in its turn", 
   assert.deepEqual(kinds, ["joined", "joined", 4, "joined", 6]);
 });
 
-Deno.test("who reads the history while the node stops is told so, and does not wait for ever", () => {
+Deno.test("a history read during shutdown gets an error instead of hanging", () => {
   const bench = new Bench();
   bench.silent = true;
   const told: object[] = [];
@@ -292,7 +292,7 @@ Deno.test("who reads the history while the node stops is told so, and does not w
   assert.deepEqual(told, [{ failure: "the node is stopping" }]);
 });
 
-Deno.test("PersistDriver reads the history behind all that was applied, and waits for nothing lazy", () => {
+Deno.test("PersistDriver reads the history after all applied writes, without the lazy write delay", () => {
   const bench = new Bench();
   const read = (below: number) => {
     const done = (page: object) => bench.log.push("failure" in page ? `${page.failure}` : "page");
@@ -317,7 +317,7 @@ Deno.test("PersistDriver reads the history behind all that was applied, and wait
   assert.deepEqual(bench.take(), ["the node is stopping"]);
 });
 
-Deno.test("joinBatches() leaves the log where the last compaction did, and asserts that states go alone", () => {
+Deno.test("joinBatches() keeps the last compaction, and asserts that snapshots are never merged", () => {
   const compact = (index: number) => ({
     compact: { base: { index, term: 1, chain: index }, spec: null },
   });

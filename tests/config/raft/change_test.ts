@@ -1,4 +1,7 @@
-/** When a node may become a member or be removed, and who learns that two replicas differ. */
+/**
+ * When a node may become a member or be removed, and which nodes learn that two replicas have
+ * diverged.
+ */
 import assert from "node:assert/strict";
 import type { ClusterSpec } from "../../../mod/base/cluster/cluster.ts";
 import { NODE_ID_MAX, nodeId } from "../../../mod/base/id.ts";
@@ -31,7 +34,7 @@ function promote(id: number): SpecChange {
   return { change: "promote", node: nodeId(id) };
 }
 
-Deno.test("changeSpec() waits for an entry of the leader's own term, and for the change before", () => {
+Deno.test("changeSpec() waits for an entry of the leader's own term, and for the previous change", () => {
   const fresh = leader();
   fresh.commit = 0;
   assert.equal(verdict(fresh, ADD), "config.membership-busy", "its no-op is not committed yet");
@@ -49,7 +52,7 @@ Deno.test("changeSpec() waits for an entry of the leader's own term, and for the
   assert.equal(raft.spec.members.length, 3, "and not any more when it is dropped");
 });
 
-Deno.test("changeSpec() changes no vote before a majority goes by the votes of now", () => {
+Deno.test("changeSpec() changes no vote until a majority has applied the current voter set", () => {
   const raft = leader();
   const spec = { ...raft.spec, members: specOf(4, false).members };
   raft.append([{ term: 1, body: encodeEntry({ kind: "spec", spec, highest: 4 }) }]);
@@ -66,7 +69,7 @@ Deno.test("changeSpec() changes no vote before a majority goes by the votes of n
   assert.equal(verdict(raft, remove(2)), "1v,3v,4v");
 });
 
-Deno.test("changeSpec() changes one member and never gives a number twice", () => {
+Deno.test("changeSpec() changes one member and never reuses an ID", () => {
   const raft = leader();
   assert.equal(verdict(raft, ADD), "1v,2v,3v,4l");
   assert.equal(verdict(raft, remove(3)), "1v,2v");
@@ -84,7 +87,7 @@ Deno.test("changeSpec() changes one member and never gives a number twice", () =
   assert.equal(verdict(raft, ADD), "join.refused");
 });
 
-Deno.test("changeSpec() gives a member another name or place, and no two the same", () => {
+Deno.test("changeSpec() renames or readdresses a member, and refuses duplicates", () => {
   const raft = leader();
   const rename = (id: number, name: string): SpecChange => ({
     ...{ change: "rename", node: nodeId(id), name },
@@ -111,7 +114,7 @@ Deno.test("changeSpec() gives a member another name or place, and no two the sam
   assert.equal(verdict(raft, readdress(9, ["c:7"], "c:8")), "ha.no-such-node");
 });
 
-Deno.test("changeSpec() refuses what the voters that answer could not commit", () => {
+Deno.test("changeSpec() refuses a change that the responding voters could not commit", () => {
   const raft = leader();
   const silent = raft.progress.get(nodeId(2));
   assert.ok(silent);
@@ -130,7 +133,7 @@ Deno.test("changeSpec() refuses what the voters that answer could not commit", (
   assert.equal(verdict(raft, remove(3)), "config.unsafe-membership", "nor one that lost its vote");
 });
 
-Deno.test("changeSpec() waits for who has not answered a new leader yet, as long as that may be", () => {
+Deno.test("changeSpec() waits a limited time for members that have not answered a new leader yet", () => {
   const raft = leader();
   const silent = raft.progress.get(nodeId(2));
   assert.ok(silent);
@@ -141,7 +144,7 @@ Deno.test("changeSpec() waits for who has not answered a new leader yet, as long
   assert.equal(verdict(raft, remove(3)), "config.unsafe-membership");
 });
 
-Deno.test("changeSpec() asks the old voters too where the witness comes or goes with a data node", () => {
+Deno.test("changeSpec() also needs the old voters if a data node change adds or removes the witness's vote", () => {
   const raft = leader(specOf(2, true));
   const other = raft.progress.get(nodeId(2));
   assert.ok(other);
@@ -152,7 +155,7 @@ Deno.test("changeSpec() asks the old voters too where the witness comes or goes 
   assert.equal(verdict(raft, remove(2)), "1v", "the register names only us");
 });
 
-Deno.test("what was committed alone is held by all: the seal says so, also without a witness", () => {
+Deno.test("the seal records when all nodes have the entries committed alone, even without a witness", () => {
   const raft = leader(specOf(2, false));
   const other = raft.progress.get(nodeId(2));
   assert.ok(other);
@@ -170,7 +173,7 @@ Deno.test("what was committed alone is held by all: the seal says so, also witho
   assert.deepEqual(raft.effects, [], "once is enough");
 });
 
-Deno.test("readyLearner() is one that holds everything, answers, and waits for no other change", () => {
+Deno.test("readyLearner() picks a caught-up, responsive learner while no other change is pending", () => {
   const members = specOf(2, false).members.map((member) =>
     member.id === 2 ? { ...member, role: "learner" as const } : member
   );
@@ -207,7 +210,7 @@ Deno.test("Twins.differs() compares log and tree at equal indexes, as far back a
   assert.equal(twins.differs(raft, { ...same, state: 78 }), null, "forgotten");
 });
 
-Deno.test("a peer that differs is named, does not count, and gets nothing more", () => {
+Deno.test("a diverged peer is reported, is not counted, and gets no more entries", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.propose("t", transactionOf(1, [{ op: "create", path: "a" }]));

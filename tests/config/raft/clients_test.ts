@@ -14,7 +14,7 @@ const BEAT = {
   ...{ term: 1, prevIndex: 0, prevTerm: 0, entries: [], commit: 0, round: 0 },
 } as const;
 
-Deno.test("Proposals tells what was never sent from what may be in a log, and bounds both", () => {
+Deno.test("Proposals distinguishes unsent writes from those that may be in a log, and bounds both", () => {
   const proposals = new PendingRequests(7);
   const timing = { now: instant(0), waitMs: 100 };
   const want = { want: "propose", transaction: transactionOf(1, [CREATE]) } as const;
@@ -32,7 +32,7 @@ Deno.test("Proposals tells what was never sent from what may be in a log, and bo
   assert.equal(proposals.add("x", want, timing), null);
 });
 
-Deno.test("a write that waits is sent again to whoever leads, under the same request id", () => {
+Deno.test("a waiting write is resent to the current leader under the same request id", () => {
   const lone = new Lone();
   lone.hear(2, BEAT);
   lone.propose("t", transactionOf(5, [CREATE]));
@@ -54,7 +54,7 @@ Deno.test("a write that waits is sent again to whoever leads, under the same req
   assert.equal(lone.facts.filter(({ fact }) => fact === "config.outcome").length, 1, "told once");
 });
 
-Deno.test("a write that was answered is told as done at the end of its time, applied here or not", () => {
+Deno.test("an acknowledged write is reported as done at its deadline, even if not applied locally", () => {
   const lone = new Lone();
   lone.hear(2, BEAT);
   lone.propose("t", transactionOf(5, [CREATE]));
@@ -65,7 +65,7 @@ Deno.test("a write that was answered is told as done at the end of its time, app
   assert.deepEqual(lone.outcomes.get("t"), { ok: true, index: 9, crc32: 5 });
 });
 
-Deno.test("a write through any node can be read there when its outcome is told", () => {
+Deno.test("a write through any node is readable on that node once its outcome is reported", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const desk = new Desk(seed, specOf(3, false));
     desk.until(() => desk.leader() !== undefined);
@@ -79,7 +79,7 @@ Deno.test("a write through any node can be read there when its outcome is told",
   }
 });
 
-Deno.test("a change of the members is asked for once, and its loss is told as such", () => {
+Deno.test("a membership change is sent only once, and a lost one has an unknown outcome", () => {
   const lone = new Lone();
   lone.hear(2, BEAT);
   const change = { change: "remove", node: nodeId(3) } as const;
@@ -91,7 +91,7 @@ Deno.test("a change of the members is asked for once, and its loss is told as su
   assert.ok(outcome && !outcome.ok && outcome.problem.code === "config.unknown-outcome");
 });
 
-Deno.test("a leader answers a forwarded write when it is applied, and a follower not at all", () => {
+Deno.test("a leader answers a forwarded write once it is applied; a follower never answers it", () => {
   const lone = new Lone();
   const ask = { kind: "propose", transaction: transactionOf(1, [CREATE]) } as never;
   lone.hear(3, { kind: "forward", id: 4, ask });
@@ -109,7 +109,7 @@ Deno.test("a leader answers a forwarded write when it is applied, and a follower
   assert.ok(again?.id === 5 && again.answer.kind === "done" && again.answer.index === 2);
 });
 
-Deno.test("a barrier is answered when a majority answered a later round and its index is applied", () => {
+Deno.test("a barrier completes once a majority has answered a later round and its index is applied", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.request({ request: "config.barrier", tag: "b" });
@@ -121,7 +121,7 @@ Deno.test("a barrier is answered when a majority answered a later round and its 
   assert.deepEqual(barriers(), [{ fact: "config.barrier", tag: "b", ok: true, index: 1 }]);
 });
 
-Deno.test("a leader that heard no majority for long steps down and answers its barriers with no", () => {
+Deno.test("a leader that has long been without a majority steps down and fails its barriers", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.hear(3, { kind: "forward", id: 9, ask: { kind: "barrier" } });
@@ -131,7 +131,7 @@ Deno.test("a leader that heard no majority for long steps down and answers its b
   assert.deepEqual(reply?.answer, { kind: "barrier", ok: false, index: 0 });
 });
 
-Deno.test("a leader bounds the barriers that wait", () => {
+Deno.test("a leader bounds the number of waiting barriers", () => {
   const lone = new Lone();
   lone.lead(2);
   for (let id = 0; id < BARRIERS_MAX; id++) {
@@ -142,7 +142,7 @@ Deno.test("a leader bounds the barriers that wait", () => {
   assert.deepEqual(lone.last(3, "forward-reply")?.answer, { kind: "barrier", ok: false, index: 0 });
 });
 
-Deno.test("a retried removal and creation are applied once each, whoever leads when they come again", () => {
+Deno.test("a retried removal and creation are each applied once, even under a new leader", () => {
   for (let seed = 1; seed <= 40; seed++) {
     const desk = new Desk(seed, specOf(3, false));
     desk.until(() => desk.leader() !== undefined);

@@ -21,7 +21,7 @@ function logOf(sizes: readonly number[]): Log {
 
 const sizes = fc.array(fc.nat(50), { minLength: 1, maxLength: 40 });
 
-Deno.test("Log.compact() changes nothing behind the new base, whatever comes after it", () => {
+Deno.test("Log.compact() changes nothing after the new base, whatever is appended later", () => {
   fc.assert(fc.property(sizes, fc.nat(), sizes, (first, at, then) => {
     const [whole, cut] = [logOf(first), logOf(first)];
     const base = 1 + at % first.length;
@@ -46,7 +46,7 @@ Deno.test("Log.compact() changes nothing behind the new base, whatever comes aft
   }));
 });
 
-Deno.test("Log.truncate() never reaches up to the base", () => {
+Deno.test("Log.truncate() never removes the base", () => {
   const log = logOf([1, 1, 1, 1]);
   log.compact(2);
   assert.throws(() => log.truncate(2), /are never truncated/);
@@ -55,7 +55,7 @@ Deno.test("Log.truncate() never reaches up to the base", () => {
   assert.throws(() => log.compact(3), /an entry that it holds/);
 });
 
-Deno.test("Log.restart() keeps what follows only where the new base is in it", () => {
+Deno.test("Log.restart() keeps later entries only if the log contains the new base", () => {
   const log = logOf([1, 2, 3, 4]);
   const base = { index: 2, term: log.termAt(2) ?? 0, chain: log.chainAt(2) ?? 0 };
   const kept = logOf([1, 2, 3, 4]);
@@ -69,7 +69,7 @@ Deno.test("Log.restart() keeps what follows only where the new base is in it", (
   assert.deepEqual([log.last, log.lastTerm, log.chainAt(70), log.bytes], [70, 9, 5, 0]);
 });
 
-Deno.test("compactTo() leaves the tail that is asked for, and no more than there is room for", () => {
+Deno.test("compactTo() keeps the requested tail, but no more than fits", () => {
   const limits = fc.record({
     ...{ tailBytes: fc.nat(300), tailEntries: fc.nat(20) },
     tailBytesMax: fc.integer({ min: 100, max: 900 }),
@@ -84,7 +84,7 @@ Deno.test("compactTo() leaves the tail that is asked for, and no more than there
       const next = compactTo({ log, applied, needed: keep, snapshotBytes: 0 }, limit);
       if (next === null) break;
       assert.ok(next > base && next <= applied, `${base} → ${next}, applied ${applied}`);
-      // What is discarded is not needed for the tail, or does not fit.
+      // The discarded entries are not needed for the tail, or do not fit.
       const gone = log.bytesBetween(next - 1, next);
       const room = log.bytesBetween(next, applied);
       const memory = room + ENTRY_BYTES * (applied - next);
@@ -99,7 +99,7 @@ Deno.test("compactTo() leaves the tail that is asked for, and no more than there
   }));
 });
 
-Deno.test("compactTo() keeps no longer a tail than a snapshot would have, but for some thousand entries", () => {
+Deno.test("compactTo() limits the tail to the size of a snapshot, but keeps a few thousand entries", () => {
   const MIB = 1024 * 1024;
   const tailFor = (snapshotBytes: number, bodyBytes: number) => {
     const own = new Log([]);
@@ -119,7 +119,7 @@ Deno.test("compactTo() keeps no longer a tail than a snapshot would have, but fo
   assert.ok(small.last - small.base.index < 4000, "small writes do not make a long tail");
 });
 
-Deno.test("compactTo() keeps no more of a file that is written again and again than of small writes", () => {
+Deno.test("compactTo() keeps no more log for a repeatedly rewritten file than for small writes", () => {
   const MIB = 1024 * 1024;
   const own = new Log([]);
   for (let at = 0; at < 100; at++) own.append(1, new Uint8Array(MIB));
@@ -130,7 +130,7 @@ Deno.test("compactTo() keeps no more of a file that is written again and again t
   assert.equal(own.bytes, 16 * MIB);
 });
 
-Deno.test("a replica lets its log go as it applies, and comes back with base, tree and members", () => {
+Deno.test("a replica compacts its log as it applies, and restarts with its base, tree and members", () => {
   const desk = new Desk(1, { ...specOf(3, false), members: specOf(1, false).members });
   const [node] = desk.nodes;
   assert.ok(node);
@@ -163,7 +163,7 @@ Deno.test("a replica lets its log go as it applies, and comes back with base, tr
   assert.equal(desk.outcomes.get(tag)?.ok, true, "a retry of what was applied before");
 });
 
-Deno.test("a follower takes an append that begins before its own log's base", () => {
+Deno.test("a follower accepts an append that begins before the base of its own log", () => {
   const lone = new Lone(specOf(3, false), SMALL);
   const entries = Array.from({ length: 20 }, () => entryOfTerm(1));
   const append = { kind: "append", term: 1, prevIndex: 0, prevTerm: 0, round: 0 } as const;
@@ -181,7 +181,7 @@ Deno.test("a follower takes an append that begins before its own log's base", ()
   assert.equal(lone.core.view().committed, 21);
 });
 
-Deno.test("an append to a member is bounded by bytes, and goes on as they are acknowledged", () => {
+Deno.test("an append is limited in bytes, and sending continues as they are acknowledged", () => {
   const lone = new Lone();
   lone.lead(2);
   const data = new Uint8Array(700 * 1024);

@@ -33,7 +33,7 @@ function meet(first: readonly Set<number>[], second: readonly Set<number>[]): bo
   return first.every((a) => second.every((b) => [...a].some((each) => b.has(each))));
 }
 
-Deno.test("electorateOf() counts the witness between two voters and nowhere else", () => {
+Deno.test("electorateOf() counts the witness only if there are exactly two voters", () => {
   const table: [number[], boolean, number, boolean][] = [
     [[1], false, 1, false],
     [[1], true, 1, false],
@@ -50,7 +50,7 @@ Deno.test("electorateOf() counts the witness between two voters and nowhere else
   }
 });
 
-Deno.test("needsBoth() is true where two votes change, and where one does of an even number", () => {
+Deno.test("needsBoth() is true if two votes change, or one of an even number", () => {
   const table: [number[], number[], boolean, boolean][] = [
     [[1], [1, 2], false, false],
     [[1, 2], [1, 2, 3], false, true],
@@ -75,7 +75,7 @@ Deno.test("needsBoth() is true where two votes change, and where one does of an 
   assert.equal(needsBoth(specWith([1, 2], false), specWith([1, 2], true)), true);
 });
 
-Deno.test("whoever commits a change has a voter of each half of an even number before it", () => {
+Deno.test("any majority that commits a change overlaps each half of an even-sized old electorate", () => {
   const ids = fc.subarray([1, 2, 3, 4, 5], { minLength: 2 });
   fc.assert(
     fc.property(ids, ids, fc.boolean(), fc.boolean(), (old, young, before, after) => {
@@ -105,7 +105,7 @@ Deno.test("any two majorities of one change share a voter, whatever changes", ()
   );
 });
 
-Deno.test("reachedBy() is the highest value that a majority of every electorate has", () => {
+Deno.test("reachedBy() is the highest value reached by a majority of every electorate", () => {
   const values = fc.array(fc.nat(9), { minLength: 6, maxLength: 6 });
   const ids = fc.subarray([1, 2, 3, 4, 5], { minLength: 1 });
   fc.assert(fc.property(ids, ids, values, (old, young, has) => {

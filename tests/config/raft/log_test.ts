@@ -31,7 +31,7 @@ function played(moves: readonly ({ rise: number; bytes: Uint8Array } | { cut: nu
   return { log, list };
 }
 
-Deno.test("Log is a list that begins at 1, whatever is added and dropped", () => {
+Deno.test("Log behaves like a list indexed from 1, whatever is added or dropped", () => {
   fc.assert(fc.property(steps, (moves) => {
     const { log, list } = played(moves);
     assert.equal(log.last, list.length);
@@ -46,7 +46,7 @@ Deno.test("Log is a list that begins at 1, whatever is added and dropped", () =>
   }));
 });
 
-Deno.test("Log.chainAt() tells two logs apart from the first entry on in which they differ", () => {
+Deno.test("Log.chainAt() differs between two logs from their first differing entry onwards", () => {
   fc.assert(fc.property(fc.array(body, { minLength: 1, maxLength: 12 }), fc.nat(), (bodies, at) => {
     const differs = at % bodies.length;
     const [one, other] = [new Log([]), new Log([])];
@@ -60,7 +60,7 @@ Deno.test("Log.chainAt() tells two logs apart from the first entry on in which t
   }));
 });
 
-Deno.test("Log.from() takes what fits one append, and one entry at least", () => {
+Deno.test("Log.from() returns what fits in one append, and at least one entry", () => {
   const log = new Log([]);
   for (let at = 0; at < APPEND_ENTRIES_MAX + 10; at++) log.append(1, new Uint8Array(1));
   assert.equal(log.from(1).length, APPEND_ENTRIES_MAX);
@@ -88,7 +88,7 @@ Deno.test("Log.isUpToDate() compares the last term first, then the length", () =
   }
 });
 
-Deno.test("Log.startOfTerm() finds where a term began, but goes not below what is committed", () => {
+Deno.test("Log.startOfTerm() finds where a term began, but never goes below the commit index", () => {
   const log = new Log([]);
   for (const term of [1, 2, 2, 2, 3]) log.append(term, new Uint8Array(0));
   assert.equal(log.startOfTerm(4, 1), 2);

@@ -1,6 +1,6 @@
 /**
- * Members join and leave: they catch up before they vote, learn of their removal, and disturb
- * nobody.
+ * Members join and leave: they catch up before they vote, learn of their removal, and cause no
+ * disruption.
  */
 import assert from "node:assert/strict";
 import type { ClusterSpec } from "../../../mod/base/cluster/cluster.ts";
@@ -41,7 +41,7 @@ function promote(lone: Lone, tag: string): string {
   return outcome?.ok === false ? `${outcome.problem.code}: ${outcome.problem.why}` : "taken";
 }
 
-/** Appends one more entry, which the voters acknowledge at once. */
+/** Appends one more entry, which the voters acknowledge immediately. */
 function write(lone: Lone, number: number): number {
   lone.propose(`w${number}`, transactionOf(number, [{ op: "create", path: `w${number}` }]));
   const { lastIndex } = lone.core.view();
@@ -50,7 +50,7 @@ function write(lone: Lone, number: number): number {
   return lastIndex;
 }
 
-Deno.test("a learner that is silent or behind is not promoted, whoever asks", () => {
+Deno.test("a silent or lagging learner is not promoted, even on request", () => {
   const lone = withLearner();
   assert.match(
     promote(lone, "p0"),
@@ -66,7 +66,7 @@ Deno.test("a learner that is silent or behind is not promoted, whoever asks", ()
   assert.equal(roleOf(lone, 4), "learner");
 });
 
-Deno.test("a learner that needs less than an election timeout for a round votes, though never level", () => {
+Deno.test("a learner whose rounds take less than an election timeout is promoted, even if it always lags", () => {
   const lone = withLearner();
   let last = 2;
   for (let at = 0; roleOf(lone, 4) !== "voter"; at++) {
@@ -81,7 +81,7 @@ Deno.test("a learner that needs less than an election timeout for a round votes,
   }
 });
 
-Deno.test("a learner whose rounds take too long is told to be too slow, and does not vote", () => {
+Deno.test("a learner whose rounds take too long is reported as too slow, and is not promoted", () => {
   const lone = withLearner();
   let known = 0;
   for (let at = 0; at < 12 * ROUNDS_MAX; at++) {
@@ -108,7 +108,7 @@ Deno.test("a learner whose rounds take too long is told to be too slow, and does
   assert.ok(lone.codes.has("join.promoted"));
 });
 
-Deno.test("the last voter is not removed, though there is a learner", () => {
+Deno.test("the last voter is not removed, even if there is a learner", () => {
   const lone = new Lone(specOf(1, false));
   lone.pass(1);
   lone.request({ request: "config.change-spec", tag: "add", change: ADD });
@@ -118,7 +118,7 @@ Deno.test("the last voter is not removed, though there is a learner", () => {
   assert.ok(outcome && !outcome.ok && outcome.problem.code === "config.last-voter");
 });
 
-Deno.test("a change asked of a leader that has committed nothing yet waits for that, and is then made", () => {
+Deno.test("a change waits until a new leader has committed an entry, and is then applied", () => {
   const lone = new Lone();
   lone.pass(1000);
   for (const pre of [true, false]) {
@@ -149,7 +149,7 @@ function change(desk: Desk, by: number, change: SpecChange, tag: string): void {
   });
 }
 
-Deno.test("who is removed is told, though it is a follower, and says so at once", () => {
+Deno.test("a removed follower is notified, and reports its removal immediately", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const desk = settled(seed, 3);
     const leader = desk.leader();
@@ -190,7 +190,7 @@ Deno.test("a removed node that was away is told when it comes back, and disturbs
   assert.equal(out.core?.view().term, term);
 });
 
-Deno.test("votes and entries of a node that is out count for nothing", () => {
+Deno.test("votes and entries from a removed node are ignored", () => {
   const lone = new Lone();
   lone.lead(2);
   const change = { change: "remove", node: nodeId(3) } as const;
@@ -209,7 +209,7 @@ Deno.test("votes and entries of a node that is out count for nothing", () => {
   assert.deepEqual(lone.last(3, "removed"), { kind: "removed", index: 2 });
 });
 
-Deno.test("who is told to be out by one node, and hears a leader, does not believe it", () => {
+Deno.test("a node that hears from a leader ignores another node's claim that it was removed", () => {
   const lone = new Lone();
   const head = { prevIndex: 0, prevTerm: 0, entries: [], commit: 0, round: 0 };
   lone.hear(2, { kind: "append", term: 1, ...head });
@@ -224,7 +224,7 @@ Deno.test("who is told to be out by one node, and hears a leader, does not belie
   assert.equal(lone.core.view().removed, false);
 });
 
-Deno.test("a leader that is removed hands over nothing by force: it leads until that is committed", () => {
+Deno.test("a removed leader forces no handover: it leads until the removal is committed", () => {
   const desk = settled(9, 3);
   const leader = desk.leader();
   assert.ok(leader);

@@ -32,7 +32,7 @@ function follower(desk: Desk): Node {
   return node;
 }
 
-/** Crashes a node and loses its database; what is left is the seal with term, vote and members. */
+/** Crashes a node and loses its database; only the seal with term, vote and members remains. */
 function lose(desk: Desk, node: Node, nonce = 7): void {
   desk.crash(node);
   // Its earlier messages arrive before those of its next run.
@@ -52,7 +52,7 @@ function holds(node: Node, number: number): boolean {
 
 for (const short of [false, true]) {
   const how = short ? "a snapshot" : "the log";
-  Deno.test(`a replica that lost its database gets it back by ${how}, and is whole then`, () => {
+  Deno.test(`a replica that lost its database gets it back by ${how}, and recovers fully`, () => {
     const desk = deskOf(1, specOf(3, false), short);
     for (let number = 0; number < 30; number++) write(desk, number);
     const hurt = follower(desk);
@@ -74,7 +74,7 @@ for (const short of [false, true]) {
   });
 }
 
-Deno.test("what only the leader and the lost one held cannot be outvoted with the lost one's voice", () => {
+Deno.test("a recovering node's vote cannot discard entries that only it and the leader held", () => {
   const desk = deskOf(2, specOf(3, false));
   const [leader, hurt] = [desk.leader(), follower(desk)];
   const behind = desk.nodes.find((node) => node !== leader && node !== hurt);
@@ -91,7 +91,7 @@ Deno.test("what only the leader and the lost one held cannot be outvoted with th
   desk.until(() => isWhole(hurt) && holds(hurt, 1) && holds(behind, 1));
 });
 
-Deno.test("two of three that recover elect nobody, and nobody with them", () => {
+Deno.test("no leader is elected while two of three nodes are recovering", () => {
   const desk = deskOf(3, specOf(3, false));
   write(desk, 1);
   const leader = desk.leader();
@@ -107,7 +107,7 @@ Deno.test("two of three that recover elect nobody, and nobody with them", () => 
   assert.equal(desk.leader(), undefined, "a single one with its database is no majority");
 });
 
-Deno.test("of a pair the one that lost its database votes for the other, and is given all of it", () => {
+Deno.test("in a pair, the node that lost its database votes for its peer, and gets all data back", () => {
   const desk = deskOf(4, specOf(2, false));
   write(desk, 1);
   const hurt = desk.leader();
@@ -121,7 +121,7 @@ Deno.test("of a pair the one that lost its database votes for the other, and is 
   write(desk, 2);
 });
 
-Deno.test("of a pair the one that committed alone does not vote: only it may hold that", () => {
+Deno.test("in a pair, a recovering node that committed alone does not vote: its peer may lack entries", () => {
   const desk = deskOf(5, specOf(2, false));
   write(desk, 1);
   const hurt = desk.leader();
@@ -137,7 +137,7 @@ Deno.test("of a pair the one that committed alone does not vote: only it may hol
   }
 });
 
-Deno.test("a recovery ends with the leader's word for this loss, and with all that it has committed", () => {
+Deno.test("recovery ends only when the leader confirms this loss and the node has all committed entries", () => {
   const desk = deskOf(6, specOf(3, false));
   write(desk, 1);
   const hurt = follower(desk);
@@ -156,7 +156,7 @@ Deno.test("a recovery ends with the leader's word for this loss, and with all th
   desk.until(() => isWhole(hurt));
 });
 
-Deno.test("who lost term and vote counts for nothing until every other voter has answered", () => {
+Deno.test("a node that lost its term and vote is not counted until every other voter has responded", () => {
   const desk = deskOf(7, specOf(3, false));
   write(desk, 1);
   const hurt = follower(desk);
@@ -178,7 +178,7 @@ Deno.test("who lost term and vote counts for nothing until every other voter has
   assert.ok(hurt.database.content.term >= leader.database.content.term);
 });
 
-Deno.test("an older copy put back is noticed by the leader that it acknowledged more to", () => {
+Deno.test("a leader notices a restored older copy that has less than it acknowledged", () => {
   const desk = deskOf(8, specOf(3, false));
   write(desk, 1);
   const hurt = follower(desk);
@@ -202,7 +202,7 @@ Deno.test("an older copy put back is noticed by the leader that it acknowledged 
   assert.ok(desk.codes.has("config.lost"));
 });
 
-Deno.test("of three, two are older copies: the third one keeps what it holds, says so, and no storm", () => {
+Deno.test("if two of three are older copies, the third keeps its data and reports it, with no message storm", () => {
   const desk = deskOf(9, specOf(3, false));
   write(desk, 1);
   desk.run(200);
@@ -237,7 +237,7 @@ Deno.test("of three, two are older copies: the third one keeps what it holds, sa
 
 for (const late of [false, true]) {
   const when = late ? "comes back later" : "is there from the beginning";
-  Deno.test(`of three, two are older copies and drop their log; the third ${when}, and keeps what it holds`, () => {
+  Deno.test(`two of three are older copies and drop their log; the third ${when}, and keeps its data`, () => {
     const desk = deskOf(11, specOf(3, false), true);
     write(desk, 1);
     desk.run(200);
@@ -262,7 +262,7 @@ for (const late of [false, true]) {
     assert.ok((desk.leader()?.core?.view().logBase ?? 0) > (third.core?.view().lastIndex ?? 99));
     desk.run(20_000);
     assert.ok(isNamed() && holds(third, 8));
-    // After a restart it finds out again.
+    // It detects this again after a restart.
     desk.crash(third);
     desk.start(third);
     desk.until(isNamed);
@@ -272,7 +272,7 @@ for (const late of [false, true]) {
   });
 }
 
-Deno.test("an old refusal is no loss, and does not hide the one that comes later", () => {
+Deno.test("a stale refusal is not taken for data loss, and does not hide a later loss", () => {
   const lone = new Lone();
   lone.lead(2);
   const create = (at: number) => [{ op: "create", path: `f${at}` }] as const;
@@ -297,7 +297,7 @@ Deno.test("an old refusal is no loss, and does not hide the one that comes later
   assert.ok(lone.codes.has("config.lost"));
 });
 
-Deno.test("judgeLoss() begins anew only where somebody else may hold what was lost", () => {
+Deno.test("judgeLoss() starts recovery only if another node may hold the lost data", () => {
   const rescued: Rescued = { term: 4, vote: 2, known: true, sealed: null };
   const damage: DatabaseDamage = { damaged: "row 7", kind: "damaged", rescued };
   const self = nodeId(1);
@@ -318,7 +318,7 @@ Deno.test("judgeLoss() begins anew only where somebody else may hold what was lo
   }
 });
 
-Deno.test("who commits with the witness alone says so in its seal first, until the other holds it too", () => {
+Deno.test("a node records in its seal that it commits with the witness alone, until its peer catches up", () => {
   const desk = new Desk(9, specOf(2, true), 0);
   const [first, second] = [desk.node(1), desk.node(2)];
   desk.start(first);
@@ -345,7 +345,7 @@ Deno.test("who commits with the witness alone says so in its seal first, until t
   assert.equal(desk.leader(), undefined, "what was committed alone would be lost");
 });
 
-Deno.test("of a pair whose witness may know more, one that lost term and vote is whole by its word only", () => {
+Deno.test("in a pair with a witness, a node that lost its term and vote recovers only with the witness", () => {
   const desk = new Desk(10, specOf(2, true), 0);
   const [first, second] = [desk.node(1), desk.node(2)];
   desk.start(first);
@@ -369,7 +369,7 @@ Deno.test("of a pair whose witness may know more, one that lost term and vote is
   desk.until(() => isWhole(second) && holds(second, 1));
 });
 
-Deno.test("with a damaged seal nobody votes before a leader saw that nothing is missing; nothing is put aside", () => {
+Deno.test("a node with a damaged seal keeps its data, and votes only after a leader finds nothing missing", () => {
   for (const nodes of [2, 3]) {
     const desk = new Desk(60 + nodes, specOf(nodes, false));
     desk.until(() => desk.leader() !== undefined);
@@ -399,7 +399,7 @@ Deno.test("with a damaged seal nobody votes before a leader saw that nothing is 
   }
 });
 
-Deno.test("with a damaged seal and no peer a node goes on, and says so", () => {
+Deno.test("a node with a damaged seal and no peers continues, and reports it", () => {
   const desk = new Desk(70, specOf(1, false));
   desk.until(() => desk.leader() !== undefined);
   const node = desk.node(1);
@@ -410,7 +410,7 @@ Deno.test("with a damaged seal and no peer a node goes on, and says so", () => {
   assert.equal(node.core?.view().recovering, null);
 });
 
-Deno.test("of a pair with a witness, one that may have gone on alone votes by its log only", () => {
+Deno.test("in a pair with a witness, a node that may have continued alone votes only by its log", () => {
   const lone = new Desk(71, specOf(2, true));
   lone.until(() => lone.leader() !== undefined);
   lone.run(300);

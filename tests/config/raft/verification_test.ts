@@ -39,14 +39,14 @@ class Rush {
   }
 }
 
-Deno.test("a rush of writes is waited out before the database is read back, a few are not", () => {
+Deno.test("verification waits for a burst of writes to end, but not for a few writes", () => {
   assert.ok(new Rush().pass(VERIFY_FIRST_MS, 100));
   const rush = new Rush();
   assert.ok(!rush.pass(2 * VERIFY_FIRST_MS, 1000));
   assert.ok(rush.pass(3000, 100));
 });
 
-Deno.test("who asks for it waits for no quiet moment, and no rush is waited out for ever", () => {
+Deno.test("a requested verification starts immediately, and no burst postpones one forever", () => {
   const asked = new Rush();
   assert.ok(!asked.pass(5000, 1000));
   asked.ask();

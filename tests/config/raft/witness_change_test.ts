@@ -48,7 +48,7 @@ function asked(raft: Raft): Extract<Request, { request: "storage.swap" }>[] {
   );
 }
 
-Deno.test("changeSpec() lets no disk follow another as the witness of a pair at once", () => {
+Deno.test("changeSpec() does not replace a pair's witness disk in a single step", () => {
   const raft = leader(specOf(2, true));
   assert.equal(verdict(raft, OTHER), "config.unsafe-membership");
   assert.equal(
@@ -73,7 +73,7 @@ Deno.test("changeSpec() lets no disk follow another as the witness of a pair at 
   );
 });
 
-Deno.test("changeSpec() keeps the witness of a leader that may have committed by it alone", () => {
+Deno.test("changeSpec() keeps the witness if the leader may have committed with it alone", () => {
   for (const alone of ["solo", "alone"]) {
     const raft = leader(specOf(2, true));
     if (alone === "solo") raft.witness.solo = true;
@@ -85,11 +85,11 @@ Deno.test("changeSpec() keeps the witness of a leader that may have committed by
   }
 });
 
-Deno.test("changeSpec() names another witness at once where none has a vote", () => {
+Deno.test("changeSpec() replaces a witness in a single step if it has no vote", () => {
   for (const nodes of [1, 3]) assert.equal(verdict(leader(specOf(nodes, true)), OTHER), OTHER);
 });
 
-Deno.test("a leader knows nothing of a new witness by what it knew of the one before", () => {
+Deno.test("a leader does not carry its knowledge of the old witness over to a new one", () => {
   const raft = leader(specOf(2, true));
   tendWitness(raft);
   const [first] = asked(raft);
@@ -117,7 +117,7 @@ Deno.test("a leader knows nothing of a new witness by what it knew of the one be
   assert.equal(raft.witness.shared, true);
 });
 
-Deno.test("the witness moves to a disk whose register is fresh, and one of the pair goes on by it", () => {
+Deno.test("the witness moves to a disk with a fresh register, and one node of the pair continues with it", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const desk = new Desk(seed, specOf(2, true));
     desk.until(() => desk.register.set.length === 2);
@@ -154,7 +154,7 @@ Deno.test("the witness moves to a disk whose register is fresh, and one of the p
   }
 });
 
-Deno.test("a description that a life began with and that another leader drops is not gone by any more", () => {
+Deno.test("a spec loaded at startup is no longer used once another leader discards it", () => {
   const desk = new Desk(7, specOf(3, false));
   desk.until(() => desk.leader() !== undefined);
   desk.run(500);

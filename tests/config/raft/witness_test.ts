@@ -20,7 +20,7 @@ function ask(
   return verdict.granted ? verdict.register : verdict.why;
 }
 
-Deno.test("askWitness() votes once a term, for a node of its set, whose log is not older", () => {
+Deno.test("askWitness() votes once per term, for a node in its set whose log is not older", () => {
   assert.equal(ask({ set: [B] }, {}), "cascade");
   assert.equal(ask({ set: [] }, {}), "cascade");
   assert.equal(ask({}, { term: 3 }), "term");
@@ -37,7 +37,7 @@ Deno.test("askWitness() votes once a term, for a node of its set, whose log is n
   assert.deepEqual([again.subterm, again.version], [2, 6], "the same vote, told once more");
 });
 
-Deno.test("widened() names both, keeps the newer term and vote, and steps the version", () => {
+Deno.test("widened() names both nodes, keeps the newer term and vote, and increments the version", () => {
   const leader = { node: A, term: 6, lastTerm: 6, lastIndex: 12 };
   const wide = widened({ ...REGISTER, set: [A] }, leader, [B, A]);
   assert.deepEqual(wide, {
@@ -48,12 +48,12 @@ Deno.test("widened() names both, keeps the newer term and vote, and steps the ve
   assert.deepEqual([same.term, same.vote, same.subterm], [4, B, 2], "a vote given stays given");
 });
 
-Deno.test("sameSet() compares without order", () => {
+Deno.test("sameSet() ignores order", () => {
   assert.ok(sameSet([A, B], [B, A]));
   assert.ok(!sameSet([A], [A, B]) && !sameSet([A], [B]) && sameSet([], []));
 });
 
-Deno.test("askWitness(): however candidates come, no term has two votes and no stranger to the set has one", () => {
+Deno.test("askWitness(): in any order of candidates, no term has two votes and no outsider gets one", () => {
   const candidate = fc.record({
     ...{ node: fc.constantFrom(A, B), term: fc.integer({ min: 1, max: 6 }) },
     ...{ lastTerm: fc.integer({ min: 1, max: 4 }), lastIndex: fc.integer({ min: 1, max: 6 }) },

@@ -1,4 +1,4 @@
-/** Snapshots are cut into chunks, accepted only as a whole, and sent until they have arrived. */
+/** Snapshots are split into chunks, accepted only as a whole, and sent until they have arrived. */
 import assert from "node:assert/strict";
 import { encodeLives, encodeLocks, type Lock } from "../../../mod/config/wire/locks.ts";
 import fc from "fast-check";
@@ -66,7 +66,7 @@ function chunksOf(snapshot: Snapshot, chunkBytes: number): Chunk[] {
   return chunks;
 }
 
-/** The snapshot that a reader builds from chunks, or the fault that it finds. */
+/** The snapshot that a reader builds from chunks, or the error that it finds. */
 function read(chunks: readonly Chunk[]) {
   const reader = new SnapshotReader(INDEX);
   for (const chunk of chunks) {
@@ -78,7 +78,7 @@ function read(chunks: readonly Chunk[]) {
 
 const files = fc.array(fc.uint8Array({ maxLength: 400 }), { maxLength: 12 });
 
-Deno.test("a snapshot comes out of its chunks as it was, however they are cut", () => {
+Deno.test("a snapshot is reassembled unchanged, however it is split into chunks", () => {
   fc.assert(fc.property(files, fc.nat(20), fc.integer({ min: 1, max: 900 }), (all, many, size) => {
     const snapshot = snapshotOf(all, many);
     const chunks = chunksOf(snapshot, size);
@@ -95,7 +95,7 @@ Deno.test("a snapshot comes out of its chunks as it was, however they are cut", 
   }));
 });
 
-Deno.test("a snapshot has no request that its reader takes for too old, whatever came last", () => {
+Deno.test("a snapshot contains no request that its reader considers too old, whatever the last entry is", () => {
   const replica = new Replica(EMPTY);
   const transaction = transactionOf(1, [{ op: "create", path: "a" }]);
   replica.apply(2, { kind: "transaction", writer: 1, transaction });
@@ -108,7 +108,7 @@ Deno.test("a snapshot has no request that its reader takes for too old, whatever
   assert.equal(typeof reader.finish(), "object");
 });
 
-Deno.test("SnapshotReader.take() finds every turned bit, and chunks that are missing or come twice", () => {
+Deno.test("SnapshotReader.take() detects every flipped bit, and missing or duplicate chunks", () => {
   const chunks = chunksOf(snapshotOf([new Uint8Array(300).fill(1), new Uint8Array(9)], 5), 200);
   assert.ok(chunks.length > 4);
   fc.assert(fc.property(fc.nat(), fc.nat(), (which, bit) => {
@@ -147,7 +147,7 @@ function rowPart(over: Partial<Extract<Part, { kind: "row" }>>): Part {
   return { kind: "row", ino: 5, parent: 0, name: "a", type: "file", ...rest, ...over };
 }
 
-Deno.test("SnapshotReader believes no claim: sizes, counts, numbers, names, descriptions", () => {
+Deno.test("SnapshotReader validates all sizes, counts, numbers, names and specs", () => {
   const end: Part = { kind: "end", rows: 1, requests: 0 };
   const noRows: Part = { kind: "end", rows: 0, requests: 0 };
   const request = { kind: "request", request: "0".repeat(16), problem: "", why: "" } as const;
@@ -220,7 +220,7 @@ const anyPart: fc.Arbitrary<Part> = fc.oneof(
   ),
 );
 
-Deno.test("SnapshotReader takes any parts or bytes under the right CRC, and what it believes is a tree", () => {
+Deno.test("SnapshotReader survives any input with a correct CRC, and accepts only valid trees", () => {
   const parts = fc.array(anyPart, { maxLength: 8 }).map((all) =>
     encodeParts([...all, { kind: "end", rows: all.filter(isRow).length, requests: 0 }])
   );
@@ -243,7 +243,7 @@ function isRow({ kind }: Part): boolean {
   return kind === "row";
 }
 
-Deno.test("treeFault() finds directories that hang on each other, and takes the deepest that may be", () => {
+Deno.test("treeFault() detects directory cycles, and accepts the maximum depth", () => {
   assert.match(
     String(treeFault([row(1, "a", null, 2), row(2, "b", null, 1)])),
     /not below the root/,
@@ -253,7 +253,7 @@ Deno.test("treeFault() finds directories that hang on each other, and takes the 
   assert.match(String(treeFault([...deep, row(33, "d", null, 32)])), /not below the root/);
 });
 
-Deno.test("SnapshotReader keeps a full tree and the list of force-single, and no more", () => {
+Deno.test("SnapshotReader accepts a full tree plus the force-single list, and no more", () => {
   const reader = new SnapshotReader(INDEX);
   const data = new Uint8Array(FILE_BYTES_MAX / 4);
   let whole = 0;
@@ -272,7 +272,7 @@ Deno.test("SnapshotReader keeps a full tree and the list of force-single, and no
   }
 });
 
-Deno.test("Transfer keeps what is not acknowledged, and begins anew for a receiver that lost it", () => {
+Deno.test("Transfer keeps unacknowledged chunks, and restarts for a receiver that lost its progress", () => {
   const snapshot = snapshotOf(Array.from({ length: 8 }, () => new Uint8Array(300)), 0);
   const all = chunksOf(snapshot, 300);
   const options = { number: 1, snapshot, chunkBytes: 300, forced: false };
@@ -296,7 +296,7 @@ Deno.test("Transfer keeps what is not acknowledged, and begins anew for a receiv
   assert.deepEqual(transfer.due(), all.slice(0, WINDOW_CHUNKS), "its daemon died: the same again");
 });
 
-Deno.test("Transfer that began anew by a late answer goes on with what the receiver needs", () => {
+Deno.test("Transfer that was restarted by a late reply continues with the chunks that the receiver needs", () => {
   const snapshot = snapshotOf(Array.from({ length: 16 }, () => new Uint8Array(300)), 0);
   const options = { number: 1, snapshot, chunkBytes: 300, forced: false };
   const transfer = new Transfer(options, instant(0));
@@ -313,7 +313,7 @@ Deno.test("Transfer that began anew by a late answer goes on with what the recei
   assert.equal(transfer.acknowledged, 8, "nobody has what was never sent");
 });
 
-Deno.test("Transfer does not take the echo of what it sent twice for a gap, and grows patient", () => {
+Deno.test("Transfer does not mistake acks of resent chunks for a gap, and backs off", () => {
   const snapshot = snapshotOf(Array.from({ length: 16 }, () => new Uint8Array(300)), 0);
   const options = { number: 1, snapshot, chunkBytes: 300, forced: false };
   const transfer = new Transfer(options, instant(0));
@@ -338,7 +338,7 @@ Deno.test("Transfer does not take the echo of what it sent twice for a gap, and 
   assert.deepEqual(due(), [5, 6, 7, 8], "but a gap behind all that is seen at once");
 });
 
-Deno.test("a whole tree of 128 MiB is encoded a chunk at a time, and no chunk is longer than agreed", () => {
+Deno.test("a full 128 MiB tree is encoded one chunk at a time, and no chunk exceeds the limit", () => {
   const data = new Uint8Array(FILE_BYTES_MAX);
   const rows = Array.from({ length: 128 }, (_, at) => row(at + 1, `f${at}`, data));
   const snapshot = { ...snapshotOf([], 0), rows };

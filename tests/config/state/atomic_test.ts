@@ -61,7 +61,7 @@ function fresh(stored: DatabaseContent = new FakeDatabase().content): Replica {
   return new Replica(stored);
 }
 
-Deno.test("Tree.apply() that refuses leaves every row, name and byte as it was", () => {
+Deno.test("a refused Tree.apply() leaves every row, name and byte unchanged", () => {
   fc.assert(
     fc.property(history, (steps) => {
       const tree = new Tree([]);
@@ -77,7 +77,7 @@ Deno.test("Tree.apply() that refuses leaves every row, name and byte as it was",
   );
 });
 
-Deno.test("Replica.apply() gives one tree, one CRC and one answer on every replica, restarted or not", () => {
+Deno.test("Replica.apply() gives the same tree, CRC and result on every replica, restarted or not", () => {
   fc.assert(
     fc.property(history, fc.nat(40), (steps, restartAt) => {
       const [first, database] = [fresh(), new FakeDatabase()];
@@ -114,7 +114,7 @@ Deno.test("Replica.apply() changes the CRC with each change, each refusal, and n
   assert.equal(replica.crc, before, "neither a retry nor an empty entry changes anything");
 });
 
-Deno.test("Replica.apply() answers a retried request with what became of the first", () => {
+Deno.test("Replica.apply() answers a retried request with the outcome of the first attempt", () => {
   const replica = fresh();
   const done = replica.apply(1, entry(1, [{ op: "create", path: "a" }]));
   assert.ok(done.outcome.ok);

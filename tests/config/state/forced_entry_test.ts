@@ -53,7 +53,7 @@ Deno.test("the removed members are recorded, whatever is at the path of the list
   }
 });
 
-Deno.test("a directory in the place of the list keeps its content under another name", () => {
+Deno.test("a directory at the path of the list is renamed, and keeps its content", () => {
   const replica = forced([
     HA,
     { op: "mkdir", path: OUT_FILE },
@@ -65,7 +65,7 @@ Deno.test("a directory in the place of the list keeps its content under another 
   assert.equal(text(replica, `${OUT_FILE}.2/notes`), "hello");
 });
 
-Deno.test("a tree that the list made too large accepts whatever does not make it larger", () => {
+Deno.test("a tree that the list pushed over its limit accepts changes that do not enlarge it", () => {
   const content = ["x", "y", "z"].flatMap((path) => file(path, "1234"));
   for (const limits of [{ bytes: 1e6, inodes: 3 }, { bytes: 12, inodes: 9 }]) {
     const replica = forced(content, limits);

@@ -104,7 +104,7 @@ for (const [name, steps] of Object.entries(STORIES)) {
   });
 }
 
-Deno.test("flock: whole files, upgraded and downgraded, apart from fcntl", () => {
+Deno.test("flock: locks cover whole files, can be upgraded and downgraded, and are independent of fcntl", () => {
   const desk = new Desk();
   const flock = { type: "flock" } as const;
   assert.equal(desk.ask("1a", "write 0-"), "done", "of fcntl");
@@ -120,7 +120,7 @@ Deno.test("flock: whole files, upgraded and downgraded, apart from fcntl", () =>
   assert.equal(desk.show(), "1a:w0- 2b:r0- 2a:r0-");
 });
 
-Deno.test("a conflict and what was given back are told", () => {
+Deno.test("conflicts and released locks are reported", () => {
   const { table } = new Desk();
   const run = (node: number, seq: number, commands: readonly LockCommand[]) =>
     table.run({
@@ -142,7 +142,7 @@ Deno.test("a conflict and what was given back are told", () => {
   assert.equal(table.conflict(2, write), null);
 });
 
-Deno.test("an entry that comes twice is applied once", () => {
+Deno.test("a duplicate entry is applied once", () => {
   const { table } = new Desk();
   const write = commandOf("1a", "write 0-9", {}).command;
   const entry = { node: 1, incarnation: LIFE, before: NO_INCARNATION, seq: 1, commands: [write] };
@@ -152,7 +152,7 @@ Deno.test("an entry that comes twice is applied once", () => {
   assert.deepEqual(table.locks(INO), [], "a late lock would be nobody's");
 });
 
-Deno.test("a life gives back what the one before it had; commands of that one are void then", () => {
+Deno.test("a new incarnation releases the locks of the previous one, whose commands become void", () => {
   const { table } = new Desk();
   const write = commandOf("1a", "write 0-9", {}).command;
   const first = {
@@ -181,7 +181,7 @@ Deno.test("a life gives back what the one before it had; commands of that one ar
   assert.equal(table.incarnation(1)?.incarnation, incarnation(1, 2));
 });
 
-Deno.test("a dead life's locks are given back once, and its commands are void", () => {
+Deno.test("a dead incarnation's locks are released once, and its commands are void", () => {
   const { table } = new Desk();
   const write = commandOf("1a", "write 0-9", {}).command;
   const entry = { node: 1, incarnation: LIFE, before: NO_INCARNATION, seq: 1, commands: [write] };
@@ -196,7 +196,7 @@ Deno.test("a dead life's locks are given back once, and its commands are void", 
   );
 });
 
-Deno.test("who is no member has no locks", () => {
+Deno.test("non-members hold no locks", () => {
   const desk = new Desk();
   desk.ask("1a", "read 0-");
   desk.ask("2a", "read 0-");
@@ -206,7 +206,7 @@ Deno.test("who is no member has no locks", () => {
   assert.equal(desk.table.incarnation(2), undefined);
 });
 
-Deno.test("bounds: of a file, and of a node; giving back frees room", () => {
+Deno.test("locks are limited per file and per node; releasing them frees room", () => {
   const desk = new Desk();
   const at = (start: number) => ({ start: BigInt(start), end: BigInt(start) });
   for (let number = 0; number < LOCKS_PER_FILE_MAX; number++) {
@@ -226,7 +226,7 @@ Deno.test("bounds: of a file, and of a node; giving back frees room", () => {
   assert.equal(other.ask("1a", "unlock 0-", { ino: 3 }), "done");
 });
 
-Deno.test("ranges that are none, lives that are none are not believed", () => {
+Deno.test("invalid ranges and incarnations are rejected", () => {
   const { command } = commandOf("1a", "write 0-9", {});
   const entry = { node: 1, incarnation: LIFE, before: NO_INCARNATION, seq: 1, commands: [command] };
   assert.equal(locksFault(entry), null);
@@ -240,7 +240,7 @@ Deno.test("ranges that are none, lives that are none are not believed", () => {
   }
 });
 
-Deno.test("what is stored step by step is the table, also where steps are joined", () => {
+Deno.test("the incrementally stored state equals the table, even if steps are merged", () => {
   const prng = new Prng(5);
   const { table } = new Desk();
   const rows = new Map<number, Uint8Array>();
@@ -277,7 +277,7 @@ function randomCommand(prng: Prng): LockCommand {
   };
 }
 
-Deno.test("the table does what a map of bytes does", () => {
+Deno.test("the table behaves like a per-byte map", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const prng = new Prng(seed);
     const { table } = new Desk();

@@ -27,7 +27,7 @@ const PATCH = fc.record({
   mtime: fc.constant(null),
 });
 
-Deno.test("the forecast of a log that is not applied yet is what becomes of the file", () => {
+Deno.test("the forecast from unapplied log entries matches the file once they are applied", () => {
   const head = { request: "", base: 0, author: "", reason: "", time: 0 } as never as object;
   fc.assert(
     fc.property(DATA, fc.array(PATCH, { maxLength: 8 }), fc.nat(8), (old, patches, upTo) => {
@@ -106,7 +106,7 @@ function newest(lone: Lone): Transaction {
   return entry.transaction;
 }
 
-Deno.test("patches are laid over each other in the leader's log before any of them is applied", () => {
+Deno.test("patches are stacked in the leader's log before any of them is applied", () => {
   const { lone, ino, version } = leader();
   const seen = { path: "f", version, length: 3 };
   const first = append(lone, 2, { ino, seen, incarnation: null });
@@ -119,7 +119,7 @@ Deno.test("patches are laid over each other in the leader's log before any of th
   assert.deepEqual(lone.core.read("f"), encodeText("abcxx"));
 });
 
-Deno.test("what was written under a lock that is over is laid over no newer version", () => {
+Deno.test("a write made under a lost lock is not applied to a newer version", () => {
   const { lone, ino, version } = leader();
   const seen = { path: "f", version, length: 3 };
   const lock = {
@@ -144,7 +144,7 @@ Deno.test("what was written under a lock that is over is laid over no newer vers
   assert.deepEqual(late.expect, [{ path: "f", version }], "it is refused when it is applied");
 });
 
-Deno.test("a patch that a rename made too long for an entry is refused, and its author tries again", () => {
+Deno.test("a patch that a rename made too long for an entry is refused, and its sender retries", () => {
   const { lone, ino, version } = leader();
   const names = Array.from({ length: 8 }, () => "n".repeat(250));
   const paths = names.map((_, at) => names.slice(0, at + 1).join("/"));

@@ -35,7 +35,7 @@ function write(path: string, text: string, offset = 0): Operation {
   return { op: "write", path, offset, data: TEXT.encode(text) };
 }
 
-Deno.test("Tree.apply() does each operation as its name says", () => {
+Deno.test("Tree.apply() performs each operation correctly", () => {
   const bench = new Bench();
   assert.equal(bench.apply([{ op: "mkdir", path: "d" }, { op: "create", path: "d/f" }]), null);
   assert.equal(bench.apply([write("d/f", "hello")]), null);
@@ -55,12 +55,12 @@ Deno.test("Tree.apply() does each operation as its name says", () => {
   assert.deepEqual([bench.tree.size, bench.tree.bytes], [0, 0]);
 });
 
-Deno.test("a file that is written again stays in its place, also where that is taken back", () => {
+Deno.test("a rewritten file keeps its position, even if the write is rolled back", () => {
   const bench = new Bench();
   const order = () => bench.tree.rows().map(({ name, data }) => [name, data.length]);
   for (const path of ["a", "b"]) bench.apply([{ op: "create", path }, write(path, "new")]);
   assert.equal(bench.apply([write("a", "longer")]), null);
-  // If the file moved, a large tree would sometimes have to be sorted again, which takes long.
+  // If the file moved, a large tree would sometimes have to be sorted again, which is slow.
   assert.deepEqual(order(), [["a", 6], ["b", 3]]);
   assert.equal(
     bench.apply([write("a", "longest"), { op: "rmdir", path: "b" }]),
@@ -69,7 +69,7 @@ Deno.test("a file that is written again stays in its place, also where that is t
   assert.deepEqual([bench.text("a"), bench.text("b"), bench.tree.bytes], ["longer", "new", 9]);
 });
 
-Deno.test("Tree.apply() tells the causes of a refusal apart", () => {
+Deno.test("Tree.apply() distinguishes the causes of a refusal", () => {
   const table: [Operation, string][] = [
     [{ op: "create", path: "f" }, "config.exists"],
     [{ op: "create", path: "d" }, "config.exists"],
@@ -111,7 +111,7 @@ Deno.test("Tree.apply() tells the causes of a refusal apart", () => {
   assert.equal(bench.tree.size, 4);
 });
 
-Deno.test("Tree.apply() lets a file be replaced by a rename, and a directory not hang on itself", () => {
+Deno.test("Tree.apply() lets a rename replace a file, but not move a directory into itself", () => {
   const bench = new Bench();
   bench.apply([{ op: "create", path: "a" }, { op: "create", path: "b" }, write("a", "new")]);
   assert.equal(bench.apply([{ op: "rename", path: "a", to: "b" }]), null);
@@ -124,7 +124,7 @@ Deno.test("Tree.apply() lets a file be replaced by a rename, and a directory not
   assert.equal(bench.apply([{ op: "rename", path: "d", to: "dd" }]), null, "no prefix by name");
 });
 
-Deno.test("Tree.apply() applies only what expects the versions that are there", () => {
+Deno.test("Tree.apply() applies a transaction only if the expected versions match", () => {
   const bench = new Bench();
   assert.equal(bench.apply([{ op: "create", path: "f" }], [{ path: "f", version: 0 }]), null);
   const version = bench.index;
@@ -145,7 +145,7 @@ Deno.test("Tree.apply() applies only what expects the versions that are there", 
   assert.equal(bench.apply([write("f", "c")], both), stale, "every expectation must hold");
 });
 
-Deno.test("Tree.apply() bounds the bytes of all files and counts what a transaction frees", () => {
+Deno.test("Tree.apply() bounds the total size of all files, and counts what a transaction frees", () => {
   const bench = new Bench();
   const data = new Uint8Array(FILE_BYTES_MAX);
   const files = TREE_BYTES_MAX / FILE_BYTES_MAX;

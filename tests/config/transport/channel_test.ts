@@ -1,4 +1,4 @@
-/** The encrypted channel: invalid, damaged or repeated bytes can do nothing but close it. */
+/** The encrypted channel: invalid, damaged or replayed bytes can do nothing but close it. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { concat, Writer } from "../../../mod/base/codec/bytes.ts";
@@ -34,7 +34,7 @@ function frames(outputs: readonly ChannelOutput[]): Uint8Array[] {
   return outputs.flatMap((each) => each.kind === "frame" ? [each.bytes] : []);
 }
 
-Deno.test("Channel opens for both ends and carries frames, however the bytes are cut", () => {
+Deno.test("Channel opens at both ends and carries frames, however the bytes are split", () => {
   const cuts = fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1, maxLength: 40 });
   const payloads = fc.array(fc.uint8Array({ maxLength: 90 }), { minLength: 1, maxLength: 6 });
   fc.assert(
@@ -54,7 +54,7 @@ Deno.test("Channel opens for both ends and carries frames, however the bytes are
   );
 });
 
-Deno.test("Channel tells each end who the other is", () => {
+Deno.test("Channel identifies each end to the other", () => {
   const { initiator, responder } = makePair();
   const answer = responder.receive(concatWrites(initiator.start()));
   const opened = initiator.receive(concatWrites(answer));
@@ -65,7 +65,7 @@ Deno.test("Channel tells each end who the other is", () => {
   assert.deepEqual(here, { kind: "open", mode: "member", id: CLUSTER, peer: who(1), psk: KEY });
 });
 
-Deno.test("Channel does not open, and asks for nothing, on a handshake cut anywhere", () => {
+Deno.test("Channel does not open, and requests nothing, if the handshake is truncated anywhere", () => {
   const hello = concatWrites(makePair().initiator.start());
   for (let length = 0; length < hello.length; length++) {
     assert.deepEqual(makePair().responder.receive(hello.subarray(0, length)), []);
@@ -77,7 +77,7 @@ Deno.test("Channel does not open, and asks for nothing, on a handshake cut anywh
   assert.equal(responder.isOpen, false);
 });
 
-Deno.test("Channel ends on any turned bit of the handshake, and neither end takes a frame", () => {
+Deno.test("Channel closes on any flipped bit in the handshake, and neither end accepts a frame", () => {
   const whole = makePair();
   const hello = concatWrites(whole.initiator.start());
   for (let bit = 0; bit < 8 * hello.length; bit++) {
@@ -155,7 +155,7 @@ Deno.test("Channel refuses foreign clusters, foreign keys and keys of the other 
   );
 });
 
-Deno.test("Channel binds mode and id into the handshake: the same key under another name is none", () => {
+Deno.test("Channel binds mode and id into the handshake: the same key under another id fails", () => {
   const both: KeyLookup = () => [KEY];
   const { initiator } = makePair();
   const responder = new Channel({
@@ -166,7 +166,7 @@ Deno.test("Channel binds mode and id into the handshake: the same key under anot
   assert.equal(faultOf(responder.receive(hello)), "unsealed");
 });
 
-Deno.test("Channel refuses another version of either end by name", () => {
+Deno.test("Channel explicitly refuses a version mismatch at either end", () => {
   const introduction = new Writer().u16(PEER_VERSION + 1).u16(1).bytes(new Uint8Array(8)).finish();
   const { initiator, responder } = makePair();
   const hello = concatWrites(initiator.start());
@@ -186,7 +186,7 @@ Deno.test("Channel refuses another version of either end by name", () => {
   assert.equal(faultOf(initiator.receive(framed)), "version");
 });
 
-Deno.test("Channel sets nothing aside for a length that cannot be right", () => {
+Deno.test("Channel allocates nothing for an invalid length", () => {
   const header = (length: number) => new Writer().u32(length).finish();
   for (const length of [2 ** 32 - 1, FRAME_BYTES_MAX, 10_000]) {
     assert.equal(faultOf(makePair().responder.receive(header(length))), "oversized");

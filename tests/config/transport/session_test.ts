@@ -76,7 +76,7 @@ Deno.test("PeerSession ends a handshake that takes too long, however many bytes 
   assert.equal(visit.clock.pending, 0, "nothing is left that could fire");
 });
 
-Deno.test("PeerSession shows life while it has nothing to say, and ends when the other shows none", () => {
+Deno.test("PeerSession sends keepalives while idle, and closes when the peer sends none", () => {
   const visit = new Visit().open();
   const before = visit.connection.written.length;
   visit.clock.pass(ALIVE_MS);
@@ -88,7 +88,7 @@ Deno.test("PeerSession shows life while it has nothing to say, and ends when the
   assert.deepEqual(visit.ends, ["idle"]);
 });
 
-Deno.test("PeerSession drops frames behind too much that waits, and tells of its end once", () => {
+Deno.test("PeerSession drops frames when its queue is full, and reports its closure once", () => {
   const visit = new Visit().open();
   visit.connection.waiting = QUEUED_BYTES_MAX + 1;
   assert.equal(visit.session.send(2, DATA), false);
@@ -101,7 +101,7 @@ Deno.test("PeerSession drops frames behind too much that waits, and tells of its
   assert.deepEqual([visit.ends, visit.frames], [["ended"], []]);
 });
 
-Deno.test("PeerSession gives nothing of a damaged frame on, and nothing after it", () => {
+Deno.test("PeerSession delivers neither a damaged frame nor anything after it", () => {
   const visit = new Visit().open();
   const [first, second, third] = [1, 2, 3].map(() => visit.initiator.seal(2, DATA));
   assert.ok(first && second && third);
@@ -166,7 +166,7 @@ Deno.test("PeerDriver: 100,000 random frames end their sessions, are counted, an
   assert.equal(clock.pending, 0);
 });
 
-Deno.test("PeerDriver: damaged frames of a member end that session and no other's", () => {
+Deno.test("PeerDriver: a member's damaged frames close only that member's session", () => {
   const { tcp, heard, driver, psk } = listening();
   const enter = (node: number, number: number) => {
     const { events, connection } = tcp.come();
@@ -193,7 +193,7 @@ Deno.test("PeerDriver: damaged frames of a member end that session and no other'
   assert.equal(driver.counts().get("own-number"), 1);
 });
 
-Deno.test("PeerDriver.setKeys() ends what was opened with a key that is given up, and lets in by both before", () => {
+Deno.test("PeerDriver.setKeys() accepts both keys, then closes sessions opened with the retired one", () => {
   const { tcp, heard, driver, psk: old, clusterKey } = listening();
   const next = new Uint8Array(32).fill(4);
   let number = 10;
@@ -215,7 +215,7 @@ Deno.test("PeerDriver.setKeys() ends what was opened with a key that is given up
   const three = enter(3, old);
   const four = enter(4, peerKey(next));
   assert.deepEqual(heard.splice(0), ["peer 3 true", "peer 4 true"]);
-  // The key is given up between a hello and its proof.
+  // The key is retired between a hello and its proof.
   const late = begin(5, old);
   driver.setKeys({ clusterKey: next });
   assert.ok(three.connection.closed && !four.connection.closed);
@@ -226,7 +226,7 @@ Deno.test("PeerDriver.setKeys() ends what was opened with a key that is given up
   assert.ok(!enter(3, old).answered, "and never again");
 });
 
-Deno.test("PeerDriver: who holds join sessions, by a ticket that is over perhaps, keeps nobody else out", () => {
+Deno.test("PeerDriver: join sessions held open, even with an expired ticket, do not lock others out", () => {
   const { tcp, driver, heard } = listening();
   const enter = (number: number) => {
     const { events, connection } = tcp.come();
@@ -244,7 +244,7 @@ Deno.test("PeerDriver: who holds join sessions, by a ticket that is over perhaps
   assert.equal(driver.counts().get("crowded"), 1);
 });
 
-Deno.test("PeerDriver: what cannot be sent is counted, and is never too long for a frame", () => {
+Deno.test("PeerDriver: unsent messages are counted, and none is too long for a frame", () => {
   const { driver } = listening();
   driver.send(nodeId(3), 2, new Uint8Array(FRAME_BYTES_MAX));
   driver.answerJoin(1, DATA);
@@ -278,7 +278,7 @@ class Responder {
   }
 }
 
-Deno.test("PeerDriver reaches a member by its other network when the first one fails or goes silent", () => {
+Deno.test("PeerDriver reaches a member over its other network if the first one fails or goes silent", () => {
   const { tcp, clock, psk, heard } = listening({ three: ["[fd00::3]:6", "[fd00:1::3]:6"] });
   const dialed = () => tcp.dialed.map(({ address }) => address).splice(-1);
   const open = () => new Responder(tcp, psk).answer() ?? assert.fail("the key fits");
@@ -308,7 +308,7 @@ Deno.test("PeerDriver reaches a member by its other network when the first one f
   assert.deepEqual(dialed(), ["[fd00::3]:6"], "what went well for long begins with the best");
 });
 
-Deno.test("PeerDriver tries each key on a way, the first one first, while the cluster's key is renewed", () => {
+Deno.test("PeerDriver tries each key on each path, primary key first, during a key renewal", () => {
   const { tcp, clock, driver, clusterKey } = listening({ three: ["[fd00::3]:6", "[fd00:1::3]:6"] });
   const three = new Responder(tcp, peerKey(clusterKey));
   driver.setKeys({ clusterKey, otherKey: new Uint8Array(32).fill(4) });
@@ -319,7 +319,7 @@ Deno.test("PeerDriver tries each key on a way, the first one first, while the cl
   assert.ok(three.answer(), "the network that works is tried with the key that fits");
 });
 
-Deno.test("PeerDriver listens wherever it can, and later where it could not", () => {
+Deno.test("PeerDriver listens on every available address, and retries the others later", () => {
   const listen = ["[fd00::2]:6", "[fd00:1::2]:6", "[fd00:2::2]:6"];
   const { tcp, clock, driver } = listening({ listen, taken: ["[fd00::2]:6"] });
   assert.deepEqual(tcp.listening, ["[fd00:1::2]:6", "[fd00:2::2]:6"]);

@@ -25,7 +25,7 @@ function answer(lone: Lone, from: number, ask: MessageOf<"vote">): boolean | und
   return lone.last(from, "vote-reply")?.granted;
 }
 
-Deno.test("a vote is persisted before it is told, and given once a term, also after a restart", () => {
+Deno.test("a vote is persisted before it is sent, and given once per term, even after a restart", () => {
   const lone = new Lone();
   const effects = lone.step({ kind: "frame", from: nodeId(2), bytes: encodeMessage(VOTE) });
   const kinds = effects.map(({ kind }) => kind);
@@ -46,7 +46,7 @@ Deno.test("a vote is persisted before it is told, and given once a term, also af
   assert.equal(replies[0]?.kind === "vote-reply" && replies[0].granted, false);
 });
 
-Deno.test("a pre-vote changes nothing, and none is given while a leader is heard", () => {
+Deno.test("a pre-vote changes nothing, and none is granted while a leader is reachable", () => {
   const lone = new Lone();
   lone.hear(2, BEAT);
   const before = JSON.stringify(lone.database.content);
@@ -61,7 +61,7 @@ Deno.test("a pre-vote changes nothing, and none is given while a leader is heard
   assert.equal(answer(lone, 3, VOTE), true);
 });
 
-Deno.test("of two that ask at the same moment the lower number goes first, for one beat", () => {
+Deno.test("of two simultaneous candidates, the lower ID has priority for one beat", () => {
   const lone = new Lone();
   lone.pass(1000);
   assert.equal(lone.core.view().role, "candidate");
@@ -72,7 +72,7 @@ Deno.test("of two that ask at the same moment the lower number goes first, for o
   assert.equal(answer(lone, 3, ask), true, "perhaps only it can win");
 });
 
-Deno.test("votes are not split after a leader's death, whoever misses it when", () => {
+Deno.test("votes are not split after a leader fails, whenever each node notices", () => {
   for (let seed = 1; seed <= 500; seed++) {
     const desk = new Desk(seed, specOf(3, false));
     desk.until(() => desk.leader() !== undefined);
@@ -86,14 +86,14 @@ Deno.test("votes are not split after a leader's death, whoever misses it when", 
   }
 });
 
-Deno.test("a leader gives no vote and does not enter the term of who asks", () => {
+Deno.test("a leader grants no vote and does not adopt the candidate's term", () => {
   const lone = new Lone();
   lone.lead(2);
   assert.equal(answer(lone, 3, { ...VOTE, lastIndex: 99, lastTerm: 4 }), false);
   assert.deepEqual([lone.core.view().role, lone.core.view().term], ["leader", 1]);
 });
 
-Deno.test("a node that nobody answers does not raise its term", () => {
+Deno.test("a node that gets no replies does not increase its term", () => {
   const lone = new Lone();
   for (let at = 0; at < 20; at++) lone.pass(1000);
   assert.equal(lone.core.view().term, 0);
@@ -123,7 +123,7 @@ Deno.test("a candidate's own vote counts once it is durable", () => {
   assert.equal(lone.core.view().role, "leader");
 });
 
-Deno.test("a pair's survivor that restarts leads again with the witness, and the other does not", () => {
+Deno.test("a pair's restarted survivor leads again with the witness, and the other node cannot", () => {
   const desk = new Desk(21, specOf(2, true));
   desk.until(() => desk.register.set.length === 2);
   const [one, two] = [desk.node(1), desk.node(2)];

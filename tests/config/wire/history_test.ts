@@ -92,7 +92,7 @@ function played(all: readonly (readonly Operation[])[]): Keeper {
   return keeper;
 }
 
-Deno.test("treeAt() gives every older tree, row by row", () => {
+Deno.test("treeAt() reconstructs every older tree, row by row", () => {
   fc.assert(fc.property(steps, (all) => {
     const keeper = played(all);
     for (const [index, rows] of keeper.trees.entries()) {
@@ -103,7 +103,7 @@ Deno.test("treeAt() gives every older tree, row by row", () => {
   }));
 });
 
-Deno.test("treeAt() says what it cannot tell: the future, before the history, an undo that is not kept", () => {
+Deno.test("treeAt() reports an index in the future, before the history, or without an undo record", () => {
   const keeper = new Keeper();
   keeper.apply([{ op: "create", path: "a" }]);
   keeper.apply([{ op: "create", path: "b" }]);
@@ -121,7 +121,7 @@ Deno.test("treeAt() says what it cannot tell: the future, before the history, an
   assert.ok(!("code" in treeAt({ ...past, records }, 2)), "this one needs none");
 });
 
-Deno.test("diffBetween() names exactly the paths whose kind or content is not the same", () => {
+Deno.test("diffBetween() lists exactly the paths whose kind or content differs", () => {
   fc.assert(fc.property(steps, fc.nat(), fc.nat(), (all, a, b) => {
     const keeper = played(all);
     const at = (number: number) => keeper.trees[number % keeper.trees.length] ?? [];
@@ -138,7 +138,7 @@ Deno.test("diffBetween() names exactly the paths whose kind or content is not th
   }));
 });
 
-Deno.test("undoOf() the newest transaction brings back the tree before it, whatever it did", () => {
+Deno.test("undoOf() for the newest transaction restores the previous tree, whatever it did", () => {
   fc.assert(fc.property(steps, (all) => {
     const keeper = played(all);
     const index = keeper.records.length;
@@ -157,7 +157,7 @@ Deno.test("undoOf() the newest transaction brings back the tree before it, whate
   }));
 });
 
-Deno.test("undoOf() leaves alone what the transaction named and did not touch", () => {
+Deno.test("undoOf() leaves alone paths that the transaction named but did not change", () => {
   const keeper = new Keeper();
   keeper.apply([{ op: "mkdir", path: "d" }]);
   keeper.apply([{ op: "rename", path: "d", to: "d" }, { op: "mkdir", path: "a" }]);
@@ -166,7 +166,7 @@ Deno.test("undoOf() leaves alone what the transaction named and did not touch", 
   assert.deepEqual(undo.operations, [{ op: "rmdir", path: "a" }]);
 });
 
-Deno.test("undoOf() an older one changes its own paths back, and is refused where others came after", () => {
+Deno.test("undoOf() for an older transaction reverts its own paths, and is refused after later changes", () => {
   fc.assert(fc.property(steps, fc.nat(), (all, which) => {
     const keeper = played(all);
     const count = keeper.records.length;
@@ -189,7 +189,8 @@ Deno.test("undoOf() an older one changes its own paths back, and is refused wher
       const all = rowsByPath(rows);
       return [...paths].map((path) => [path, all.get(path)?.kind, all.get(path)?.data]);
     };
-    // What others changed later must be as the transaction left it again.
+    // Anything that others changed later must be back in the state in which the transaction left
+    // it.
     if (touched) {
       const why = "it would take back more than that";
       assert.deepEqual(contents(before), contents(keeper.trees[index]), why);
@@ -202,7 +203,7 @@ Deno.test("undoOf() an older one changes its own paths back, and is refused wher
   }));
 });
 
-Deno.test("undoOf() takes several changes of one file back, the newest first", () => {
+Deno.test("undoOf() reverts several changes to one file, newest first", () => {
   const keeper = new Keeper();
   const write = (text: string): Operation[] => [
     { op: "truncate", path: "f", size: 0 },
@@ -219,7 +220,7 @@ Deno.test("undoOf() takes several changes of one file back, the newest first", (
   assert.deepEqual(keeper.replica.tree.find("f")?.data, encodeText("web mail"));
 });
 
-Deno.test("undoOf() refuses with a sentence: who came after, what was refused, what is not kept", () => {
+Deno.test("undoOf() explains a refusal: a later change, a refused transaction, or no undo record", () => {
   const keeper = new Keeper();
   keeper.apply([{ op: "mkdir", path: "d" }]);
   keeper.apply([{ op: "create", path: "d/a" }], { author: "root@nodeB" });
@@ -244,7 +245,7 @@ Deno.test("undoOf() refuses with a sentence: who came after, what was refused, w
   assert.match("why" in blind ? blind.why : "", /newer version of pentad wrote transaction 0x9/);
 });
 
-Deno.test("undoOf() puts no decision of the manager back, nor an order to it that was followed", () => {
+Deno.test("undoOf() restores neither the manager's decisions nor commands that it has carried out", () => {
   const keeper = new Keeper();
   keeper.apply([{ op: "mkdir", path: "ha" }]);
   const write = (path: string, text: string): readonly Operation[] => [
@@ -270,7 +271,7 @@ Deno.test("undoOf() puts no decision of the manager back, nor an order to it tha
   assert.ok("code" in keeper.undo(keeper.apply(moved).index));
 });
 
-Deno.test("what takes a transaction back is proposed only where it fits one transaction", () => {
+Deno.test("an undo is proposed only if it fits in one transaction", () => {
   const keeper = new Keeper();
   const big = new Uint8Array(FILE_BYTES_MAX).fill(3);
   for (const path of ["a", "b"]) {
@@ -287,7 +288,7 @@ Deno.test("what takes a transaction back is proposed only where it fits one tran
   assert.match(both.why, /2097152 bytes, which is too much for one transaction/);
 });
 
-Deno.test("an undo that takes away all definitions leaves a comment, so that none looks lost", () => {
+Deno.test("an undo that removes all definitions leaves a comment, so that they do not appear lost", () => {
   const keeper = new Keeper();
   keeper.apply([{ op: "mkdir", path: "ha" }]);
   const path = "ha/resources.cfg";
@@ -301,7 +302,7 @@ Deno.test("an undo that takes away all definitions leaves a comment, so that non
   assert.deepEqual(keeper.replica.tree.find(path)?.data, encodeText(NOTHING_DEFINED));
 });
 
-Deno.test("an undo record that is too long is not kept, and the transaction is applied all the same", () => {
+Deno.test("an oversized undo record is dropped, and the transaction is still applied", () => {
   const keeper = new Keeper();
   const count = UNDO_BYTES_MAX / FILE_BYTES_MAX;
   const data = new Uint8Array(FILE_BYTES_MAX);
@@ -317,7 +318,7 @@ Deno.test("an undo record that is too long is not kept, and the transaction is a
   assert.equal(keeper.replica.tree.size, 0);
 });
 
-Deno.test("historyLine() says what was done, by whom, and why it failed; null for what it cannot read", () => {
+Deno.test("historyLine() shows what was done, by whom, and why it failed; null for an unreadable record", () => {
   const keeper = new Keeper();
   const operations: Operation[] = [{ op: "create", path: "a" }, {
     ...{ op: "write", path: "a", offset: 0, data: encodeText("hello") },

@@ -28,7 +28,7 @@ Deno.test("ConfigCore.step(): 100,000 random frames change nothing", () => {
   assert.equal(state(lone), before);
 });
 
-Deno.test("ConfigCore.step() takes any message, true, false or damaged, from anybody, and never throws", () => {
+Deno.test("ConfigCore.step() never throws on any message, valid, false or damaged, from any sender", () => {
   const frame = fc.oneof(anyMessage.map(encodeMessage), damaged(anyMessage.map(encodeMessage)));
   const moves = fc.array(fc.tuple(fc.integer({ min: 1, max: 4 }), frame, fc.nat(400)), {
     maxLength: 60,
@@ -52,7 +52,7 @@ Deno.test("ConfigCore.step() takes any message, true, false or damaged, from any
   );
 });
 
-Deno.test("an append that contradicts the committed log is not obeyed, not acknowledged, and told", () => {
+Deno.test("an append that contradicts the committed log is reported, and neither applied nor acknowledged", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.propose("t", transactionOf(1, [{ op: "create", path: "a" }]));
@@ -74,7 +74,7 @@ Deno.test("an append that contradicts the committed log is not obeyed, not ackno
   assert.ok(lone.facts.some((fact) => fact.fact === "config.diverged" && fact.node === 3));
 });
 
-Deno.test("a leader whose log has another term where this one is committed gets no answer", () => {
+Deno.test("a leader whose log has a different term at a committed index gets no reply", () => {
   const lone = new Lone();
   lone.lead(2);
   for (const number of [1, 2]) {
@@ -98,7 +98,7 @@ Deno.test("a leader whose log has another term where this one is committed gets 
   assert.equal(lone.last(3, "append-reply")?.ok, true);
 });
 
-Deno.test("an answer beyond our own log, or from nobody we know, counts for nothing", () => {
+Deno.test("a reply beyond our own log, or from an unknown node, is ignored", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.propose("t", transactionOf(1, [{ op: "create", path: "a" }]));

@@ -65,7 +65,7 @@ function isDone(lone: Lone): boolean {
   return lone.last(2, "snapshot-reply")?.done === true;
 }
 
-Deno.test("a snapshot is the state afterwards: tree, members, requests, log, on disk as in memory", () => {
+Deno.test("a snapshot replaces the tree, members, requests and log, on disk and in memory", () => {
   const lone = new Lone();
   beat(lone, 0, 0, 3);
   send(lone, snapshotAt(50));
@@ -91,7 +91,7 @@ Deno.test("a snapshot is the state afterwards: tree, members, requests, log, on 
   assert.deepEqual([lone.core.view().applied, lone.last(2, "append-reply")?.index], [52, 52]);
 });
 
-Deno.test("a retry of what was applied before the snapshot is not applied again", () => {
+Deno.test("a retry of a request applied before the snapshot is not applied again", () => {
   const lone = new Lone();
   send(lone, snapshotAt(50));
   const operations = [{ op: "create", path: "again" }] as const;
@@ -112,7 +112,7 @@ Deno.test("a retry of what was applied before the snapshot is not applied again"
   assert.notEqual(lone.core.stat("again"), null);
 });
 
-Deno.test("nothing is acknowledged before the disk has the whole of it", () => {
+Deno.test("a snapshot is not acknowledged until all of it is on disk", () => {
   const lone = new Lone();
   const snapshot = snapshotAt(50);
   const chunks = chunksOf(snapshot);
@@ -134,7 +134,7 @@ Deno.test("nothing is acknowledged before the disk has the whole of it", () => {
   assert.deepEqual(kinds, ["install", "frame"], "the answer waits behind the one batch");
 });
 
-Deno.test("chunks that come early are kept, lost ones are asked for, doubled ones change nothing", () => {
+Deno.test("early chunks are kept, lost ones are requested, and duplicates change nothing", () => {
   const lone = new Lone();
   const snapshot = snapshotAt(50);
   const chunks = chunksOf(snapshot);
@@ -158,7 +158,7 @@ Deno.test("chunks that come early are kept, lost ones are asked for, doubled one
   assert.equal(lone.database.installs, 1);
 });
 
-Deno.test("a leader that was not heard for a while goes on where it was; one of a newer term begins anew", () => {
+Deno.test("a leader resumes its transfer after a silence; a leader of a newer term starts over", () => {
   const lone = new Lone();
   const snapshot = snapshotAt(50);
   const chunks = chunksOf(snapshot);
@@ -174,7 +174,7 @@ Deno.test("a leader that was not heard for a while goes on where it was; one of 
   assert.equal(hear(0, { term: TERM + 1 }), 1);
 });
 
-Deno.test("what is older than what is here, in term or index, is not taken", () => {
+Deno.test("a snapshot with an older term or index is rejected", () => {
   const lone = new Lone();
   send(lone, snapshotAt(50));
   beat(lone, 50, TERM, 10);
@@ -189,7 +189,7 @@ Deno.test("what is older than what is here, in term or index, is not taken", () 
   assert.equal(lone.database.installs, 1);
 });
 
-Deno.test("the log behind a snapshot stays where it matches, for a majority may rest on it", () => {
+Deno.test("matching log entries after a snapshot are kept, because a majority may depend on them", () => {
   const source = new Lone();
   beat(source, 0, 0, 8);
   const bodies = source.database.content.entries.map(({ body }) => body);
@@ -211,7 +211,7 @@ Deno.test("the log behind a snapshot stays where it matches, for a majority may 
   assert.deepEqual(other.database.content.entries, []);
 });
 
-Deno.test("a snapshot that is no state is refused with a sentence, and nothing changes", () => {
+Deno.test("an invalid snapshot is refused with an explanation, and changes nothing", () => {
   const lone = new Lone();
   const bad = snapshotAt(50);
   const rows = bad.rows.map((row) => ({ ...row, parent: 12345 }));
@@ -224,7 +224,7 @@ Deno.test("a snapshot that is no state is refused with a sentence, and nothing c
   assert.ok(lone.codes.has("config.bad-snapshot"));
 });
 
-Deno.test("a replica that is told that it differs does not lead until it is rebuilt, come what may", () => {
+Deno.test("a replica that is told that it has diverged never leads until it is rebuilt", () => {
   const lone = new Lone(specOf(3, false), SMALL);
   beat(lone, 0, 0, 60);
   const vote = { kind: "vote", pre: false, transfer: false, lastIndex: 999, lastTerm: 9 } as const;
@@ -258,7 +258,7 @@ Deno.test("a replica that is told that it differs does not lead until it is rebu
   assert.ok(lone.codes.has("config.rebuilt-by"));
 });
 
-Deno.test("after a snapshot the log goes on at once, whatever was under way before it", () => {
+Deno.test("replication resumes immediately after a snapshot, whatever was in flight before", () => {
   const lone = new Lone();
   lone.lead(2);
   const rest = { applied: 0, state: 0, content: 0, round: 0, diverged: false };
@@ -288,7 +288,7 @@ Deno.test("after a snapshot the log goes on at once, whatever was under way befo
   assert.deepEqual(went, [sent.index, sent.index], "both entries behind it");
 });
 
-Deno.test("a leader is not the odd one because the others say that they are wrong themselves", () => {
+Deno.test("a leader does not consider itself diverged when its peers report their own divergence", () => {
   const lone = new Lone();
   lone.lead(2);
   const { stateCrc: state, content } = lone.core.view();
@@ -302,7 +302,7 @@ Deno.test("a leader is not the odd one because the others say that they are wron
   assert.ok(lone.last(2, "snapshot")?.forced, "it gives them back what they lost");
 });
 
-Deno.test("of a pair the one that differs votes for the other, and never for itself", () => {
+Deno.test("in a pair, the diverged node votes for its peer, and never for itself", () => {
   const lone = new Lone(specOf(2, false));
   beat(lone, 0, 0, 3);
   const snapshot = snapshotAt(50);

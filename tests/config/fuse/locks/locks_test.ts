@@ -14,7 +14,7 @@ function desk(): { bench: Bench; here: System; there: System } {
   return { bench, here: new System(bench.seat(1)), there: new System(bench.seat(2)) };
 }
 
-Deno.test("mkdir takes a lock, one node's; rmdir by any node gives it back", () => {
+Deno.test("mkdir acquires a lock for one node; rmdir on any node releases it", () => {
   const { here, there } = desk();
   assert.equal(here.mkdir(LOCK), "ok");
   assert.equal(there.mkdir(LOCK), "EEXIST");
@@ -22,7 +22,7 @@ Deno.test("mkdir takes a lock, one node's; rmdir by any node gives it back", () 
   assert.equal(there.mkdir(LOCK), "ok");
 });
 
-Deno.test("its node renews a lock by its time, another one is EACCES", () => {
+Deno.test("the owning node renews a lock by setting its time; other nodes get EACCES", () => {
   const { bench, here, there } = desk();
   here.mkdir(LOCK);
   const before = bench.first.replica.tree.find(LOCK)?.version ?? 0;
@@ -33,7 +33,7 @@ Deno.test("its node renews a lock by its time, another one is EACCES", () => {
   assert.equal(here.utime(LOCK, WALL_START + 7), "ok");
 });
 
-Deno.test("the time 0 asks the leader to remove the lock, and writes nothing", () => {
+Deno.test("setting the time to 0 asks the leader to remove the lock, and writes nothing", () => {
   const { bench, here, there } = desk();
   here.mkdir(LOCK);
   const { version } = bench.first.replica.tree.find(LOCK) ?? assert.fail();
@@ -47,7 +47,7 @@ Deno.test("the time 0 asks the leader to remove the lock, and writes nothing", (
   assert.equal(there.utime(LOCK, 0), "EROFS");
 });
 
-Deno.test("directories elsewhere have times as others have, 0 too", () => {
+Deno.test("other directories have ordinary times, including 0", () => {
   const { bench, here, there } = desk();
   here.mkdir("d");
   assert.equal(there.utime("d", 0), "ok");
@@ -56,7 +56,7 @@ Deno.test("directories elsewhere have times as others have, 0 too", () => {
   assert.deepEqual(bench.seat(2).unlocks, []);
 });
 
-Deno.test("better: the manager's own lock is EBUSY to everybody: its version is stream 3's epoch", () => {
+Deno.test("better: the manager's own lock returns EBUSY to all callers: its version is stream 3's epoch", () => {
   const { bench, here } = desk();
   const path = "priv/lock/ha_manager_lock";
   bench.elsewhere({ op: "mkdir", path });
@@ -66,7 +66,7 @@ Deno.test("better: the manager's own lock is EBUSY to everybody: its version is 
   assert.deepEqual(bench.first.unlocks, []);
 });
 
-Deno.test("nobody creates anything in the place of the manager's lock or in it", () => {
+Deno.test("nothing can be created at or inside the path of the manager's lock", () => {
   const { bench, here } = desk();
   const path = "priv/lock/ha_manager_lock";
   for (const exists of [false, true]) {
@@ -82,7 +82,7 @@ Deno.test("nobody creates anything in the place of the manager's lock or in it",
   assert.equal(here.unlink(`${path}/x`), "ok", "what is there already can be removed");
 });
 
-Deno.test("LockAges: a version counts from the leader's first sight of it, not longer and not shorter", () => {
+Deno.test("LockAges: a version's age counts from exactly when the leader first saw it", () => {
   const { bench, here } = desk();
   const rows = bench.first.replica.tree.view;
   here.mkdir(LOCK);
@@ -105,7 +105,7 @@ Deno.test("LockAges: a version counts from the leader's first sight of it, not l
   assert.notEqual(ages.expired(LOCK, second, instant(due + LOCK_EXPIRY_MS + 1)), null);
 });
 
-Deno.test("LockAges: a new leader begins anew, and a removed lock is forgotten", () => {
+Deno.test("LockAges: a new leader restarts the count, and a removed lock is forgotten", () => {
   const { bench, here } = desk();
   const rows = bench.first.replica.tree.view;
   here.mkdir(LOCK);

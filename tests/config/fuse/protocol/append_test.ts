@@ -31,7 +31,7 @@ function loop(
   const program = new SimProgram(world.kernel(node), { uid: 0, gid: 0, pid });
   const running: Loop = { node, done: 0, errors: [] };
   const next = (): void => {
-    // A time that is set while another program writes is answered at once, thousands of times.
+    // Setting the time while another program writes returns immediately, thousands of times.
     if (world.desk.now >= end || running.done === ACTS_MAX) return;
     act(program, running.done, (outcome) => {
       if (outcome.ok) running.done++;
@@ -72,7 +72,7 @@ function checkLines(world: World, path: string, loops: ReadonlyMap<string, Loop>
   }
 }
 
-Deno.test("programs that append to one file on every node lose no line, and nobody waits for long", () => {
+Deno.test("programs on all nodes that append to one file lose no lines, and none waits long", () => {
   for (const seed of [1, 2, 3]) {
     const world = new World(3, seed);
     make(world, "log");
@@ -93,7 +93,7 @@ Deno.test("programs that append to one file on every node lose no line, and nobo
   }
 });
 
-Deno.test("whatever depends on no version is refused to nobody: appended, overwritten, cut, given a time", () => {
+Deno.test("version-independent changes are never refused: append, overwrite, truncate, set time", () => {
   const world = new World(3);
   make(world, "f");
   const end = world.desk.now + 1000;
@@ -105,7 +105,7 @@ Deno.test("whatever depends on no version is refused to nobody: appended, overwr
       program.writeFile("f", encodeText(`whole ${at}\n`), done),
     set({ size: 0, mtime: "now" }),
     set({ mtime: 77 }),
-    // Changes to one folder, independent of everything else in it.
+    // Changes to one directory, independent of everything else in it.
     (program: SimProgram, at: number, done: (outcome: Outcome<unknown>) => void) => {
       const path = `${world.desk.prng.u32()}-${at}`;
       program.mkdir(path, (made) => made.ok ? program.rmdir(path, done) : done(made));
@@ -121,7 +121,7 @@ Deno.test("whatever depends on no version is refused to nobody: appended, overwr
   assert.equal(new Set(texts).size, 1);
 });
 
-Deno.test("a cluster with members of the first release takes the same writes, in the older form", () => {
+Deno.test("a cluster with first-release members accepts the same writes, in the older format", () => {
   for (const older of [[1], [2, 3], [1, 2, 3]]) {
     const world = new World(3, 5);
     for (const id of older) world.desk.older.add(id);

@@ -20,7 +20,7 @@ const GETATTR_ROOT = new Uint8Array(
   new Uint32Array([56, 3, 99_998, 0, 1, ...Array(9).fill(0)]).buffer,
 );
 
-Deno.test("what one node writes through its mount, the others read through theirs", () => {
+Deno.test("writes through one node's mount can be read through the others", () => {
   const world = new World(3);
   const leader = world.desk.leader()?.id ?? 0;
   for (const id of [1, 2, 3]) {
@@ -37,7 +37,7 @@ Deno.test("what one node writes through its mount, the others read through their
   assert.ok(world.kernel(3).notices.length > 0, "kernels are told of what others did");
 });
 
-Deno.test("who reads a mount is answered at once, and puts nothing off that is due", () => {
+Deno.test("a read on a mount is answered immediately, and postpones no deadline", () => {
   const world = new World(3);
   world.desk.run(500);
   const id = [1, 2, 3].find((each) => each !== world.desk.leader()?.id) ?? 0;
@@ -54,7 +54,7 @@ Deno.test("who reads a mount is answered at once, and puts nothing off that is d
   }
 });
 
-Deno.test("the kernel is told to keep no pages of a file that was created", () => {
+Deno.test("the kernel is told not to cache pages of a newly created file", () => {
   const flags = { read: true, write: true, truncate: false, append: false, exclusive: false };
   const request = { call: "create", name: "f", flags, mode: 0, unique: 2, node: 1 } as const;
   const attributes: Attributes = {
@@ -69,7 +69,7 @@ Deno.test("the kernel is told to keep no pages of a file that was created", () =
   assert.deepEqual([openFlags(true), openFlags(false)], [1, 0], "FOPEN_DIRECT_IO");
 });
 
-Deno.test("directories, renames, times and virtual files go the same way", () => {
+Deno.test("directories, renames, times and virtual files work across mounts too", () => {
   const world = new World(3);
   const [one, two] = [world.program(1), world.program(2)];
   assert.ok(world.wait<unknown>((done) => one.mkdir("nodes", done)).ok);
@@ -93,7 +93,7 @@ Deno.test("directories, renames, times and virtual files go the same way", () =>
   });
 });
 
-Deno.test("without quorum a mount is read-only at once, and writes again when it is back", () => {
+Deno.test("a mount becomes read-only as soon as quorum is lost, and writable when it returns", () => {
   const world = new World(3);
   assert.ok(world.wait((done) => world.program(1).writeFile("f", encodeText("old"), done)).ok);
   world.cut(1, [2, 3]);
@@ -113,7 +113,7 @@ Deno.test("without quorum a mount is read-only at once, and writes again when it
   assert.ok(world.wait((done) => world.program(1).writeFile("f", encodeText("back"), done)).ok);
 });
 
-Deno.test("a close is answered within its bound when the cluster is cut, and not with ok", () => {
+Deno.test("during a network partition, a close fails within its time limit", () => {
   const world = new World(3);
   const leader = world.desk.leader()?.id ?? 0;
   const follower = [1, 2, 3].find((id) => id !== leader) ?? 0;
@@ -137,7 +137,7 @@ Deno.test("a close is answered within its bound when the cluster is cut, and not
   }
 });
 
-Deno.test("the leader dies under a close: the next one commits it, once", () => {
+Deno.test("if the leader dies during a close, the next leader commits it exactly once", () => {
   const world = new World(3);
   const leader = world.desk.leader() ?? assert.fail();
   const id = world.desk.nodes.find((node) => node.id !== leader.id)?.id ?? 0;
@@ -155,7 +155,7 @@ Deno.test("the leader dies under a close: the next one commits it, once", () => 
   assert.equal(world.text(id, "log"), "one\ntwo\n");
 });
 
-Deno.test("a mount goes on when its replica gets the whole tree of another one", () => {
+Deno.test("a mount keeps working when its replica installs another node's tree", () => {
   const world = new World(3, 1, { ...CONFIG_LIMITS, tailBytes: 0, tailEntries: 4 });
   const { desk } = world;
   assert.ok(world.wait((done) => world.program(1).writeFile("f", encodeText("old"), done)).ok);
@@ -262,6 +262,6 @@ function storm(seed: number): void {
   assert.ok([...results.values()].filter((result) => result === "ok").length > 10);
 }
 
-Deno.test("loss, cuts and crashes: what was acknowledged is there once, what was refused is not", () => {
+Deno.test("loss, partitions and crashes: acknowledged writes appear once, refused writes never", () => {
   for (let seed = 1; seed <= runsOf(40); seed++) storm(seed);
 });

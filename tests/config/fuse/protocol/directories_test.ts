@@ -32,7 +32,7 @@ function read(
   return reply.reply === "directory" ? reply.entries : [];
 }
 
-Deno.test("the root shows dots, virtual files, links, and the tree in order", () => {
+Deno.test("the root lists the dot entries, virtual files, links and the tree, in that order", () => {
   const { seat } = desk();
   const entries = read(seat, open(seat));
   assert.deepEqual(entries.map((each) => `${each.name} ${each.attributes.kind[0]}`), [
@@ -42,7 +42,7 @@ Deno.test("the root shows dots, virtual files, links, and the tree in order", ()
   assert.deepEqual(entries.slice(0, 2).map((each) => each.attributes.node), [1, 1]);
 });
 
-Deno.test("dots of a directory are its own number and its parent's", () => {
+Deno.test("the dot entries of a directory have its own and its parent's inode numbers", () => {
   const { bench, seat, system } = desk();
   bench.elsewhere({ op: "mkdir", path: "c/d" });
   const [outer, inner] = [system.node("c"), system.node("c/d")];
@@ -54,7 +54,7 @@ Deno.test("dots of a directory are its own number and its parent's", () => {
   assert.deepEqual(dots(inner), [inner, outer]);
 });
 
-Deno.test("reading goes on where it left off, whatever was added and removed meanwhile", () => {
+Deno.test("reading resumes where it left off, whatever was added or removed in the meantime", () => {
   const { bench, seat, system } = desk();
   const handle = open(seat);
   const names: string[] = [];
@@ -73,7 +73,7 @@ Deno.test("reading goes on where it left off, whatever was added and removed mea
   assert.deepEqual(system.list("").slice(-1), ["c"]);
 });
 
-Deno.test("an answer holds as much as fits, and what comes after the end is nothing", () => {
+Deno.test("a reply holds as many entries as fit, and reading past the end returns nothing", () => {
   const { seat } = desk();
   const handle = open(seat);
   assert.deepEqual(read(seat, handle, { size: 31 }), []);
@@ -81,7 +81,7 @@ Deno.test("an answer holds as much as fits, and what comes after the end is noth
   assert.deepEqual(read(seat, handle, { offset: 1 << 30 }), []);
 });
 
-Deno.test("READDIRPLUS counts what it tells as looked up, but for the dots", () => {
+Deno.test("READDIRPLUS counts its entries as looked up, except for the dot entries", () => {
   const { bench, seat } = desk();
   const handle = open(seat);
   const entries = read(seat, handle, { plus: true });
@@ -99,7 +99,7 @@ Deno.test("READDIRPLUS counts what it tells as looked up, but for the dots", () 
   assert.ok(!read(seat, handle, { plus: true }).some((each) => each.name === "b"));
 });
 
-Deno.test("what is here only is listed too, and hides nothing", () => {
+Deno.test("uncommitted local files are listed too, and hide nothing", () => {
   const { bench, seat, system } = desk();
   const fd = system.opened("c/new", CUT, true);
   assert.deepEqual(system.list("c"), ["new"]);
@@ -109,7 +109,7 @@ Deno.test("what is here only is listed too, and hides nothing", () => {
   assert.equal(system.list("").length, 13);
 });
 
-Deno.test("a directory that is read from its beginning again shows what is there by then", () => {
+Deno.test("rereading a directory from the start shows its current content", () => {
   const { bench, seat } = desk();
   const handle = open(seat);
   const names = () => read(seat, handle).map(({ name }) => name).slice(-3);

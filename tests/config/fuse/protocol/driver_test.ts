@@ -11,7 +11,7 @@ import { HostFuse, SimFuse } from "../../../../mod/sim/mod.ts";
 
 const OPTIONS = { target: "/etc/pve", source: "pentad" };
 
-/** A driver with a simulated kernel, which is called at once, or later through `queue`. */
+/** A driver with a simulated kernel, which is called immediately or later through `queue`. */
 class Desk {
   readonly host = new HostFuse();
   readonly queue: (() => void)[] = [];
@@ -38,7 +38,7 @@ class Desk {
   }
 }
 
-Deno.test("FuseDriver turns requests into events, and effects into answers and notices", () => {
+Deno.test("FuseDriver turns requests into events, and effects into replies and notices", () => {
   const desk = new Desk();
   desk.mount();
   assert.deepEqual(desk.log, ["mounted"]);
@@ -53,7 +53,7 @@ Deno.test("FuseDriver turns requests into events, and effects into answers and n
   assert.deepEqual(kernel?.notices, [notice]);
 });
 
-Deno.test("FuseDriver.close() unmounts, and tells when that is over", () => {
+Deno.test("FuseDriver.close() unmounts, and reports when it is done", () => {
   const desk = new Desk(true);
   desk.mount();
   desk.run();
@@ -66,7 +66,7 @@ Deno.test("FuseDriver.close() unmounts, and tells when that is over", () => {
   desk.driver.perform({ kind: "fuse-reply", bytes: new Uint8Array(16) });
 });
 
-Deno.test("FuseDriver.close() undoes a mount that is under way", () => {
+Deno.test("FuseDriver.close() undoes a mount that is in progress", () => {
   const desk = new Desk(true);
   desk.mount();
   desk.driver.close(() => desk.log.push("closed"));
@@ -75,7 +75,7 @@ Deno.test("FuseDriver.close() undoes a mount that is under way", () => {
   assert.deepEqual(desk.host.targets(), []);
 });
 
-Deno.test("FuseDriver tells a mount that cannot be, and closes at once after it", () => {
+Deno.test("FuseDriver reports a failed mount, and closes immediately afterwards", () => {
   const desk = new Desk();
   desk.host.occupy("/etc/pve", "/dev/fuse");
   desk.mount();
@@ -90,7 +90,7 @@ Deno.test("FuseDriver tells a mount that cannot be, and closes at once after it"
   assert.deepEqual(failing.log, ["closed"]);
 });
 
-Deno.test("FuseDriver tells a mount that is lost, once", () => {
+Deno.test("FuseDriver reports a lost mount once", () => {
   let end: (why: string) => void = () => {};
   const log: (string | FuseFailure | null)[] = [];
   const session = { reply() {}, notify() {}, unmount: () => log.push("unmount") };

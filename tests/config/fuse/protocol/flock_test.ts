@@ -92,7 +92,7 @@ for (const flock of [false, true]) {
     assert.equal(here.lock({ flock }), "EAGAIN");
   });
 
-  Deno.test(`${name}: who waits gets it when it is given back, in order of arrival`, () => {
+  Deno.test(`${name}: waiters acquire a released lock in order of arrival`, () => {
     const { bench, here, there } = desk();
     const last = new Process(bench.seat(2));
     here.lock({ flock });
@@ -105,7 +105,7 @@ for (const flock of [false, true]) {
     assert.equal(last.answer(second), "ok");
   });
 
-  Deno.test(`${name}: there is no bound on waiting for a lock`, () => {
+  Deno.test(`${name}: waiting for a lock never times out`, () => {
     const { bench, here, there } = desk();
     here.lock({ flock });
     const waits = there.begin({ flock });
@@ -115,7 +115,7 @@ for (const flock of [false, true]) {
     assert.equal(there.answer(waits), "ok");
   });
 
-  Deno.test(`${name}: a signal ends the wait, and leaves no lock behind`, () => {
+  Deno.test(`${name}: a signal interrupts the wait, and leaves no lock behind`, () => {
     const { here, there } = desk();
     here.lock({ flock });
     const waits = there.begin({ flock });
@@ -125,7 +125,7 @@ for (const flock of [false, true]) {
     assert.equal(here.lock({ flock }), "ok");
   });
 
-  Deno.test(`${name}: what is granted after the signal is given back at once`, () => {
+  Deno.test(`${name}: a lock granted after the signal is released immediately`, () => {
     const { bench, here, there } = desk();
     bench.auto = false;
     const waits = there.begin({ flock });
@@ -139,7 +139,7 @@ for (const flock of [false, true]) {
     assert.equal(here.lock({ flock }), "ok");
   });
 
-  Deno.test(`${name}: an interrupted upgrade leaves what there was`, () => {
+  Deno.test(`${name}: an interrupted upgrade leaves the previous state`, () => {
     const { bench, there } = desk();
     assert.equal(there.lock({ flock, kind: "read" }), "ok");
     bench.auto = false;
@@ -149,7 +149,7 @@ for (const flock of [false, true]) {
     assert.deepEqual([lock?.kind, rest.length], ["read", 0]);
   });
 
-  Deno.test(`${name}: closing right after the signal leaves nothing, in whatever order`, () => {
+  Deno.test(`${name}: closing right after the signal leaves no lock, in any order of events`, () => {
     for (const early of [false, true]) {
       const { bench, there } = desk();
       assert.equal(there.lock({ flock, kind: "read" }), "ok");
@@ -164,7 +164,7 @@ for (const flock of [false, true]) {
     }
   });
 
-  Deno.test(`${name}: without quorum nothing is locked, and what is given back is free later`, () => {
+  Deno.test(`${name}: without quorum no lock is granted, and released locks become free later`, () => {
     const { bench, here, there } = desk();
     here.lock({ flock });
     bench.seat(1).setFrozen(true);
@@ -177,7 +177,7 @@ for (const flock of [false, true]) {
     assert.equal(there.lock({ flock }), "ok");
   });
 
-  Deno.test(`${name}: nobody answers: EAGAIN to who does not wait, and it is not locked later`, () => {
+  Deno.test(`${name}: without a response, a non-blocking request gets EAGAIN and is not granted later`, () => {
     const { bench, here, there } = desk();
     bench.auto = false;
     const asked = there.begin({ flock, wait: false });
@@ -196,7 +196,7 @@ function closing({ handle }: Fd): FuseCall {
   return { call: "flush", handle, owner: 1n };
 }
 
-Deno.test("fcntl: any close of the file by its process gives back all of it; another's does not", () => {
+Deno.test("fcntl: any close by the owning process releases all its locks on the file; another's does not", () => {
   const { bench, here, there } = desk();
   const again = new Process(bench.seat(1), "f", READ);
   here.lock({ owner: 5n });
@@ -206,7 +206,7 @@ Deno.test("fcntl: any close of the file by its process gives back all of it; ano
   assert.equal(there.lock(), "ok");
 });
 
-Deno.test("flock: the last close gives it back, one of several descriptors does not", () => {
+Deno.test("flock: only closing the last descriptor releases the lock", () => {
   const { here, there } = desk();
   here.lock({ flock: true, owner: 5n });
   here.flush(1n);
@@ -215,7 +215,7 @@ Deno.test("flock: the last close gives it back, one of several descriptors does 
   assert.equal(there.lock({ flock: true }), "ok");
 });
 
-Deno.test("GETLK tells of a conflict, with the process where it is of this node", () => {
+Deno.test("GETLK reports a conflict, with the PID if the holder is on this node", () => {
   const { bench, here, there } = desk();
   here.lock({ start: 3n, end: 5n });
   const ask = ({ seat, fd }: Process, owner: bigint, start: bigint) => {
@@ -231,7 +231,7 @@ Deno.test("GETLK tells of a conflict, with the process where it is of this node"
   assert.equal(bench.waiting.length, 0, "nothing comes into the log");
 });
 
-Deno.test("a file that nobody else has yet is created first: both lock the same one", () => {
+Deno.test("a new file is committed before it is locked, so both nodes lock the same file", () => {
   const { bench } = desk();
   const here = new Process(bench.seat(1), "lockfile", CUT, true);
   const there = new Process(bench.seat(2), "lockfile", CUT, true);
@@ -242,7 +242,7 @@ Deno.test("a file that nobody else has yet is created first: both lock the same 
   assert.equal(there.lock({ flock: true }), "ok");
 });
 
-Deno.test("what was written under a lock is there for the next one, also before it is closed", () => {
+Deno.test("the next lock holder sees data written under the lock, even before the file is closed", () => {
   const { here, there } = desk();
   here.lock();
   here.system.write(here.fd, "1");
@@ -252,7 +252,7 @@ Deno.test("what was written under a lock is there for the next one, also before 
   assert.equal(there.system.read(there.fd), "1");
 });
 
-Deno.test("a reader that has read before it waited reads anew once it has the lock", () => {
+Deno.test("a reader that read before waiting sees fresh data once it has the lock", () => {
   const { bench, here, there } = desk();
   bench.elsewhere({ op: "write", path: "f", offset: 0, data: new TextEncoder().encode("old") });
   assert.equal(there.system.read(there.fd, 0, 1), "o");
@@ -263,7 +263,7 @@ Deno.test("a reader that has read before it waited reads anew once it has the lo
   assert.equal(there.system.read(there.fd, 1, 2), "EW");
 });
 
-Deno.test("what cannot be committed when the lock is given back never is", () => {
+Deno.test("data that cannot be committed when the lock is released is never committed", () => {
   const { bench, here, there } = desk();
   here.lock();
   here.system.write(here.fd, "stale");
@@ -281,7 +281,7 @@ Deno.test("what cannot be committed when the lock is given back never is", () =>
   assert.equal(bench.first.text("f"), "");
 });
 
-Deno.test("fcntl: a ring of waiting processes of one node is EDEADLK", () => {
+Deno.test("fcntl: a cycle of waiting processes on one node returns EDEADLK", () => {
   const { bench, here } = desk();
   const other = new Process(bench.seat(1));
   here.lock({ owner: 1n, start: 0n, end: 0n });
@@ -294,7 +294,7 @@ Deno.test("fcntl: a ring of waiting processes of one node is EDEADLK", () => {
   assert.equal(here.answer(waits), "ok");
 });
 
-Deno.test("more waiting programs than the bound are ENOLCK", () => {
+Deno.test("waiters beyond the limit get ENOLCK", () => {
   const { here, there } = desk();
   here.lock();
   for (let owner = 0; owner < LOCK_WAITERS_MAX; owner++) there.begin({ owner: BigInt(owner) });
@@ -303,7 +303,7 @@ Deno.test("more waiting programs than the bound are ENOLCK", () => {
   assert.equal(there.lock({ owner: 0n }), "ok", "the first one has it");
 });
 
-Deno.test("programs that all ask for a lock at once leave room for who wants none", () => {
+Deno.test("a flood of lock requests leaves room for other calls", () => {
   const { bench, here, there } = desk();
   here.lock();
   bench.auto = false;
@@ -313,7 +313,7 @@ Deno.test("programs that all ask for a lock at once leave room for who wants non
   assert.equal(new System(bench.seat(2)).put("g", "x"), "ok");
 });
 
-Deno.test("ranges: bytes beside each other, beyond every file, and none at all", () => {
+Deno.test("ranges: adjacent, beyond the end of any file, and invalid requests", () => {
   const { here, there } = desk();
   assert.equal(here.lock({ start: 0n, end: 0n }), "ok");
   assert.equal(there.lock({ start: 1n, end: 2n ** 64n - 1n }), "ok");
@@ -324,7 +324,7 @@ Deno.test("ranges: bytes beside each other, beyond every file, and none at all",
   assert.equal(word(here.seat.call(here.fd.node, unknown)), "EBADF");
 });
 
-Deno.test("an unlinked file stays locked for those who have it, and its name's next one is free", () => {
+Deno.test("an unlinked file stays locked while open, and a new file with its name is unlocked", () => {
   const { here, there } = desk();
   here.lock();
   assert.equal(here.system.unlink("f"), "ok");
@@ -333,7 +333,7 @@ Deno.test("an unlinked file stays locked for those who have it, and its name's n
   assert.equal(next.lock(), "ok");
 });
 
-Deno.test("a new mount gives back what the one before it had", () => {
+Deno.test("a new mount releases the locks of the previous one", () => {
   const { bench, here, there } = desk();
   here.lock();
   const waits = there.begin();
@@ -342,7 +342,7 @@ Deno.test("a new mount gives back what the one before it had", () => {
   assert.equal(there.answer(waits), "ok");
 });
 
-Deno.test("a node that was taken for dead loses its locks, and what it wrote under them", () => {
+Deno.test("a node that was declared dead loses its locks, and the data it wrote under them", () => {
   const { bench, here, there } = desk();
   const reader = new Process(bench.seat(1), "f", READ);
   here.lock();
@@ -359,7 +359,7 @@ Deno.test("a node that was taken for dead loses its locks, and what it wrote und
   assert.equal(reader.lock({ kind: "read" }), "ok", "it goes on as another life");
 });
 
-Deno.test("also what is under way then is written neither over nor behind what others wrote", () => {
+Deno.test("in-flight writes of a node declared dead neither overwrite nor follow others' writes", () => {
   for (const append of [false, true]) {
     const { bench, there } = desk();
     const here = new Process(bench.seat(1), "f", { ...UPDATE, append });
@@ -377,14 +377,14 @@ Deno.test("also what is under way then is written neither over nor behind what o
     there.unlock();
     bench.propose(proposal);
     bench.commitAll();
-    // A write that found another version is repeated a moment later.
+    // A write that found another version is retried a moment later.
     bench.pass(CALL_MS);
     bench.commitAll();
     assert.equal(bench.first.text("f"), "new", `append: ${append}`);
   }
 });
 
-Deno.test("a snapshot brings the locks, and answers what is in it", () => {
+Deno.test("a snapshot carries the locks, and answers the requests that it covers", () => {
   const { bench, here, there } = desk(3);
   const third = new Process(bench.seat(3));
   bench.auto = false;

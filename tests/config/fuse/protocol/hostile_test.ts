@@ -1,4 +1,4 @@
-/** A kernel that sends nonsense: unknown numbers in any order, and cut or changed bytes. */
+/** A kernel that sends nonsense: unknown numbers in any order, and truncated or corrupted bytes. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { FuseRequest } from "../../../../mod/config/fuse/protocol/requests.ts";
@@ -33,7 +33,7 @@ const bytes = fc.oneof(
 /** Requests that never get an answer. */
 const SILENT: readonly string[] = ["forget", "interrupt", "init", "destroy"];
 
-Deno.test("whatever a kernel asks is answered once, with what can be written, and nothing throws", () => {
+Deno.test("every kernel request gets exactly one encodable reply, and nothing throws", () => {
   let answered = 0;
   fc.assert(
     fc.property(fc.array(bytes, { maxLength: 80 }), fc.boolean(), (all, frozen) => {

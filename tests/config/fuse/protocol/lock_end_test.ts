@@ -1,6 +1,5 @@
 /**
- * Whatever happens to writes and locks of programs: once the programs have ended, every lock is
- * free again.
+ * Whatever happens to the programs' writes and locks, every lock is free once they have exited.
  */
 import assert from "node:assert/strict";
 import { Prng } from "../../../../mod/base/prng.ts";
@@ -138,7 +137,7 @@ class Play {
   }
 }
 
-Deno.test("whatever programs did, and whatever came of it, their locks can be had after them", () => {
+Deno.test("all locks are free after the programs exit, whatever they did and whatever the outcome", () => {
   for (let seed = 0; seed < SEEDS; seed++) {
     try {
       const play = new Play(seed);

@@ -41,7 +41,7 @@ class Program {
   readonly owner: bigint;
   readonly flock: boolean;
   fd: Fd | null = null;
-  /** The lock that it was granted; null if a signal or an error leaves that open. */
+  /** The lock that it was granted; null if a signal or an error makes that uncertain. */
   has: Kind | null = "unlock";
   #asked: { readonly unique: number; readonly kind: Kind | null } | null = null;
 
@@ -109,7 +109,7 @@ class Program {
   }
 }
 
-/** Two nodes, of which the second may fall behind. */
+/** Two nodes; the second may fall behind. */
 class Cluster {
   readonly bench = new Bench(2);
   #isLate = false;
@@ -149,7 +149,7 @@ class Cluster {
 
 for (const flock of [false, true]) {
   const type = flock ? "flock" : "posix";
-  Deno.test(`${type} locks: whatever comes in between, each program has what it was told`, () => {
+  Deno.test(`${type} locks: in any interleaving, each program holds exactly the locks it was granted`, () => {
     fc.assert(
       fc.property(fc.array(STEP, { maxLength: 60, size: "max" }), (steps) => {
         const cluster = new Cluster();

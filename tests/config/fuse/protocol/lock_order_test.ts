@@ -56,7 +56,7 @@ class Desk {
   }
 }
 
-Deno.test("flock: an open file may have the number of the one before it, whose lock goes late", () => {
+Deno.test("flock: an open file may reuse the owner number of a previous one whose lock is released late", () => {
   const desk = new Desk(true);
   const { bench, system } = desk;
   // `flock 9` in a shell that redirected 9 to the file: the truncation is committed when the last
@@ -69,7 +69,7 @@ Deno.test("flock: an open file may have the number of the one before it, whose l
   desk.assertLocked(desk.lock(system.opened("f", CUT)));
 });
 
-Deno.test("fcntl: who locks anew right after an unlock that a signal ended has the lock", () => {
+Deno.test("fcntl: relocking right after an interrupted unlock holds the lock", () => {
   const desk = new Desk(false);
   const { bench, system } = desk;
   const fd = system.opened("f", WRITE);
@@ -82,7 +82,7 @@ Deno.test("fcntl: who locks anew right after an unlock that a signal ended has t
   desk.assertLocked(desk.lock(fd));
 });
 
-Deno.test("fcntl: who locks anew after a close that took too long has the lock", () => {
+Deno.test("fcntl: relocking after a close that timed out holds the lock", () => {
   const desk = new Desk(false);
   const { bench, system } = desk;
   const [first, second] = [system.opened("f", WRITE), system.opened("f", WRITE)];
@@ -94,7 +94,7 @@ Deno.test("fcntl: who locks anew after a close that took too long has the lock",
 });
 
 for (const flock of [false, true]) {
-  Deno.test(`${flock ? "flock" : "fcntl"}: who asks again after a signal has the lock`, () => {
+  Deno.test(`${flock ? "flock" : "fcntl"}: a request retried after a signal holds the lock`, () => {
     const desk = new Desk(flock);
     const fd = desk.system.opened("f", WRITE);
     desk.bench.auto = false;
@@ -105,7 +105,7 @@ for (const flock of [false, true]) {
   });
 }
 
-Deno.test("flock: a lock is given back though others write to the file without a pause", () => {
+Deno.test("flock: a lock is released even if others write to the file continuously", () => {
   const desk = new Desk(true);
   const { bench, system } = desk;
   const fd = system.opened("f", WRITE);
@@ -125,7 +125,7 @@ Deno.test("flock: a lock is given back though others write to the file without a
   assert.equal(bench.first.replica.locks.count(1), 0);
 });
 
-Deno.test("fcntl: who is killed while a commit that others gave up is under way gives his lock back", () => {
+Deno.test("fcntl: a process killed during a commit that others abandoned releases its lock", () => {
   const desk = new Desk(false);
   const { bench, system } = desk;
   const fd = system.opened("f", WRITE);
@@ -146,7 +146,7 @@ Deno.test("fcntl: who is killed while a commit that others gave up is under way 
   desk.assertLocked(desk.lock(system.opened("f", WRITE)));
 });
 
-Deno.test("flock: who waits for a new file's lock is not told EAGAIN while nobody leads", () => {
+Deno.test("flock: a waiter for a new file's lock does not get EAGAIN while there is no leader", () => {
   const desk = new Desk(true);
   const { bench, system } = desk;
   const fd = system.opened("new", WRITE, true);
@@ -159,7 +159,7 @@ Deno.test("flock: who waits for a new file's lock is not told EAGAIN while nobod
 });
 
 for (const how of ["another descriptor is closed", "another descriptor is unlocked"]) {
-  Deno.test(`fcntl: what a process wrote is committed before its lock goes because ${how}`, () => {
+  Deno.test(`fcntl: a process's writes are committed before its lock is released because ${how}`, () => {
     const desk = new Desk(false);
     const { bench, system } = desk;
     const fd = system.opened("f", WRITE);
@@ -179,12 +179,12 @@ for (const how of ["another descriptor is closed", "another descriptor is unlock
 for (const how of ["closed", "unlocked"]) {
   for (const flock of [false, true]) {
     const name = flock ? "flock" : "fcntl";
-    Deno.test(`${name}: what a process wrote to another file is committed before its lock is ${how}`, () => {
+    Deno.test(`${name}: a process's writes to another file are committed before its lock is ${how}`, () => {
       const desk = new Desk(flock);
       const { bench, system } = desk;
       const fd = system.opened("f", WRITE);
       desk.lock(fd);
-      // Linux closes the files of a program that ends in the order in which they were opened.
+      // When a program exits, Linux closes its files in the order in which they were opened.
       const file = system.opened("data", { ...WRITE, exclusive: true }, true);
       const data = new TextEncoder().encode("written");
       desk.ask(file, { call: "write", offset: 0, data, owner: flock ? 6n : OWNER });
@@ -201,7 +201,7 @@ for (const how of ["closed", "unlocked"]) {
   }
 }
 
-Deno.test("fcntl: a lock does not go before what its process synced through another descriptor", () => {
+Deno.test("fcntl: a lock is not released before its process's fsync on another descriptor commits", () => {
   const desk = new Desk(false);
   const { bench, system } = desk;
   const fd = system.opened("f", WRITE);
@@ -210,7 +210,7 @@ Deno.test("fcntl: a lock does not go before what its process synced through anot
   const data = new TextEncoder().encode("written");
   desk.ask(fd, { call: "write", offset: 0, data, owner: OWNER });
   bench.auto = false;
-  // A signal ends the wait, but not the commit.
+  // A signal interrupts the wait, but not the commit.
   const syncing = desk.ask(fd, { call: "fsync" });
   desk.interrupt(syncing);
   bench.pass(CALL_MS);
@@ -221,7 +221,7 @@ Deno.test("fcntl: a lock does not go before what its process synced through anot
   assert.equal(bench.first.replica.locks.count(1), 0);
 });
 
-Deno.test("fcntl: a lock of the open file itself (F_OFD_SETLK) goes when that is closed for good", () => {
+Deno.test("fcntl: an open file description lock (F_OFD_SETLK) is released on the last close", () => {
   const desk = new Desk(false);
   const { bench, system } = desk;
   const fd = system.opened("f", WRITE);

@@ -29,7 +29,7 @@ function benchWith(path: string): Bench {
   return bench;
 }
 
-Deno.test("flock: a signal for a child takes nothing from its parent, who has the same open file", () => {
+Deno.test("flock: a signal to a child does not cost its parent the lock on their shared open file", () => {
   const bench = benchWith("f");
   const [here, there] = [bench.seat(1), bench.seat(2)];
   const fd = new System(here).opened("f", WRITE);
@@ -48,7 +48,7 @@ Deno.test("flock: a signal for a child takes nothing from its parent, who has th
   assert.equal(word(there.answers.get(asked)), "EAGAIN");
 });
 
-Deno.test("fcntl: what a close that took too long has under way is not committed under the next lock", () => {
+Deno.test("fcntl: the in-flight write of a timed-out close is not committed under the next lock", () => {
   const bench = benchWith("f");
   const [here, there] = [bench.seat(1), bench.seat(2)];
   const fd = new System(here).opened("f", CUT);
@@ -72,7 +72,7 @@ Deno.test("fcntl: what a close that took too long has under way is not committed
   assert.equal(there.text("f"), "first");
 });
 
-Deno.test("flock: a lock is given back though threads write through one descriptor without a pause", () => {
+Deno.test("flock: a lock is released even if threads write continuously through one descriptor", () => {
   const bench = benchWith("f");
   const here = bench.first;
   const system = new System(here);
@@ -94,7 +94,7 @@ Deno.test("flock: a lock is given back though threads write through one descript
   assert.equal(here.replica.locks.count(1), 0);
 });
 
-Deno.test("fcntl: a close for which there is no room commits nothing later, without the lock", () => {
+Deno.test("fcntl: a close refused for lack of space commits nothing after the lock is released", () => {
   const bench = benchWith("f");
   const here = bench.first;
   const system = new System(here);
@@ -118,7 +118,7 @@ Deno.test("fcntl: a close for which there is no room commits nothing later, with
   assert.notEqual(word(here.answers.get(again)), "ok");
 });
 
-Deno.test("locks and requests of another user leave room for root's", () => {
+Deno.test("another user's locks and requests leave room for root's", () => {
   const bench = benchWith("f");
   const here = bench.first;
   const fd = new System(here).opened("f", WRITE);

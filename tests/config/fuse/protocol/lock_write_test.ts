@@ -1,6 +1,6 @@
 /**
  * Programs write only what they have locked, and share descriptors with their children. Meanwhile
- * there are signals, refusals, lost leaders and snapshots, and repeated messages arrive late. Each
+ * there are signals, refusals, lost leaders and snapshots, and duplicate messages arrive late. Each
  * write goes into the log while its program holds the lock, or never; and a program that was
  * granted a lock holds it.
  */
@@ -250,7 +250,7 @@ class Play {
   }
 }
 
-Deno.test("who writes under a lock has it when that is committed, whatever comes in between", () => {
+Deno.test("a write made under a lock is committed only while the lock is held, in any interleaving", () => {
   for (let seed = 0; seed < SEEDS; seed++) {
     const play = new Play(seed);
     try {

@@ -1,4 +1,4 @@
-/** What the kernel has cached is invalidated as soon as it is no longer true. */
+/** The kernel's cache is invalidated as soon as it becomes stale. */
 import assert from "node:assert/strict";
 import { SWEEP_MAX } from "../../../../mod/config/fuse/limits.ts";
 import type { FuseNotice } from "../../../../mod/config/fuse/protocol/requests.ts";
@@ -15,7 +15,7 @@ function told(seat: Seat): FuseNotice[] {
   return seat.notices.splice(0);
 }
 
-Deno.test("names and attributes are believed for long, and taken back when another node changes them", () => {
+Deno.test("names and attributes are cached for long, and invalidated when another node changes them", () => {
   const { seat, system, other } = desk();
   const absent = seat.call(1, { call: "lookup", name: "f" });
   assert.ok(absent.reply === "absent" && absent.validMs > 10_000);
@@ -30,7 +30,7 @@ Deno.test("names and attributes are believed for long, and taken back when anoth
   assert.deepEqual(told(seat), [gone]);
 });
 
-Deno.test("a remote rename tells of both names, and of what it replaced as a name only", () => {
+Deno.test("a remote rename invalidates both names, but not the inode that it replaced", () => {
   const { seat, system, other } = desk();
   other.put("a", "x");
   other.put("b", "y");
@@ -49,7 +49,7 @@ Deno.test("a remote rename tells of both names, and of what it replaced as a nam
   assert.notEqual(a, b);
 });
 
-Deno.test("the kernel is told nothing of what it never asked for", () => {
+Deno.test("the kernel gets no notices about entries that it never looked up", () => {
   const { bench, seat, other } = desk();
   bench.elsewhere({ op: "mkdir", path: "d" });
   told(seat);
@@ -59,7 +59,7 @@ Deno.test("the kernel is told nothing of what it never asked for", () => {
   assert.deepEqual(told(seat), []);
 });
 
-Deno.test("what was forgotten is not told of any more", () => {
+Deno.test("the kernel gets no notices about inodes that it has forgotten", () => {
   const { seat, system, other } = desk();
   other.put("f", "x");
   const node = system.node("f");
@@ -73,7 +73,7 @@ Deno.test("what was forgotten is not told of any more", () => {
   assert.deepEqual(told(seat), []);
 });
 
-Deno.test("of its own changes the kernel learns by the answer, or by its own writes", () => {
+Deno.test("the kernel learns of its own changes from the reply or from its own writes", () => {
   const { seat, system } = desk();
   system.mkdir("d");
   const node = system.node("d");
@@ -97,7 +97,7 @@ Deno.test("of its own changes the kernel learns by the answer, or by its own wri
   assert.deepEqual(told(seat), []);
 });
 
-Deno.test("what is done after its asker was told otherwise is told as anybody's change", () => {
+Deno.test("a change applied after its caller got an error is announced like a remote change", () => {
   const { bench, seat } = desk();
   bench.auto = false;
   const unique = seat.ask(1, { call: "mkdir", name: "d", mode: 0 });
@@ -107,7 +107,7 @@ Deno.test("what is done after its asker was told otherwise is told as anybody's 
   assert.deepEqual(told(seat), [{ notice: "entry", directory: 1, name: "d" }]);
 });
 
-Deno.test("a name in a directory that the kernel keeps locked is told of when we have answered", () => {
+Deno.test("a notice for a directory that the kernel has locked is sent only after our reply", () => {
   const { bench, seat, other } = desk();
   bench.auto = false;
   const mkdir = seat.ask(1, { call: "mkdir", name: "d", mode: 0 });
@@ -122,7 +122,7 @@ Deno.test("a name in a directory that the kernel keeps locked is told of when we
   assert.ok(typeof other.stat("e") !== "string");
 });
 
-Deno.test("when quorum comes or goes the attributes of all that is known are taken back", () => {
+Deno.test("gaining or losing quorum invalidates the attributes of all known inodes", () => {
   const { bench, seat, system } = desk();
   const names = Array.from({ length: SWEEP_MAX + 10 }, (_, at) => `f${at}`);
   bench.elsewhere(...names.map((path) => ({ op: "create", path }) as const));
@@ -142,7 +142,7 @@ Deno.test("when quorum comes or goes the attributes of all that is known are tak
   assert.deepEqual(told(seat).slice(0, 4), links, "links first: programs ask them");
 });
 
-Deno.test("a draft that comes to nothing leaves no pages and no size behind", () => {
+Deno.test("a discarded draft leaves no cached pages or size behind", () => {
   const { bench, seat, system } = desk();
   system.put("f", "old");
   told(seat);

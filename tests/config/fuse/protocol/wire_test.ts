@@ -111,7 +111,7 @@ const RECORDED: readonly (readonly [call: string, bytes: string, expected: objec
   ],
 ];
 
-Deno.test("decodeRequest() reads the very bytes of Linux 6.18", () => {
+Deno.test("decodeRequest() reads bytes recorded from Linux 6.18", () => {
   for (const [call, bytes, expected] of RECORDED) {
     const request = decodeRequest(hex(bytes));
     assert.ok(request !== null, call);
@@ -121,7 +121,7 @@ Deno.test("decodeRequest() reads the very bytes of Linux 6.18", () => {
   }
 });
 
-Deno.test("encodeReply() writes what a kernel reads back as the same answer", () => {
+Deno.test("encodeReply() writes what a kernel reads back as the same reply", () => {
   fc.assert(
     fc.property(arbitrary.exchange, ([call, reply]) => {
       const bytes = encodeReply(asked(call, 77), reply);
@@ -132,7 +132,7 @@ Deno.test("encodeReply() writes what a kernel reads back as the same answer", ()
   );
 });
 
-Deno.test("encodeReply() opens a new file past the page cache where it is asked to", () => {
+Deno.test("encodeReply() makes a new file bypass the page cache on request", () => {
   const flags = { read: true, write: true, truncate: false, append: false, exclusive: false };
   const call = asked({ call: "create", name: "a", mode: 0, flags });
   const [attributes] = fc.sample(arbitrary.attributes, 1);
@@ -160,7 +160,7 @@ Deno.test("encodeReply() fills a directory with as many entries as fit, and coun
         let taken = 0;
         const counted = entries.values().map((each) => (taken++, each));
         const count = fittingEntries(call, counted).length;
-        // Of a long directory, only the returned entries are created, and one more to see that the
+        // For a long directory, only the returned entries are created, and one more to see that the
         // reply is full.
         assert.ok(taken <= count + 1);
         const expected = entries.slice(0, count).map(({ name, next, attributes }) => ({
@@ -188,7 +188,7 @@ Deno.test("encodeNotice() writes what a kernel reads back as the same notice", (
   }));
 });
 
-Deno.test("decodeRequest() tells names that are not UTF-8 from bytes without sense", () => {
+Deno.test("decodeRequest() distinguishes non-UTF-8 names from malformed requests", () => {
   const errno = (opcode: number, body: Uint8Array | string, wrong = {}) => {
     const request = decodeRequest(raw(opcode, body, wrong));
     assert.equal(request?.unique, 0x10);
@@ -208,7 +208,7 @@ Deno.test("decodeRequest() tells names that are not UTF-8 from bytes without sen
   assert.equal(errno(OPCODE.lookup, "a\0", { length: 2 ** 31 }), "EINVAL");
 });
 
-Deno.test("decodeRequest() refuses counts and sizes that its bytes do not bear out", () => {
+Deno.test("decodeRequest() refuses counts and sizes that do not match its bytes", () => {
   const counted = (count: number, pairs: number) => {
     const body = new Uint8Array(8 + 16 * pairs);
     new DataView(body.buffer).setUint32(0, count, true);
@@ -226,7 +226,7 @@ Deno.test("decodeRequest() refuses counts and sizes that its bytes do not bear o
   }
 });
 
-Deno.test("decodeRequest() bounds what a program chose, and refuses numbers nobody gave out", () => {
+Deno.test("decodeRequest() clamps values chosen by a program, and refuses numbers that were never issued", () => {
   const bytes = encodeRequest(asked({ call: "read", handle: 1, offset: 0, size: 0 }));
   const view = new DataView(bytes.buffer);
   view.setBigUint64(48, 2n ** 63n - 1n, true);
@@ -243,7 +243,7 @@ Deno.test("decodeRequest() bounds what a program chose, and refuses numbers nobo
   assert.equal(decodeRequest(bytes), null);
 });
 
-Deno.test("decodeRequest() has nothing where nobody waits for an answer", () => {
+Deno.test("decodeRequest() returns null for malformed input that expects no reply", () => {
   assert.equal(decodeRequest(new Uint8Array(0)), null);
   assert.equal(decodeRequest(new Uint8Array(39)), null);
   assert.equal(decodeRequest(raw(OPCODE.notifyReply, new Uint8Array(40))), null);
@@ -251,7 +251,7 @@ Deno.test("decodeRequest() has nothing where nobody waits for an answer", () => 
   assert.equal(decodeRequest(raw(OPCODE.forget, "")), null);
 });
 
-Deno.test("decodeRequest() skips what a newer kernel appends, and extensions behind a name", () => {
+Deno.test("decodeRequest() skips fields that a newer kernel appends, and extensions after a name", () => {
   const body = new Uint8Array(40);
   body[0] = 0o1;
   const opened = decodeRequest(raw(OPCODE.open, body));
@@ -268,7 +268,7 @@ Deno.test("decodeRequest() skips what a newer kernel appends, and extensions beh
   });
 });
 
-Deno.test("decodeRequest() never throws or reads past its end, whatever it is given", () => {
+Deno.test("decodeRequest() never throws or reads past the end, whatever the input", () => {
   const prng = new Prng(2026);
   const samples = fc.sample(arbitrary.request, { numRuns: 500, seed: 7 }).map(encodeRequest);
   let understood = 0;
@@ -284,7 +284,7 @@ Deno.test("decodeRequest() never throws or reads past its end, whatever it is gi
   assert.ok(understood > HOSTILE / 20, "some of it still makes sense, or nothing was tried");
 });
 
-/** Random bytes, or a real request that is cut, extended, or has flipped bits. */
+/** Random bytes, or a real request that is truncated, extended, or has flipped bits. */
 function hostile(prng: Prng, samples: readonly Uint8Array[]): Uint8Array {
   const sample = prng.pick(samples) ?? new Uint8Array(0);
   if (prng.chance(0.1)) return prng.bytes(prng.between(0, 200));
@@ -301,7 +301,7 @@ function hostile(prng: Prng, samples: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-Deno.test("a hostile reply never makes the reading side of the simulator throw", () => {
+Deno.test("a hostile reply never makes the simulator's decoder throw", () => {
   const prng = new Prng(99);
   const samples = fc.sample(arbitrary.exchange, { numRuns: 300, seed: 7 });
   for (let i = 0; i < 20_000; i++) {
@@ -313,7 +313,7 @@ Deno.test("a hostile reply never makes the reading side of the simulator throw",
   }
 });
 
-Deno.test("negotiate() takes what the kernel has, and locks only where they are asked for", () => {
+Deno.test("negotiate() accepts what the kernel offers, and enables locks only on request", () => {
   const offer = { major: 7, minor: 45, maxReadahead: 131_072, flags: 2n ** 64n - 1n };
   const agreed = negotiate(offer, { posix: false, flock: true });
   assert.ok(typeof agreed === "object");
@@ -337,7 +337,7 @@ Deno.test("negotiate() takes what the kernel has, and locks only where they are 
   assert.equal(negotiate({ ...offer, major: 8 }, { posix: false, flock: false }), "newer");
 });
 
-Deno.test("encodeReply() answers INIT with what was negotiated, or refuses", () => {
+Deno.test("encodeReply() answers INIT with the negotiated values, or refuses it", () => {
   const init = { call: "init", minor: 45, maxReadahead: 4096, flags: 2n ** 64n - 1n } as const;
   const answer = (major: number, minor: number) => {
     const call = { ...init, major, minor };

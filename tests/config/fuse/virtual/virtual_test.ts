@@ -12,11 +12,11 @@ function desk(): { bench: Bench; seat: Seat; system: System } {
   return { bench, seat: bench.first, system: new System(bench.first) };
 }
 
-Deno.test("numbers of virtual files and links are fixed and below those of the tree", () => {
+Deno.test("inode numbers of virtual files and links are fixed, and lower than those of the tree", () => {
   assert.deepEqual(SPECIALS.map((each) => each.node), [2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
 });
 
-Deno.test("links lead to this node's own folder, dangling until it is there", () => {
+Deno.test("links point to this node's own directory, and dangle until it exists", () => {
   const { system, seat } = desk();
   const targets = ["local", "qemu-server", "lxc", "openvz"].map((name) => system.readlink(name));
   assert.deepEqual(targets, [
@@ -28,7 +28,7 @@ Deno.test("links lead to this node's own folder, dangling until it is there", ()
   assert.equal(word(seat.call(1, { call: "readlink" })), "EINVAL");
 });
 
-Deno.test(".members: the cluster, its nodes, who is online, whether it is quorate", () => {
+Deno.test(".members: the cluster, its nodes, which are online, and whether it is quorate", () => {
   const { bench, seat, system } = desk();
   seat.cluster = { spec: bench.spec, specIndex: 9, online: [nodeId(1)], version: 4 };
   assert.deepEqual(JSON.parse(system.cat(".members")), {
@@ -44,7 +44,7 @@ Deno.test(".members: the cluster, its nodes, who is online, whether it is quorat
   assert.equal(JSON.parse(system.cat(".members")).cluster.quorate, 0);
 });
 
-Deno.test(".version: a counter for each observed path, that rises with every change and removal", () => {
+Deno.test(".version: a counter for each observed path that increases with every change and removal", () => {
   const { bench, system } = desk();
   const read = () => JSON.parse(system.cat(".version"));
   const first = read();
@@ -63,7 +63,7 @@ Deno.test(".version: a counter for each observed path, that rises with every cha
   assert.deepEqual([read()["ha/resources.cfg"], read()["ha/rules.cfg"]], [5, 5]);
 });
 
-Deno.test(".vmlist: every guest with node, kind and the version of its file; no ids where there are none", () => {
+Deno.test(".vmlist: every guest with its node, type and file version; no ids if there are no guests", () => {
   const { bench, system } = desk();
   assert.deepEqual(JSON.parse(system.cat(".vmlist")), { version: 0 });
   for (const path of ["nodes", "nodes/n1", "nodes/n1/lxc", "nodes/n1/qemu-server"]) {
@@ -84,7 +84,7 @@ Deno.test(".vmlist: every guest with node, kind and the version of its file; no 
   assert.deepEqual([version, Object.keys(ids)], [8, ["100"]]);
 });
 
-Deno.test(".clusterlog: what was said, newest first, so many entries", () => {
+Deno.test(".clusterlog: a limited number of messages, newest first", () => {
   const { seat, system } = desk();
   assert.deepEqual(JSON.parse(system.cat(".clusterlog")), { data: [] });
   for (let at = 0; at < 250; at++) {
@@ -101,7 +101,7 @@ Deno.test(".clusterlog: what was said, newest first, so many entries", () => {
   assert.deepEqual([longest.msg, longest.pri], ["ä".repeat(2000), 3]);
 });
 
-Deno.test(".rrd: a line for each node that told its load, and for each guest of which was decided", () => {
+Deno.test(".rrd: a line for each node that reported its load, and each guest with a manager decision", () => {
   const { bench, seat, system } = desk();
   assert.equal(system.cat(".rrd"), "\0", "an empty dump ends in NUL, too");
   bench.pass(400_000);
@@ -136,7 +136,7 @@ Deno.test(".rrd: a line for each node that told its load, and for each guest of 
   }
 });
 
-Deno.test("better: a virtual file is for each handle what it was when that was opened", () => {
+Deno.test("better: each handle sees a virtual file as it was when the handle was opened", () => {
   const { bench, seat, system } = desk();
   const fd = system.opened(".vmlist", READ);
   const before = system.read(fd);
