@@ -31,7 +31,7 @@ export interface DatabaseWorld {
   hurt(how: "damaged" | "gone"): void;
   /** Copies the database as it is; call the returned function after a crash to restore the copy. */
   keep(): () => void;
-  /** Resolves as `answer` does. A simulator runs its events until then. */
+  /** Resolves with the result of `answer`. A simulator runs its events until then. */
   settle<T>(answer: Promise<T>): Promise<T>;
   close(): Promise<void>;
 }
@@ -164,7 +164,7 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
     });
   }
 
-  test("begins with nothing, and is the same after a life without a commit", async (hand) => {
+  test("starts empty, and is still empty after a run without a commit", async (hand) => {
     const nothing = {
       ...{
         term: 0,
@@ -185,7 +185,7 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
     assert.deepEqual(await hand.history(), { records: [], more: false, since: 0, oldest: null });
   });
 
-  test("holds after a crash what was acknowledged before it", async (hand) => {
+  test("keeps acknowledged commits across a crash", async (hand) => {
     await hand.open();
     await hand.commit({ hardState: { term: 3, vote: 2, diverged: true } });
     for (let index = 1; index <= 4; index++) await hand.commit(applied(index));
@@ -199,7 +199,7 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
     assert.deepEqual(content.requests.map(({ request }) => request), ["r1", "r2", "r3", "r4"]);
   });
 
-  test("lets the beginning of the log go and keeps what came of it", async (hand) => {
+  test("compacts the start of the log and keeps the resulting state", async (hand) => {
     await hand.open();
     for (let index = 1; index <= 4; index++) await hand.commit(applied(index));
     const base = { index: 3, term: 1, chain: 77 };
@@ -215,7 +215,7 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
     assert.equal((await hand.history()).records.length, 5, "the history has it all");
   });
 
-  test("forgets requests when it is told to", async (hand) => {
+  test("forgets requests when told to", async (hand) => {
     await hand.open();
     for (let index = 1; index <= 3; index++) await hand.commit(applied(index));
     const four = applied(4);
@@ -225,7 +225,7 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
     assert.deepEqual(content.requests.map(({ index }) => index), [3, 4]);
   });
 
-  test("becomes another replica in one batch, with or without the log behind it", async (hand) => {
+  test("installs a snapshot in one batch, keeping or discarding the log after it", async (hand) => {
     await hand.open();
     for (let index = 1; index <= 3; index++) await hand.commit(applied(index));
     await hand.commit({ entries: [4, 5, 6, 7].map((at) => entry(at)) });
@@ -253,7 +253,7 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
     assert.deepEqual((await hand.history()).records.map(({ index }) => index), [6]);
   });
 
-  test("is written anew from memory, and keeps its whole history", async (hand) => {
+  test("is rewritten from memory, and keeps its whole history", async (hand) => {
     await hand.open();
     for (let index = 1; index <= 5; index++) await hand.commit(applied(index));
     await hand.commit({ install: { ...INSTALL, keepLog: true } });
@@ -292,7 +292,7 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
     );
   });
 
-  test("tells an undo record that is not kept from one that is empty", async (hand) => {
+  test("distinguishes a discarded undo record from an empty one", async (hand) => {
     await hand.open();
     await hand.commit(applied(1, { undo: null }));
     await hand.commit(applied(2, { undo: [] }));
@@ -300,7 +300,7 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
     assert.deepEqual(records.map(({ undo }) => undo), [[], null]);
   });
 
-  test("answers in the order of the calls, and never within a call", async (hand, world) => {
+  test("replies in call order, and never synchronously", async (hand, world) => {
     await hand.open();
     const answers: string[] = [];
     const last = new Promise<void>((resolve) => {
@@ -321,7 +321,7 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
     assert.deepEqual(answers.filter((each) => each !== "read"), ["commit 1", "commit 2", "read 2"]);
   });
 
-  test("writes what was handed over before it was closed, and tells nothing after", async (hand) => {
+  test("writes pending commits on close, and invokes no callback afterwards", async (hand) => {
     await hand.open();
     const late = () => assert.fail("it is closed");
     hand.database.commit(applied(1), late);
@@ -334,7 +334,7 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
 
   for (const how of ["damaged", "gone"] as const) {
     test(
-      `tells a ${how} database apart from an empty one, and what of it is known`,
+      `distinguishes a ${how} database from an empty one, and reports what it could rescue`,
       async (hand, world) => {
         await hand.open();
         const sealed = { spec: { index: 1, body: bytes(8) }, settled: true, alone: false };
@@ -353,34 +353,37 @@ export function databaseSuite(name: string, makeWorld: () => DatabaseWorld): voi
     );
   }
 
-  test("begins anew in the place of a lost one, and remembers the loss", async (hand, world) => {
-    await hand.open();
-    await hand.commit({ ...applied(1), hardState: { term: 5, vote: 2, diverged: false } });
-    await world.crash();
-    world.hurt("damaged");
-    assert.ok("damaged" in await hand.tryOpen());
-    await world.crash();
-    assert.ok("damaged" in await hand.tryOpen(), "it stays damaged");
-    const sealed = { spec: { index: 1, body: bytes(8) }, settled: false, alone: true };
-    const recovery = { nonce: 77, known: true, why: "a row" };
-    const begun = await hand.renew({ term: 5, vote: 2, sealed, recovery });
-    const expected = {
-      ...{ term: 5, vote: 2, diverged: false, spec: null, entries: [], rows: [], requests: [] },
-      base: { index: 0, term: 0, chain: 0 },
-      applied: { index: 0, term: 0, stateCrc: 0 },
-      ...{ locks: [], recovery, sealed },
-    };
-    assert.deepEqual(begun, expected);
-    assert.deepEqual(await hand.again(), expected);
-    await hand.commit({ ...applied(1), hardState: { term: 6, vote: 0, diverged: false } });
-    await hand.commit({ recovery: null, sealed: { spec: null, settled: true, alone: false } });
-    const content = await hand.again();
-    assert.deepEqual([content.term, content.recovery, content.applied.index], [6, null, 1]);
-    assert.deepEqual(content.sealed, { spec: null, settled: true, alone: false });
-  });
+  test(
+    "creates a new database in place of a lost one, and remembers the loss",
+    async (hand, world) => {
+      await hand.open();
+      await hand.commit({ ...applied(1), hardState: { term: 5, vote: 2, diverged: false } });
+      await world.crash();
+      world.hurt("damaged");
+      assert.ok("damaged" in await hand.tryOpen());
+      await world.crash();
+      assert.ok("damaged" in await hand.tryOpen(), "it stays damaged");
+      const sealed = { spec: { index: 1, body: bytes(8) }, settled: false, alone: true };
+      const recovery = { nonce: 77, known: true, why: "a row" };
+      const begun = await hand.renew({ term: 5, vote: 2, sealed, recovery });
+      const expected = {
+        ...{ term: 5, vote: 2, diverged: false, spec: null, entries: [], rows: [], requests: [] },
+        base: { index: 0, term: 0, chain: 0 },
+        applied: { index: 0, term: 0, stateCrc: 0 },
+        ...{ locks: [], recovery, sealed },
+      };
+      assert.deepEqual(begun, expected);
+      assert.deepEqual(await hand.again(), expected);
+      await hand.commit({ ...applied(1), hardState: { term: 6, vote: 0, diverged: false } });
+      await hand.commit({ recovery: null, sealed: { spec: null, settled: true, alone: false } });
+      const content = await hand.again();
+      assert.deepEqual([content.term, content.recovery, content.applied.index], [6, null, 1]);
+      assert.deepEqual(content.sealed, { spec: null, settled: true, alone: false });
+    },
+  );
 
   test(
-    "knows an older copy of itself by term, vote and how often it was opened",
+    "detects an older copy of itself by term, vote and open count",
     async (hand, world) => {
       await hand.open();
       await hand.commit({ hardState: { term: 5, vote: 0, diverged: false } });

@@ -9,12 +9,12 @@ import type {
 } from "../../mod/host/ports.ts";
 
 export const BLOCK = 4096;
-/** Resolves as its argument does. A simulator runs its events until then. */
+/** Resolves with the result of its argument. A simulator runs its events until then. */
 export type Settle = <T>(answer: Promise<T>) => Promise<T>;
 
 export type Outcome = "ok" | DiskFailure["failure"];
 
-/** A disk with promises instead of callbacks; it checks that every call ends exactly once. */
+/** A disk with promises instead of callbacks; it checks that every call completes exactly once. */
 export class Hand {
   readonly #settle: Settle;
   readonly disk: Disk;

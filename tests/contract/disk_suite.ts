@@ -7,13 +7,13 @@ import assert from "node:assert/strict";
 import type { Disk, DiskFailure, DiskPort } from "../../mod/host/ports.ts";
 import { answer, BLOCK, Hand, type Settle } from "./disk_hand.ts";
 
-/** A world with one shared disk at a time, which two hosts see. */
+/** A world with one shared disk at a time, visible to two hosts. */
 export interface DiskWorld {
-  /** The disk port of a host. Each host (or each open call on it) is an I_T nexus of its own. */
+  /** The disk port of a host. Each host (or each open call on it) is a separate I_T nexus. */
   port(host: 0 | 1): DiskPort;
-  /** Creates a disk of zeros; returns its path, which is the same on both hosts. */
+  /** Creates a zero-filled disk; returns its path, which is the same on both hosts. */
   makeDisk(sizeBytes: number): string;
-  /** Resolves as `answer` does. A simulator runs its events until then. */
+  /** Resolves with the result of `answer`. A simulator runs its events until then. */
   readonly settle: Settle;
   /** If set, all disks have this size, whatever size was requested. */
   readonly sizeBytes?: number;
@@ -66,7 +66,7 @@ export function diskSuite(
     });
   }
 
-  test('answers "absent" for a disk that is not there', async () => {
+  test('returns "absent" for a disk that does not exist', async () => {
     const world = await makeWorld();
     try {
       const path = world.makeDisk(SIZE);

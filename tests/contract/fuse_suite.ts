@@ -1,5 +1,5 @@
 /**
- * The contract of `FusePort` and of what is behind it. The same suite runs against the Linux port
+ * The contract of `FusePort` and of its backend. The same suite runs against the Linux port
  * with the real kernel, and against the simulator's.
  *
  * @module
@@ -30,9 +30,9 @@ export interface Files {
 export interface FuseWorld {
   readonly target: string;
   port(): FusePort;
-  /** Programs that use what is mounted at `target`; paths are relative to it. */
+  /** Programs that use the file system at `target`; paths are relative to it. */
   files(): Files;
-  /** Resolves as `answer` does. A simulator runs its events until then. */
+  /** Resolves with the result of `answer`. A simulator runs its events until then. */
   settle<T>(answer: Promise<T>): Promise<T>;
   /** What is still mounted there. */
   left(): readonly unknown[];
@@ -215,8 +215,8 @@ export function fuseSuite(name: string, makeWorld: () => FuseWorld, ignore = fal
   });
 
   promise("takes a notice while a program waits in that folder", async (world, files, user) => {
-    // Linux holds the folder's lock for the waiting program, and needs the same lock for the
-    // notice.
+    // Linux holds the directory's lock for the waiting program, and needs the same lock for the
+    // notification.
     files.put("a", text("one"));
     await user.stat("a");
     files.holds = ({ call }) => call === "mkdir";

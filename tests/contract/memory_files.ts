@@ -1,5 +1,5 @@
 /**
- * A tiny file system in memory, for tests of the code that carries its requests. It has no
+ * A tiny file system in memory, for tests of the code that transports its requests. It has no
  * permissions, locks or limits. Tests can make it hold back answers.
  *
  * @module
@@ -35,7 +35,7 @@ const EMPTY = new Uint8Array(0);
 export class MemoryFiles implements FuseHandlers {
   /** All requests, in order. */
   readonly requests: FuseRequest[] = [];
-  /** The reasons of all session ends, in order. */
+  /** Why each session ended, in order. */
   readonly ends: string[] = [];
   /** How long the kernel may cache answers. */
   validMs = 0;
@@ -172,7 +172,7 @@ export class MemoryFiles implements FuseHandlers {
     }
   }
 
-  /** Removing a name that is an error code fails with that error. */
+  /** Removing a file that is named after an error code fails with that error. */
   #remove(item: Item, name: string): FuseReply {
     if (name in ERRNO) return error(name as Errno);
     const found = item.children.get(name);

@@ -17,9 +17,9 @@ export interface ProcessWorld {
   now(): Instant;
   /** A command that runs until it is stopped. */
   readonly lasting: readonly string[];
-  /** A command that ends at once, with an exit status other than 0. */
+  /** A command that exits immediately, with an exit status other than 0. */
   readonly failing: readonly string[];
-  /** Resolves as `answer` does. A simulator runs its events until then. */
+  /** Resolves with the result of `answer`. A simulator runs its events until then. */
   settle<T>(answer: Promise<T>): Promise<T>;
   close(): Promise<void>;
 }
@@ -29,7 +29,7 @@ const MAIL = resourceId("exec:mail");
 const LONG_MS = 600_000;
 const GRACE_MS = 5000;
 
-/** Wraps a port in promises; it checks that every call ends exactly once. */
+/** Wraps a port in promises; it checks that every call completes exactly once. */
 class Hand {
   readonly #world: ProcessWorld;
 
@@ -117,7 +117,7 @@ export function processSuite(name: string, makeWorld: () => ProcessWorld): void 
       }
     });
 
-  test("runs what was started and nothing after its stop", async (hand) => {
+  test("a resource runs after its start, and no longer after its stop", async (hand) => {
     assert.deepEqual(await hand.list(), []);
     assert.deepEqual(await hand.health(WEB), { state: "stopped" });
     assert.equal(await hand.start(WEB), null);
@@ -131,7 +131,7 @@ export function processSuite(name: string, makeWorld: () => ProcessWorld): void 
     assert.deepEqual(await hand.health(WEB), { state: "running" });
   });
 
-  test("takes a second start and a second stop as done", async (hand) => {
+  test("start and stop are idempotent", async (hand) => {
     assert.equal(await hand.start(WEB), null);
     assert.equal(await hand.start(WEB), null);
     assert.deepEqual(await hand.list(), [WEB]);
@@ -140,7 +140,7 @@ export function processSuite(name: string, makeWorld: () => ProcessWorld): void 
     assert.deepEqual(await hand.list(), []);
   });
 
-  test("kills everything on demand, and starts again afterwards", async (hand) => {
+  test("kills everything on demand, and can start resources again afterwards", async (hand) => {
     assert.equal(await hand.start(WEB), null);
     assert.equal(await hand.start(MAIL), null);
     assert.equal(await hand.killAll(), null);
@@ -150,7 +150,7 @@ export function processSuite(name: string, makeWorld: () => ProcessWorld): void 
     assert.deepEqual(await hand.list(), [WEB]);
   });
 
-  test("tells that a resource ended by itself", async (hand, world) => {
+  test("reports a resource that exits on its own", async (hand, world) => {
     const ended = hand.exit();
     assert.notEqual(await hand.start(WEB, []), null, "an empty command is no command");
     await hand.start(MAIL, world.failing);
@@ -159,7 +159,7 @@ export function processSuite(name: string, makeWorld: () => ProcessWorld): void 
   });
 
   test(
-    "keeps resources through a crash of the daemon, and knows them again",
+    "keeps resources running across a daemon crash, and recognizes them afterwards",
     async (hand, world) => {
       assert.equal(await hand.start(WEB), null);
       await world.crash();
@@ -171,18 +171,21 @@ export function processSuite(name: string, makeWorld: () => ProcessWorld): void 
     },
   );
 
-  test("remembers through a crash with which definition a command started", async (hand, world) => {
-    assert.equal(await hand.start(WEB, world.lasting, "0badcafe"), null);
-    assert.equal(await hand.start(MAIL), null);
-    await world.crash();
-    assert.deepEqual(await hand.list(), [MAIL, WEB]);
-    assert.equal(world.port().sumOf(WEB), "0badcafe");
-    assert.equal(world.port().sumOf(MAIL), null);
-    assert.equal(await hand.stop(WEB), null);
-    assert.equal(world.port().sumOf(WEB), null);
-  });
+  test(
+    "remembers across a crash which definition a command was started with",
+    async (hand, world) => {
+      assert.equal(await hand.start(WEB, world.lasting, "0badcafe"), null);
+      assert.equal(await hand.start(MAIL), null);
+      await world.crash();
+      assert.deepEqual(await hand.list(), [MAIL, WEB]);
+      assert.equal(world.port().sumOf(WEB), "0badcafe");
+      assert.equal(world.port().sumOf(MAIL), null);
+      assert.equal(await hand.stop(WEB), null);
+      assert.equal(world.port().sumOf(WEB), null);
+    },
+  );
 
-  test("kills everything at once when the guard is taken back", async (hand, world) => {
+  test("kills everything immediately when the guard is revoked", async (hand, world) => {
     const ended = hand.exit();
     assert.equal(await hand.start(WEB), null);
     world.port().guardUntil(EPOCH);
@@ -191,7 +194,7 @@ export function processSuite(name: string, makeWorld: () => ProcessWorld): void 
     assert.deepEqual(await hand.list(), []);
   });
 
-  test("counts what is held as running until it is undone and let go", async (hand, world) => {
+  test("counts a held resource as running until it is undone and released", async (hand, world) => {
     assert.equal(world.port().note(WEB), null);
     await hand.make(WEB);
     assert.deepEqual(await hand.list(), [WEB]);
@@ -205,7 +208,7 @@ export function processSuite(name: string, makeWorld: () => ProcessWorld): void 
     await hand.make(WEB);
   });
 
-  test("keeps what is held through a crash of the daemon", async (hand, world) => {
+  test("keeps held resources across a daemon crash", async (hand, world) => {
     await hand.make(WEB);
     await world.crash();
     assert.deepEqual(await hand.list(), [WEB]);
@@ -214,7 +217,7 @@ export function processSuite(name: string, makeWorld: () => ProcessWorld): void 
   });
 
   test(
-    "undoes what is held in a kill of everything, and lets nothing be made by then",
+    "killing everything undoes held resources, and refuses their creation afterwards",
     async (hand, world) => {
       await hand.make(WEB);
       assert.equal(await hand.killAll(), null);
@@ -225,7 +228,7 @@ export function processSuite(name: string, makeWorld: () => ProcessWorld): void 
     },
   );
 
-  test("holds nothing without the guard", async (hand, world) => {
+  test("refuses to hold a resource without the guard", async (hand, world) => {
     world.port().guardUntil(EPOCH);
     assert.notEqual(await hand.hold(WEB), null);
     assert.deepEqual(await hand.list(), []);

@@ -1,5 +1,5 @@
 /**
- * Builds the single executable twice, runs it on a host without anything else, and checks the files
+ * Builds the single executable twice, runs it on a bare host, and checks the files
  * that come with it.
  */
 import assert from "node:assert/strict";
@@ -43,26 +43,29 @@ function listing(folder: string, below = ""): string[] {
   }).sort();
 }
 
-Deno.test("the one file", async (t) => {
+Deno.test("the single executable", async (t) => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-build-test-" });
   try {
     const file = `${folder}/first/pentad`;
     await build(ROOT, file, "022", {});
-    await t.step("built elsewhere, by somebody else, it is the same byte for byte", async () => {
-      const copy = `${folder}/some/other/place/copy`;
-      Deno.mkdirSync(copy, { recursive: true });
-      for (const part of ["main.ts", "mod", "scripts", "deno.json", "deno.lock", "LICENSE"]) {
-        assert.equal((await output("/bin/cp", ["-R", `${ROOT}/${part}`, `${copy}/`])).code, 0);
-      }
-      const env = { TMPDIR: folder, TZ: "Asia/Tokyo", LANG: "C", LC_ALL: "C", USER: "nobody" };
-      await build(copy, `${folder}/second/pentad`, "077", env);
-      const [first, second] = [listing(`${folder}/first`), listing(`${folder}/second`)];
-      assert.deepEqual(second, first);
-      assert.ok(first.length > 12);
-    });
-    await t.step("what lies beside it is true", () => beside(`${folder}/first`));
+    await t.step(
+      "built elsewhere, by somebody else, it is the same byte for byte",
+      async () => {
+        const copy = `${folder}/some/other/place/copy`;
+        Deno.mkdirSync(copy, { recursive: true });
+        for (const part of ["main.ts", "mod", "scripts", "deno.json", "deno.lock", "LICENSE"]) {
+          assert.equal((await output("/bin/cp", ["-R", `${ROOT}/${part}`, `${copy}/`])).code, 0);
+        }
+        const env = { TMPDIR: folder, TZ: "Asia/Tokyo", LANG: "C", LC_ALL: "C", USER: "nobody" };
+        await build(copy, `${folder}/second/pentad`, "077", env);
+        const [first, second] = [listing(`${folder}/first`), listing(`${folder}/second`)];
+        assert.deepEqual(second, first);
+        assert.ok(first.length > 12);
+      },
+    );
+    await t.step("the accompanying files match the executable", () => beside(`${folder}/first`));
     await t.step("it runs from anywhere, and unpacks once", () => runs(folder, file));
-    await t.step("damaged compiled code does not keep it from starting", async () => {
+    await t.step("damaged compiled code does not prevent it from starting", async () => {
       const env = { PATH: "/usr/bin:/bin", HOME: folder, PENTAD_CACHE: `${folder}/compiled` };
       assert.equal((await output(file, ["version"], env)).code, 0);
       const [version] = [...Deno.readDirSync(env.PENTAD_CACHE)].filter((each) => each.isDirectory);
@@ -122,10 +125,10 @@ async function runs(folder: string, file: string): Promise<void> {
   const names = () => [...Deno.readDirSync(`${folder}/cache`)].map(({ name }) => name).sort();
   const [unpacked, ...more] = names();
   assert.deepEqual(more, ["lock"], "unpacked once");
-  // The unpacked files belong to the user who runs pentad, whoever built it.
+  // The unpacked files belong to the user who runs pentad, regardless of who built it.
   assert.equal(Deno.statSync(`${folder}/cache/${unpacked}/deno`).uid, Deno.uid());
 
-  // Of the earlier versions, only the latest is kept, for a rollback.
+  // Only the most recent earlier version is kept, for a rollback.
   const earlier = [..."abc"].map((letter) => letter.repeat(16));
   for (const [at, name] of earlier.entries()) {
     Deno.mkdirSync(`${folder}/cache/${name}`);
@@ -135,7 +138,7 @@ async function runs(folder: string, file: string): Promise<void> {
   assert.equal((await output(file, ["version"], env)).code, 0);
   assert.deepEqual(names(), [unpacked, earlier[2], "lock"].sort());
 
-  // The host's own npm settings have no effect: pentad downloads nothing and asks no registry.
+  // The host's own npm settings have no effect: pentad downloads nothing and contacts no registry.
   Deno.writeTextFileSync(`${folder}/.npmrc`, "registry=https://registry.invalid/\n");
   const proxied = { ...env, NPM_CONFIG_REGISTRY: "https://other.invalid/" };
   const help = await output(file, ["help"], proxied);
@@ -197,7 +200,7 @@ async function refuses(folder: string, file: string): Promise<void> {
   assert.deepEqual([...Deno.readDirSync(shared)], []);
 }
 
-Deno.test("build says in one line why there is no file for another machine", async () => {
+Deno.test("build explains in one line why there is no executable for another machine", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-target-" });
   const [other] = TARGETS.filter((each) => each !== ownTarget());
   assert.ok(other !== undefined);

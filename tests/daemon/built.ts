@@ -27,8 +27,8 @@ export async function nextVersion(folder: string, version: string): Promise<stri
 const RELEASED = "dbb31b9";
 
 /**
- * Builds the released version from its commit, with its own scripts; returns null, and says so, where
- * the repository does not contain that commit.
+ * Builds the released version from its commit, with its own scripts; returns null, and prints a
+ * notice, if the repository does not contain that commit.
  */
 export async function releasedVersion(folder: string): Promise<string | null> {
   const tree = `${folder}/released`;

@@ -10,8 +10,8 @@ import { python, run, settled, test } from "./files/mount_world.ts";
 
 /**
  * Each row is a function body that can use `root` (the mount), `s` (a name for this state of the
- * cluster) and `d` (a directory of that name, with what `prepare` creates). A call that fails is
- * answered by the name of its errno.
+ * cluster) and `d` (a directory of that name, with what `prepare` creates). A failed call returns
+ * the name of its errno.
  */
 const PRELUDE = `
 import ctypes, errno, fcntl, json, mmap, os, socket, stat, sys
@@ -248,7 +248,7 @@ def answer(call):
 print(json.dumps([answer(lambda: os.write(write, b"x")), answer(lambda: fcntl.flock(lock, fcntl.LOCK_UN))]))
 `;
 
-test("every row of the table of calls, with quorum and without", [
+test("every row of the table of calls holds, with and without quorum", [
   "nodeA",
   "nodeB",
 ], async (cluster) => {
@@ -290,8 +290,8 @@ async function* linesOf(stream: ReadableStream<Uint8Array<ArrayBuffer>>): AsyncG
 }
 
 /**
- * Creates a file with O_EXCL, a directory and a lock, as often as asked; prints which of them
- * succeeded.
+ * Creates a file with O_EXCL, a directory and a lock, the requested number of times; prints which
+ * of them succeeded.
  */
 const RACER = `
 import os, sys
@@ -307,7 +307,7 @@ for at in range(count):
         own(lambda: os.mkdir(root + "/priv/lock/l%d" % at)))
 `;
 
-test("better: O_EXCL, mkdir and a lock are one node's, whoever asks at the same time", [
+test("better: exactly one node wins a race for O_EXCL, mkdir or a lock", [
   "nodeA",
   "nodeB",
 ], async (cluster) => {
@@ -337,7 +337,7 @@ print(len(seen))
 `;
 
 test(
-  "better: nobody on any node ever reads half of a file",
+  "better: no reader on any node ever sees a partly written file",
   ["nodeA", "nodeB"],
   async (cluster) => {
     const write = (number: number) =>
@@ -371,7 +371,7 @@ except OSError as error: print(errno.errorcode[error.errno])
 `;
 
 test(
-  "no call hangs: it is answered in its bound, or by a signal",
+  "no call hangs: it returns within its time limit, or is interrupted by a signal",
   ["nodeA", "nodeB"],
   async (cluster) => {
     const [here, peer] = [cluster.node(0), cluster.node(1)];
@@ -402,7 +402,7 @@ test(
       peer.signal("SIGCONT");
     }
     await here.until("it can write", ({ quorate }) => quorate);
-    // A shell ignores what close(2) answers, so only reading tells whether it was written.
+    // A shell ignores the result of close(2), so only a read shows whether the file was written.
     await run(
       cluster,
       'until printf new > $A/after && test "$(cat $A/after)" = new; do :; done',

@@ -20,8 +20,8 @@ async function withCluster(
 }
 
 /**
- * Writes a new file through the API, with its own request id; returns the HTTP status, or 0 without
- * an answer.
+ * Writes a new file through the API, with its own request id; returns the HTTP status, or 0 if
+ * there is no response.
  */
 async function put(node: LocalNode, path: string, text: string, request: string): Promise<number> {
   try {
@@ -35,7 +35,7 @@ async function put(node: LocalNode, path: string, text: string, request: string)
   }
 }
 
-Deno.test("every acknowledged transaction is there once on both nodes, though one is killed ten times", async () => {
+Deno.test("every acknowledged transaction is on both nodes exactly once, although one is killed ten times", async () => {
   await withCluster({ names: ["nodeA", "nodeB"], disk: false }, async (cluster) => {
     const acknowledged = new Set<number>();
     const victims = cluster.nodes;
@@ -105,7 +105,7 @@ async function settled(node: LocalNode): Promise<{ index: number; crc32: string 
   return { index: status.config.index, crc32: status.config.crc32 };
 }
 
-Deno.test("a survivor without witness freezes within deadMs and a beat, and heals by itself", async () => {
+Deno.test("a survivor without a witness freezes within deadMs plus a beat, and recovers automatically", async () => {
   await withCluster({ names: ["nodeA", "nodeB"], disk: false }, async (cluster) => {
     const [a, b] = [cluster.node(0), cluster.node(1)];
     await a.run("config", "set", "before", "kept");
@@ -135,7 +135,7 @@ Deno.test("a survivor without witness freezes within deadMs and a beat, and heal
   });
 });
 
-Deno.test("a daemon stopped past its lease and continued neither writes nor keeps its resource", async () => {
+Deno.test("a daemon that is suspended past its lease and resumed neither writes nor keeps its resource", async () => {
   await withCluster({ names: ["nodeA", "nodeB"], disk: true }, async (cluster) => {
     await cluster.node(0).run("ha", "add", "exec:sleep", "--command", "sleep 31415");
     const status = await cluster.node(0).until(
@@ -162,7 +162,7 @@ Deno.test("a daemon stopped past its lease and continued neither writes nor keep
   });
 });
 
-Deno.test("a second daemon on the same state directory refuses", async () => {
+Deno.test("a second daemon on the same state directory refuses to start", async () => {
   const cluster = new LocalCluster({ names: ["nodeA"], disk: false, watchdog: "none" });
   try {
     const node = cluster.node(0);

@@ -1,4 +1,4 @@
-/** Containers of real daemons, on the real podman: where one runs, no other does. */
+/** Containers of real daemons, on the real podman: a container never runs on two nodes at once. */
 import assert from "node:assert/strict";
 import { ContainerEngine, enginesMissing, IMAGE } from "../support/container_engine.ts";
 import { ImageRegistry } from "../support/image_registry.ts";
@@ -9,11 +9,12 @@ const missing = await enginesMissing();
 if (missing !== null) console.log(`skipped  containers of a cluster: ${missing}`);
 
 const ID = "container:shop";
-/** After the lease, the watchdog, and what a slow machine needs for both. */
+/** Allows for the lease, the watchdog, and the extra time that a slow machine needs for both. */
 const TAKEOVER_MS = 180_000;
 /**
- * While a container runs, it occupies a port of the host, whose network all of them share. If the
- * listener is killed before its shell, its status is above 128, which says nothing about the port.
+ * While a container runs, it occupies a port of the host, whose network all containers share. If
+ * the listener is killed before its shell, its status is above 128, which says nothing about the
+ * port.
  */
 function commandFor(port: number): string {
   return `sh -c 'echo runs >> /data/runs; nc -l -p ${port} 2>> /data/errors; status=$?; ` +
@@ -21,8 +22,9 @@ function commandFor(port: number): string {
 }
 
 /**
- * Returns an unused port that the kernel gives to no connection (ip(7), `ip_local_port_range`):
- * otherwise the container could not open it, as if another one ran.
+ * Returns an unused port that the kernel never assigns to a connection (ip(7),
+ * `ip_local_port_range`): otherwise the container could not open it, as if another container were
+ * running.
  */
 function unusedPort(): number {
   const port = 20_000 + Math.floor(12_000 * Math.random());
@@ -82,7 +84,7 @@ async function homeOf(asked: LocalNode, others: readonly LocalNode[]): Promise<L
   return home;
 }
 
-Deno.test("a node that is cut off has killed its container before another node starts it", {
+Deno.test("a partitioned node kills its container before another node starts it", {
   ignore: missing !== null,
 }, async () => {
   await withEngines(["nodeA", "nodeB", "nodeC"], async ({ cluster, engineOf, data }) => {
@@ -119,7 +121,7 @@ function composeFile(folder: string, ...more: readonly string[]): string {
   return path;
 }
 
-Deno.test("a mistake in a container is refused before anything is written", {
+Deno.test("an invalid container definition is refused before anything is written", {
   ignore: missing !== null,
 }, async () => {
   await withEngines(["nodeA"], async ({ cluster, engineOf, data }) => {

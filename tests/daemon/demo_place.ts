@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { NODE_MARK, readEnvironment } from "../../mod/demo/processes.ts";
 
-/** The caller must remove it. Its name has blanks and letters that are not ASCII. */
+/** The caller must remove it. Its name contains spaces and non-ASCII letters. */
 export class DemoPlace {
   readonly folder = Deno.makeTempDirSync({ prefix: "pentad-demo-test-" });
   readonly temporary = `${this.folder}/für einen Versuch`;
@@ -21,7 +21,7 @@ export class DemoPlace {
   }
 
   /**
-   * Starts the demo, and ends it after this number of checks: by SIGINT, or by closing its output.
+   * Starts the demo, and stops it after this number of checks: by SIGINT, or by closing its output.
    */
   async cutOff(command: readonly string[], checks: number, how: "SIGINT" | "output") {
     const child = this.start(command);
@@ -35,7 +35,7 @@ export class DemoPlace {
     assert.ok([...Deno.readDirSync(this.temporary)].length > 0);
     if (how === "SIGINT") {
       child.kill("SIGINT");
-      // A closed output would also end the demo, and could be seen before the signal.
+      // A closed output would also stop the demo, and might be noticed before the signal.
       while (!(await reader.read()).done);
     } else await reader.cancel();
     const { code } = await child.status;

@@ -1,13 +1,15 @@
-/** `pentad demo`, without root if possible: it shows what it promises, and leaves nothing. */
+/**
+ * `pentad demo`, without root if possible: it shows what it promises, and leaves nothing behind.
+ */
 import assert from "node:assert/strict";
 import { executable, pentad } from "../support/pentad_command.ts";
 import { DemoPlace } from "./demo_place.ts";
 
-/** The user "nobody" of every distribution. */
+/** The user "nobody", which exists in every distribution. */
 const NOBODY = 65_534;
 const SETPRIV = [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, "--clear-groups"];
 
-/** The command that starts pentad; for a user without rights if that can be tested here. */
+/** The command that starts pentad; as an unprivileged user if that can be tested here. */
 function commandIn({ folder, temporary }: DemoPlace): readonly string[] {
   const file = executable();
   if (Deno.uid() !== 0 || file === null) return pentad();
@@ -17,7 +19,7 @@ function commandIn({ folder, temporary }: DemoPlace): readonly string[] {
   return ["setpriv", ...SETPRIV, "env", `HOME=${folder}`, "PENTAD_CACHE=", copy];
 }
 
-Deno.test("pentad demo shows what it promises, and leaves nothing", async () => {
+Deno.test("pentad demo shows what it promises, and leaves nothing behind", async () => {
   const place = new DemoPlace();
   try {
     const { code, stdout, stderr } = await place.start(commandIn(place), "--json").output();
@@ -33,7 +35,7 @@ Deno.test("pentad demo shows what it promises, and leaves nothing", async () => 
 });
 
 for (const how of ["SIGINT", "output"] as const) {
-  Deno.test(`pentad demo leaves nothing when it is cut off: ${how}`, async () => {
+  Deno.test(`pentad demo leaves nothing behind when it is interrupted: ${how}`, async () => {
     const place = new DemoPlace();
     try {
       await place.cutOff(commandIn(place), 1, how);

@@ -1,4 +1,4 @@
-/** Clusters of daemons for the length of a test, and a way to write to them. */
+/** Clusters of daemons for the duration of a test, and a way to write to them. */
 import { LocalCluster, type LocalNode } from "../support/local_cluster.ts";
 
 /** Runs a test on a cluster without disk and watchdog, and removes everything afterwards. */

@@ -38,7 +38,7 @@ async function logOf(node: LocalNode, ...more: string[]): Promise<Line[]> {
   return JSON.parse(await node.run(...more, "ha", "log", "exec:web", "--json")).lines;
 }
 
-Deno.test("orders with --wait; a death and its reasons, told by all, the dead too", async () => {
+Deno.test("commands honour --wait; every node, even the failed one, explains a node failure", async () => {
   await withThree(async (cluster) => {
     const first = cluster.node(0);
     await first.run("ha", "add", "exec:web", "--command", "sleep 1000", "--wait", "30");
@@ -112,7 +112,7 @@ async function pentad(...args: string[]) {
   return { code, stdout: out ?? "", stderr: err ?? "" };
 }
 
-Deno.test("disarmed daemons keep what runs without a quorum; armed again they guard it", async () => {
+Deno.test("disarmed daemons keep resources running without quorum, and guard them again once armed", async () => {
   await withThree(async (cluster) => {
     const first = cluster.node(0);
     await first.run("ha", "add", "exec:web", "--command", "sleep 1000", "--wait", "30");
@@ -123,8 +123,8 @@ Deno.test("disarmed daemons keep what runs without a quorum; armed again they gu
     const others = cluster.nodes.filter((node) => node !== owner);
     for (const node of others) node.signal("SIGSTOP", "daemon");
     await owner.until("it is alone", ({ quorate }) => !quorate);
-    // A restarted daemon takes over the running resource unchanged, and nobody has stopped it
-    // meanwhile.
+    // A restarted daemon takes over the running resource unchanged, and it has not been stopped in
+    // the meantime.
     await owner.crash();
     await owner.start();
     await owner.until(

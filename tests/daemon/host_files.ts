@@ -3,7 +3,7 @@ import type { Host } from "./installed_host.ts";
 
 /** Where installing, running and removing pentad must leave nothing. */
 const PLACES = ["/etc", "/opt", "/root", "/srv", "/usr", "/var"];
-/** What the host itself writes there meanwhile. */
+/** Files that the host itself writes there in the meantime. */
 const OTHERS = [
   ...["/var/cache/man/*", "/var/cache/private", "/var/cache/ldconfig*", "/var/lib/dpkg/*"],
   ...["/var/lib/private", "/var/lib/rpm*", "/usr/lib/sysimage*", "/var/lib/systemd/*"],

@@ -1,6 +1,6 @@
 /**
- * Machines that have only the single executable, each with its own view of the system's folders. No
- * init system runs there.
+ * Machines that have only the single executable, each with its own view of the system directories.
+ * No init system runs there.
  *
  * @module
  */
@@ -35,7 +35,7 @@ export class Machines {
     return out;
   }
 
-  /** Kills a machine's daemon and removes all that it kept, as if a new machine took its place. */
+  /** Kills a machine's daemon and removes all its state, as if a new machine took its place. */
   async wipe(at: number, daemon: Deno.ChildProcess): Promise<void> {
     daemon.kill("SIGKILL");
     await daemon.status;
@@ -83,7 +83,7 @@ export class Machines {
       try {
         daemon.kill("SIGKILL");
       } catch {
-        // It has already ended.
+        // It has already exited.
       }
       await daemon.status;
     }

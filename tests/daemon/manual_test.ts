@@ -1,5 +1,5 @@
 /**
- * The commands in the manual's code blocks, run on one of two machines as they stand there. The
+ * The commands in the manual's code blocks, run on one of two machines exactly as written. The
  * pages about installing, fence devices and witnesses have tests of their own.
  */
 import assert from "node:assert/strict";
@@ -14,10 +14,10 @@ if (missing !== null) console.log(`skipped  the manual's commands: ${missing}`);
 const DOCS = new URL("../../docs/", import.meta.url).pathname;
 /** In this order, because the commands of one page change what the next one finds. */
 const PAGES = ["operations", "simulate", "services", "configuration", "failures", "members"];
-/** Commands that go on until somebody ends them, here after a second. */
+/** Commands that run until they are interrupted; here, after one second. */
 const ENDLESS = /^pentad (?:events -f|config watch)/;
 
-/** How a command ends on these machines if not with 0, and why. */
+/** The commands that exit with a non-zero status on these machines, and why. */
 const ENDS: readonly (readonly [begin: string, code: number, why: string])[] = [
   ["status", 3, "two nodes have no third vote"],
   ["check reboot", 7, "without this node there is no quorum"],
@@ -40,12 +40,12 @@ const FOUND: readonly number[] = [0, 1, 3];
 
 const APART = "reports-apart";
 
-/** Stands for an engine: what it runs ends with the command. */
+/** Stands in for a container engine: its containers exit together with the command. */
 const DOCKER = `#!/bin/sh
 case "$*" in *up) exec sleep 100000 ;; esac
 `;
 
-/** The lines of a page's code blocks that are commands for a cluster's member. */
+/** The lines of a page's code blocks that are commands for a cluster member. */
 function commandsIn(page: string): string[] {
   let isCode = false;
   return Deno.readTextFileSync(`${DOCS}${page}.md`).split("\n").filter((line) => {
@@ -60,7 +60,7 @@ function exampleFile(): string {
   return /```json\n(.*?)```/s.exec(page)?.[1] ?? "";
 }
 
-/** Makes a cluster of two machines that know each other's names. */
+/** Creates a cluster of two machines that know each other's names. */
 async function form(machines: Machines, file: string): Promise<void> {
   const { hosts } = machines;
   const names = ["nodeA", "nodeB"];
@@ -77,54 +77,58 @@ async function form(machines: Machines, file: string): Promise<void> {
   await machines.must(1, PENTAD, "join", "nodeA", "--fingerprint", await hosts.fingerprint(0));
 }
 
-Deno.test("the manual's commands do what it says", { ignore: missing !== null }, async () => {
-  const folder = Deno.makeTempDirSync({ prefix: "pentad-manual-test-" });
-  const hosts = await SshHosts.make(2, { own: true });
-  const machines = new Machines(hosts, folder);
-  try {
-    const file = executable() ?? await build(`${folder}/pentad`);
-    await form(machines, file);
-    // What the pages take for granted.
-    const desk = `${folder}/desk`;
-    Deno.mkdirSync(desk);
-    Deno.copyFileSync(file, `${desk}/pentad`);
-    Deno.writeTextFileSync(`${desk}/FILE`, exampleFile());
-    await machines.must(0, "sh", "-c", "echo a > /etc/pve/web.conf");
-    for (const id of ["exec:db", "vm:101", "exec:report", "exec:archive"]) {
-      const command = id.startsWith("exec:") ? ["--command", "sleep 100000"] : [];
-      await machines.must(0, PENTAD, "ha", "add", id, ...command);
-    }
-    const reports = ["group:reports", "--members", "exec:report,exec:archive"];
-    await machines.must(0, PENTAD, "ha", "add", ...reports);
-    const written = await machines.must(0, PENTAD, "config", "history", "web.conf");
-    const transaction = /^0x\S+/m.exec(written)?.[0] ?? "";
+Deno.test(
+  "the commands in the manual work as documented",
+  { ignore: missing !== null },
+  async () => {
+    const folder = Deno.makeTempDirSync({ prefix: "pentad-manual-test-" });
+    const hosts = await SshHosts.make(2, { own: true });
+    const machines = new Machines(hosts, folder);
+    try {
+      const file = executable() ?? await build(`${folder}/pentad`);
+      await form(machines, file);
+      // The prerequisites that the pages assume.
+      const desk = `${folder}/desk`;
+      Deno.mkdirSync(desk);
+      Deno.copyFileSync(file, `${desk}/pentad`);
+      Deno.writeTextFileSync(`${desk}/FILE`, exampleFile());
+      await machines.must(0, "sh", "-c", "echo a > /etc/pve/web.conf");
+      for (const id of ["exec:db", "vm:101", "exec:report", "exec:archive"]) {
+        const command = id.startsWith("exec:") ? ["--command", "sleep 100000"] : [];
+        await machines.must(0, PENTAD, "ha", "add", id, ...command);
+      }
+      const reports = ["group:reports", "--members", "exec:report,exec:archive"];
+      await machines.must(0, PENTAD, "ha", "add", ...reports);
+      const written = await machines.must(0, PENTAD, "config", "history", "web.conf");
+      const transaction = /^0x\S+/m.exec(written)?.[0] ?? "";
 
-    const faults: string[] = [];
-    for (const page of PAGES) {
-      // With two nodes, this rule would keep the reports where they are.
-      if (page === "members") await machines.run(0, PENTAD, "ha", "rules", "remove", APART);
-      for (const line of commandsIn(page)) {
-        const command = line.replaceAll("0x7f3e", transaction)
-          .replace(/--data (DIR|\/mnt\/var\/lib\/pentad)/, "--data /var/lib/pentad");
-        const limit = ENDLESS.test(command) ? "timeout --preserve-status -s INT 1 " : "";
-        const { code, out, err } = await machines.run(
-          0,
-          "sh",
-          "-c",
-          `cd ${desk}; ${limit}${command}`,
-        );
-        const ends = ENDS.find(([begin]) => command.startsWith(`pentad ${begin}`));
-        const isCheck = ends === undefined && command.startsWith("pentad check");
-        const wanted = isCheck ? FOUND : [ends?.[1] ?? 0];
-        if (!wanted.includes(code)) {
-          faults.push(`${page}: ${command}: ${code}, not ${wanted}: ${err || out}`);
+      const faults: string[] = [];
+      for (const page of PAGES) {
+        // With two nodes, this rule would keep the reports where they are.
+        if (page === "members") await machines.run(0, PENTAD, "ha", "rules", "remove", APART);
+        for (const line of commandsIn(page)) {
+          const command = line.replaceAll("0x7f3e", transaction)
+            .replace(/--data (DIR|\/mnt\/var\/lib\/pentad)/, "--data /var/lib/pentad");
+          const limit = ENDLESS.test(command) ? "timeout --preserve-status -s INT 1 " : "";
+          const { code, out, err } = await machines.run(
+            0,
+            "sh",
+            "-c",
+            `cd ${desk}; ${limit}${command}`,
+          );
+          const ends = ENDS.find(([begin]) => command.startsWith(`pentad ${begin}`));
+          const isCheck = ends === undefined && command.startsWith("pentad check");
+          const wanted = isCheck ? FOUND : [ends?.[1] ?? 0];
+          if (!wanted.includes(code)) {
+            faults.push(`${page}: ${command}: ${code}, not ${wanted}: ${err || out}`);
+          }
         }
       }
+      assert.deepEqual(faults, []);
+    } finally {
+      await machines.end();
+      await hosts.close();
+      Deno.removeSync(folder, { recursive: true });
     }
-    assert.deepEqual(faults, []);
-  } finally {
-    await machines.end();
-    await hosts.close();
-    Deno.removeSync(folder, { recursive: true });
-  }
-});
+  },
+);

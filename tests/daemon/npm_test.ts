@@ -1,4 +1,4 @@
-/** The package for npm: a command that needs nothing else. */
+/** The npm package: a command without dependencies. */
 import assert from "node:assert/strict";
 import manifest from "../../deno.json" with { type: "json" };
 import npmManifest from "../../package.json" with { type: "json" };
@@ -6,7 +6,7 @@ import { npm } from "../../scripts/build/packages/npm.ts";
 import { executable } from "../support/pentad_command.ts";
 import { build } from "./built.ts";
 
-Deno.test("npm installs the executable as a command, below a folder of any name", async () => {
+Deno.test("npm installs the executable as a command, in a directory with any name", async () => {
   assert.equal(
     npmManifest.version,
     manifest.version,

@@ -8,7 +8,9 @@ import type { Host } from "./installed_host.ts";
 import { added, files } from "./host_files.ts";
 
 const COMMAND = "sleep 300000";
-/** Makes both packages of each program in a folder; `versions`: their versions, by their names. */
+/**
+ * Builds both packages of each program in a directory; `versions`: the programs' versions, by name.
+ */
 export async function makePackages(
   folder: string,
   versions: Readonly<Record<string, string>>,
@@ -35,16 +37,16 @@ export const PACKAGE_STEPS: readonly (readonly [string, (it: Host) => Promise<vo
   ["so does one for RPM, which leaves only the node's settings and data", rpm],
 ];
 
-/** Conditions of a shell that are true during a part of an upgrade. */
+/** Shell conditions that are true during one phase of an upgrade. */
 interface Parts {
   readonly unpacking: string;
   readonly configuring: string;
 }
 
-/** True while the package's script runs; the brackets keep the pattern from finding itself. */
+/** True while the package's script runs; the brackets keep the pattern from matching itself. */
 const CONFIGURING = "pgrep -f '[i]nstall --no-start --quiet'";
 
-/** Runs a command, and kills it with all that it has started once the condition is true. */
+/** Runs a command, and kills it and all its child processes once the condition is true. */
 async function killedIn(it: Host, command: readonly string[], when: string): Promise<void> {
   const script = `setsid "$@" & pid=$!
     until ${when}; do kill -0 $pid; done
@@ -55,7 +57,7 @@ async function killedIn(it: Host, command: readonly string[], when: string): Pro
 
 /**
  * Creates a cluster, and upgrades the node while a service runs there. The upgrade is killed twice,
- * and repeated.
+ * and run again.
  */
 async function lives(it: Host, upgrade: readonly string[], parts: Parts): Promise<void> {
   await it.until("the daemon runs", async () => await it.show("ActiveState") === "active");
@@ -76,7 +78,7 @@ async function lives(it: Host, upgrade: readonly string[], parts: Parts): Promis
   await it.pentad("ha", "remove", "exec:web", "--wait", "30");
 }
 
-/** Makes the folder of the packages a repository, and installs from there. */
+/** Turns the package directory into a repository, and installs from it. */
 async function fromRepository(it: Host): Promise<void> {
   await it.host.must("sh", "-c", 'echo "deb [trusted=yes] file:/given ./" > /etc/apt/sources.list');
   await it.host.must("rm", "-rf", "/etc/apt/sources.list.d");
@@ -91,7 +93,7 @@ async function fromRepository(it: Host): Promise<void> {
 }
 
 async function debian(it: Host): Promise<void> {
-  // With this file, an image for containers forbids packages to start services.
+  // Container images use this file to prevent packages from starting services.
   await it.host.must("rm", "-f", "/usr/sbin/policy-rc.d");
   const before = await files(it);
   // The package replaces what the plain executable has installed.
@@ -113,15 +115,15 @@ async function debian(it: Host): Promise<void> {
 }
 
 /**
- * rpm names the files that it unpacks after the second in which it has started, and fails if they are
- * there already.
+ * rpm names the files that it unpacks after the second in which it started, and fails if they
+ * already exist.
  */
 const RPM_UPGRADE = `while [ -e "/usr/bin/pentad;$(printf %x "$(date +%s)")" ]; do :; done
 exec rpm -U --nodeps --replacepkgs /given/next.rpm`;
 
 async function rpm(it: Host): Promise<void> {
   const before = await files(it);
-  // This host is a Debian, so rpm knows nothing of the libraries there.
+  // This host runs Debian, so rpm knows nothing about its libraries.
   await it.host.must("rpm", "-i", "--nodeps", "/given/pentad.rpm");
   await lives(it, ["sh", "-c", RPM_UPGRADE], {
     unpacking: 'ls /usr/bin | grep "^pentad;"',

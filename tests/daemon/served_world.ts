@@ -93,7 +93,7 @@ export class ServedMachines {
     return out;
   }
 
-  /** Sends one request to a machine's API; null if it does not answer. */
+  /** Sends one request to a machine's API; null if it does not respond. */
   async api(at: number, method: string, path: string, init: RequestInit = {}) {
     const socket = `${this.hosts.root(at)}/run/pentad/api.sock`;
     const client = this.#clients[at] ??= Deno.createHttpClient({
@@ -177,6 +177,6 @@ function tryKill(pid: number): void {
   try {
     Deno.kill(pid, "SIGKILL");
   } catch {
-    // It has already ended.
+    // It has already exited.
   }
 }

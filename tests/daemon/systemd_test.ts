@@ -158,7 +158,7 @@ async function takenBack(it: Host): Promise<void> {
   assert.match(err, /install\.unhealthy/);
   await it.isAnother("0");
   assert.equal(await versionOf(it), NEXT);
-  // A later rollback does not lead to the broken version.
+  // A later rollback does not return to the broken version.
   assert.equal(await it.host.must("readlink", "/opt/pentad/previous"), previous);
   await it.until("it is started", async () => await it.resource("exec:web") === "started");
 }

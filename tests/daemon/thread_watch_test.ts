@@ -19,7 +19,7 @@ function watched() {
   return { world, watch, pass };
 }
 
-Deno.test("ThreadWatch names the longest work of a time in which the thread was held", () => {
+Deno.test("ThreadWatch names the longest task of a period in which the thread was blocked", () => {
   const { watch, pass } = watched();
   assert.deepEqual(pass(LOOK_MS + 499), []);
   watch.note("the API's call status", 700);
@@ -34,7 +34,7 @@ Deno.test("ThreadWatch names the longest work of a time in which the thread was 
   assert.match(pass(LOOK_MS + 3000)[0] ?? "", /suspended/, "what was noted before is forgotten");
 });
 
-Deno.test("ThreadWatch tells a host without a free processor from work of its own", () => {
+Deno.test("ThreadWatch distinguishes waiting for a processor from the thread's own work", () => {
   const { world, watch, pass } = watched();
   watch.note("a tick", 900);
   world.waited += 800;

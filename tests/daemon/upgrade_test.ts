@@ -10,7 +10,7 @@ import { PENTAD, ServedMachines } from "./served_world.ts";
 
 const NAMES = ["nodeA", "nodeB", "nodeC"];
 const NEXT = "99.0.0";
-/** How many writes must be acknowledged in each phase, whatever restarts meanwhile. */
+/** How many writes must be acknowledged in each phase, regardless of restarts. */
 const WRITES = 20;
 
 const missing = await sshHostsMissing();
@@ -59,7 +59,7 @@ class Load {
 }
 
 Deno.test(
-  "an upgrade node by node loses no acknowledged write, and nothing that runs is touched",
+  "a rolling upgrade loses no acknowledged write, and leaves running resources untouched",
   { ignore: missing !== null },
   async () => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-upgrade-" });
@@ -81,7 +81,8 @@ Deno.test(
 );
 
 async function form(machines: ServedMachines): Promise<void> {
-  // The profile that administrators use: a restart within six seconds does not count as a death.
+  // The profile that administrators use: a restart within six seconds does not count as a node
+  // failure.
   await machines.must(0, PENTAD, "init", "prod", "--profile", "standard");
   for (const at of [1, 2]) {
     const ticket = await machines.must(0, PENTAD, "join", "ticket", "new");

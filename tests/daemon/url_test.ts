@@ -5,7 +5,7 @@ import { DemoPlace } from "./demo_place.ts";
 
 const ROOT = new URL("../..", import.meta.url).pathname;
 
-/** Serves the repository, as a host of sources does. */
+/** Serves the repository, as a source hosting site does. */
 function serveSources(): Deno.HttpServer<Deno.NetAddr> {
   return Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async ({ url }) => {
     const { pathname } = new URL(url);
@@ -18,7 +18,10 @@ function serveSources(): Deno.HttpServer<Deno.NetAddr> {
 /** How this host reaches a registry: its certificates, and npm's settings. */
 const REGISTRY = /^(SSL_CERT_|NODE_EXTRA_CA_|DENO_CERT|DENO_TLS_|NPM_CONFIG_)/i;
 
-/** A cache of Deno that has nothing but the packages. A registry is asked at most for their list of versions. */
+/**
+ * A Deno cache that contains only the packages. At most, a registry is asked for their version
+ * lists.
+ */
 async function makeCache(folder: string): Promise<string> {
   const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["info", "--json"] }).output();
   const { npmCache } = JSON.parse(new TextDecoder().decode(stdout));
@@ -27,7 +30,7 @@ async function makeCache(folder: string): Promise<string> {
   return folder;
 }
 
-Deno.test("pentad is installed and runs by the URL of its sources", async () => {
+Deno.test("pentad can be installed and run from the URL of its sources", async () => {
   const place = new DemoPlace();
   const server = serveSources();
   try {

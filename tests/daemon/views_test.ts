@@ -8,7 +8,8 @@ import { type LocalCluster, pause } from "../support/local_cluster.ts";
 import { python, run, settled, shell, test } from "./files/mount_world.ts";
 
 /**
- * Time limit for what happens by itself; it only ends a failing test and says nothing about speed.
+ * Time limit for anything that happens automatically; it only ends a failing test and says nothing
+ * about speed.
  */
 const LIMIT_MS = 20_000;
 
@@ -40,7 +41,7 @@ async function eventually<T>(what: string, look: () => Promise<T | null>): Promi
   }
 }
 
-test("virtual files have the shapes that Proxmox VE's daemons read", [
+test("virtual files have the format that Proxmox VE's daemons read", [
   "nodeA",
   "nodeB",
 ], async (cluster) => {
@@ -70,7 +71,7 @@ test("virtual files have the shapes that Proxmox VE's daemons read", [
   }
 });
 
-test(".clusterlog has the words of every node on every node, a restarted one's too", [
+test(".clusterlog shows the messages of all nodes on every node, including a restarted one", [
   "nodeA",
   "nodeB",
 ], async (cluster) => {
@@ -111,7 +112,7 @@ function keyOf({ time, node, uid }: Entry): string {
   return `${time} ${node} ${uid}`;
 }
 
-test(".rrd has a line for each node, as long as Proxmox VE's, and ends in NUL", [
+test(".rrd has one line per node, with as many fields as Proxmox VE's, and ends in NUL", [
   "nodeA",
   "nodeB",
 ], async (cluster) => {
@@ -132,7 +133,7 @@ test(".rrd has a line for each node, as long as Proxmox VE's, and ends in NUL", 
   }
 });
 
-test("df tells the truth", ["nodeA"], async (cluster) => {
+test("df reports correct figures", ["nodeA"], async (cluster) => {
   const room = async () =>
     JSON.parse(
       await run(
@@ -140,7 +141,7 @@ test("df tells the truth", ["nodeA"], async (cluster) => {
         `stat -f -c '{"blocks":%b,"free":%f,"files":%c,"left":%d,"size":%S,"name":%l}' $A`,
       ),
     );
-  // The HA manager creates its own files by itself; after that, only this test creates any.
+  // The HA manager creates its own files automatically; after that, only this test creates any.
   await run(cluster, "until [ -e $A/ha/manager_status ]; do sleep 0.05; done");
   const before = await room();
   assert.deepEqual([before.blocks * before.size, before.files, before.name], [
@@ -152,7 +153,7 @@ test("df tells the truth", ["nodeA"], async (cluster) => {
   assert.ok(Math.abs((before.free - after.free) * before.size - 1_000_000) < 2 * before.size);
 });
 
-test("no backup goes where others could read it, as they can what is mounted", [
+test("a backup is refused where other users could read it, such as on the mount", [
   "nodeA",
 ], async (cluster) => {
   const node = cluster.node(0);
@@ -179,13 +180,13 @@ while data:
 print(json.dumps(seen))
 `;
 
-test("inotify(7) tells of what programs of the same node do", ["nodeA"], async (cluster) => {
+test("inotify(7) reports changes made by programs on the same node", ["nodeA"], async (cluster) => {
   const words = "echo x > a; mv a b; rm b";
   const seen = JSON.parse(await python(WATCHER, cluster.node(0).mount, words));
   assert.deepEqual(seen, [[0x100, "a"], [0x8, "a"], [0x80, "b"], [0x200, "b"]]);
 });
 
-test("what another node changes is not hidden by the kernel's caches", [
+test("the kernel's caches do not hide changes made on another node", [
   "nodeA",
   "nodeB",
 ], async (cluster) => {

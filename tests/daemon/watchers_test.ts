@@ -4,11 +4,12 @@ import { readEvents } from "../../mod/cli/client/sse.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 
 /**
- * Shorter than the keepalive interval of a quiet stream, by which the client would notice anyway.
+ * Shorter than the keepalive interval of a quiet stream, after which the client would notice
+ * anyway.
  */
 const SOON_MS = 10_000;
 
-Deno.test("the changes end with the membership: the next one's have other numbers", async () => {
+Deno.test("the change stream ends with the membership, because the next cluster numbers changes afresh", async () => {
   const cluster = new LocalCluster({ names: ["nodeA", "nodeB"], disk: false, watchdog: "none" });
   const node = cluster.node(1);
   let timer: ReturnType<typeof setTimeout> | undefined;

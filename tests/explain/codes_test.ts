@@ -1,4 +1,4 @@
-/** Every code has an explanation that helps, and that names only commands that exist. */
+/** Every code has a helpful explanation that names only existing commands. */
 import assert from "node:assert/strict";
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { Cli } from "../../mod/cli/cli.ts";
@@ -8,7 +8,7 @@ import { allCodes, meaningOf } from "../../mod/explain/mod.ts";
 
 const TEXT_MAX = 220;
 
-Deno.test("every code has an explanation, and every explanation a code", () => {
+Deno.test("every code has an explanation, and every explanation has a code", () => {
   const codes = new Set(allCodes());
   assert.ok(codes.size > 300);
   assert.deepEqual([...codes].filter((code) => explanationOf(code) === null), []);
@@ -16,7 +16,7 @@ Deno.test("every code has an explanation, and every explanation a code", () => {
   assert.equal(explanationOf("constructor"), null);
 });
 
-Deno.test("an explanation says more than the message, and what to do", () => {
+Deno.test("an explanation adds to the message, and says what to do", () => {
   const faults = allCodes().flatMap((code) => {
     const { means = "", causes = "", fix = "" } = explanationOf(code) ?? {};
     const parts = [means, causes, fix];
@@ -28,7 +28,10 @@ Deno.test("an explanation says more than the message, and what to do", () => {
   assert.deepEqual(faults, []);
 });
 
-/** The first word of a command in a sentence that the program does not know; null if it knows all. */
+/**
+ * The first word of a command in a sentence that the program does not recognize; null if there is
+ * none.
+ */
 function unknownIn(program: CommandUnknownOpts, text: string): string | null {
   let command = program;
   for (const word of text.split(/[\s;:,)]+/)) {

@@ -13,7 +13,7 @@ function shop(copy: Partial<ScheduledStatus["copies"][number]>): ScheduledStatus
   };
 }
 
-Deno.test("a scheduled copy is reported once a takeover with it would be refused", () => {
+Deno.test("a scheduled copy is reported once a takeover from it would be refused", () => {
   const cases: readonly (readonly [Partial<ScheduledStatus["copies"][number]>, RegExp | null])[] = [
     [{}, null],
     [{ as_of: "2026-11-22T11:30:00.000Z" }, null],
@@ -29,13 +29,13 @@ Deno.test("a scheduled copy is reported once a takeover with it would be refused
   }
 });
 
-Deno.test("the table of disks shows how far the other nodes are behind", () => {
+Deno.test("the table of disks shows how far behind the other nodes are", () => {
   const [name, path, , current, , now] = copyRow(shop({}), NOW);
   assert.deepEqual([name, path, current, now], ["shop", "/srv/shop", "only a", "b 5 m 0 s behind"]);
   assert.deepEqual(copyRow(shop({ as_of: null }), NOW).slice(4), ["–", "b has no copy"]);
 });
 
-Deno.test("status says whether writes go on by themselves, or a person must end them", () => {
+Deno.test("status shows whether writes resume automatically, or an administrator must stop them", () => {
   const disk: DiskStatus = {
     writer: null,
     ...{ name: "data", device: "/dev/drbd200", nodes: ["a", "b"], since: NOW, size_bytes: 1 },

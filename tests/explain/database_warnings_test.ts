@@ -14,7 +14,7 @@ function said(change: Partial<typeof NEW>): string {
   return warningsOfDatabases({ databases }).map(({ what, fix }) => `${what}; ${fix}`).join("\n");
 }
 
-Deno.test("status says what one more death would cost a database", () => {
+Deno.test("status shows what another node failure would cost a database", () => {
   const writer = { id: "ocf:shop", state: "started", node: "a" } as ResourceStatus;
   const row = (change: Partial<typeof NEW>, resources = [writer]) =>
     databaseRow(databaseStatus("shop", { ...NEW, ...change }), { resources });
@@ -27,7 +27,7 @@ Deno.test("status says what one more death would cost a database", () => {
   assert.equal(row({}, [])[1], "–");
 });
 
-Deno.test("a database that one more death would stop is reported, with the way out", () => {
+Deno.test("a database that another node failure would stop is reported, with a remedy", () => {
   assert.equal(said({ current: BOTH }), "");
   assert.match(said({}), /only a has every confirmed .*; bring b back/);
   assert.match(said({ rejected: ["b"] }), /pentad database overwrite shop --on b$/);

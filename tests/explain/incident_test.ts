@@ -22,7 +22,7 @@ function causes(all: readonly TimedEvent[]): (string | null)[] {
   return incidentsIn(all).map(({ cause }) => cause.code);
 }
 
-Deno.test("a takeover a minute after the silence belongs to it", () => {
+Deno.test("a takeover a minute after the silence belongs to the same incident", () => {
   const [incident, ...others] = incidentsIn(events(
     [0, "heartbeat.view"],
     [1000, "config.no-leader"],
@@ -39,7 +39,7 @@ Deno.test("a takeover a minute after the silence belongs to it", () => {
   assert.ok(!isAbout(incident, "exec:we") && !isAbout(incident, "node"));
 });
 
-Deno.test("the cause is what lies deepest, not what was noticed first", () => {
+Deno.test("the cause is the most fundamental event, not the first one noticed", () => {
   const found = causes(events(
     [1, "heartbeat.isolated"],
     [2, "heartbeat.no-carrier"],
@@ -51,7 +51,7 @@ Deno.test("the cause is what lies deepest, not what was noticed first", () => {
   assert.deepEqual(found, ["heartbeat.no-carrier", "ha.start-failed", "storage.disk-lost"]);
 });
 
-Deno.test("a short delay of this node does not explain why another one is silent", () => {
+Deno.test("a short delay on this node does not explain another node's silence", () => {
   const stalled = [1, "node.stalled"] as [number, string];
   const silent = [2, "heartbeat.silent", { node: "nodeB" }] as [number, string, TimedEvent["args"]];
   assert.deepEqual(causes(events(stalled, silent)), ["heartbeat.silent"]);
@@ -64,11 +64,11 @@ Deno.test("a short delay of this node does not explain why another one is silent
   assert.deepEqual(causes([lapsed, delayed("49.5 s")]), ["node.stalled"]);
   const [first, ...others] = events(stalled, silent);
   assert.ok(first !== undefined);
-  // Here the other node was held up, and said so later.
+  // Here the other node was stalled, and reported it later.
   assert.deepEqual(causes([{ ...first, node: "nodeB" }, ...others]), ["node.stalled"]);
 });
 
-Deno.test("trouble that goes on for long does not explain a later takeover", () => {
+Deno.test("a long-standing problem does not explain a later takeover", () => {
   const lossy = [0, 100, 200, 300].map((at): [number, string] => [at, "heartbeat.lossy"]);
   const died = [350, "heartbeat.silent", { node: "nodeB" }] as [number, string, TimedEvent["args"]];
   const taken = [405, "ha.takeover", { id: "exec:web" }] as [number, string, TimedEvent["args"]];
@@ -78,7 +78,7 @@ Deno.test("trouble that goes on for long does not explain a later takeover", () 
   assert.deepEqual(causes(late), ["heartbeat.silent"]);
 });
 
-Deno.test("a cable that loses nearly everything is the cause, and not the silence behind it", () => {
+Deno.test("a cable that drops nearly all packets is the cause, not the resulting silence", () => {
   const all: [number, string, TimedEvent["args"]?][] = [
     [1, "heartbeat.lossy", { from: "nodeB", to: "nodeA" }],
     [9, "heartbeat.silent", { node: "nodeB" }],
@@ -95,7 +95,7 @@ Deno.test("a cable that loses nearly everything is the cause, and not the silenc
   ]);
 });
 
-Deno.test("of two faults of one kind, the cause is the one that explains the other", () => {
+Deno.test("of two faults of the same kind, the one that explains the other is the cause", () => {
   const cases: [string, readonly string[]][] = [
     ["storage.registration-lost", ["storage.disk-lost", "storage.registration-lost"]],
     ["storage.registration-lost", ["storage.registration-lost", "storage.disk-lost"]],
@@ -106,14 +106,14 @@ Deno.test("of two faults of one kind, the cause is the one that explains the oth
     ["node.disk-read-only", ["heartbeat.silent", "node.disk-read-only", "node.died"]],
     ["ha.drill", ["node.died", "ha.drill", "node.keeper", "heartbeat.silent"]],
     ["heartbeat.narrow-path", ["heartbeat.lossy", "heartbeat.narrow-path"]],
-    // Whoever is not heard loses the tie-break.
+    // A node that the others do not hear from loses the tie-break.
     ["heartbeat.link-one-way", ["heartbeat.link-one-way", "storage.registration-lost"]],
     ["heartbeat.silent", ["heartbeat.silent", "storage.disk-lost", "storage.registration-lost"]],
     ["heartbeat.isolated", ["heartbeat.isolated", "storage.pill-read"]],
-    // The keeper ends resources if a node is cut off, and if its daemon hangs.
+    // The keeper kills resources if a node is cut off, and also if its daemon hangs.
     ["heartbeat.isolated", ["heartbeat.isolated", "ha.guard-lapsed", "node.keeper"]],
     ["node.keeper", ["heartbeat.silent", "node.keeper"]],
-    // A node whose resources cannot be ended falls silent after it has lost its registration.
+    // A node whose resources cannot be killed falls silent after it has lost its registration.
     ["storage.registration-lost", ["storage.registration-lost", "heartbeat.silent"]],
   ];
   for (const [expected, codes] of cases) {
@@ -122,7 +122,7 @@ Deno.test("of two faults of one kind, the cause is the one that explains the oth
   }
 });
 
-Deno.test("what a node recorded before its end belongs to that, however late it returns", () => {
+Deno.test("a node's last events belong to the incident of its death, however late it returns", () => {
   const [lapse, died] = events([100, "ha.guard-lapsed"], [9000, "node.died"]);
   assert.ok(lapse !== undefined && died !== undefined);
   const text = "this node died, last seen alive at 1970-01-01T00:01:50.000Z: its watchdog reset it";
@@ -145,12 +145,12 @@ Deno.test("what another member reports about itself can be the cause, however la
   assert.deepEqual([incident.id, incident.events.length, other?.cause.code], [
     ...[1, 3, "ha.start-failed"],
   ]);
-  // What this node saw itself comes first.
+  // This node's own observations take precedence.
   const [both] = incidentsIn([{ ...told, node: null }, told]);
   assert.equal(both?.cause.node, null);
 });
 
-Deno.test("a node that hears nobody any more suspects its own network first", () => {
+Deno.test("a node that no longer hears from any other suspects its own network first", () => {
   const lost = events(
     [1, "heartbeat.silent", { node: "nodeA" }],
     [1, "heartbeat.silent", { node: "nodeB" }],
@@ -175,7 +175,7 @@ Deno.test("a node that hears nobody any more suspects its own network first", ()
   assert.ok(one !== undefined && !summaryOf(one).because.startsWith("this node"));
 });
 
-Deno.test("a resource that failed is explained by that, not by what else happened then", () => {
+Deno.test("a resource failure is explained by the failure itself, not by unrelated events at that time", () => {
   const [incident] = incidentsIn(events(
     [1, "heartbeat.silent", { node: "nodeA" }],
     [4, "ha.takeover", { id: "exec:web", from: "nodeA", node: "nodeB" }],

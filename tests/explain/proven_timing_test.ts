@@ -12,7 +12,7 @@ function hours(beatMs: number, ...lates: readonly number[]): LatenessSample[] {
   ));
 }
 
-Deno.test("the fastest profile is the one whose tolerance no heartbeat has used half of", () => {
+Deno.test("the fastest proven profile is the one in which no heartbeat used up half the tolerance", () => {
   const cases = [
     [[], null],
     [[3, 249, 8], "quiet"],
@@ -40,7 +40,7 @@ Deno.test("the verdict names the worst heartbeat, and counts close calls", () =>
   ]);
 });
 
-Deno.test("slow heartbeats prove less about a fast profile than its own do", () => {
+Deno.test("slow heartbeats prove less about a fast profile than its own heartbeats do", () => {
   const intervals = (beatMs: number) =>
     provenTiming(hours(beatMs, 0, 0, 0, 0, 0, 0)).profiles
       .map((each) => Math.round((each.alarm_interval_ms ?? NaN) / HOUR_MS));

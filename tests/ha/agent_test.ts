@@ -14,7 +14,7 @@ function starts(node: DeskNode): Extract<HaEffect, { kind: "start" }>[] {
   return node.take().flatMap((effect) => effect.kind === "start" ? [effect] : []);
 }
 
-/** A cluster in which starts do not end by themselves. */
+/** A cluster in which starts do not complete automatically. */
 function slow(count: number, file: string): Desk {
   const desk = new Desk(count);
   for (const node of desk.nodes) node.holdStarts = true;
@@ -26,7 +26,7 @@ function slow(count: number, file: string): Desk {
 
 const MANY = Array.from({ length: 9 }, (_, at) => `exec: r${at}\n\tcommand run\n`).join("");
 
-Deno.test("no more than max_workers start at a time, four unless the datacenter says otherwise", () => {
+Deno.test("at most max_workers resources start at a time: four, unless the datacenter overrides it", () => {
   const desk = slow(1, MANY);
   const node = desk.node(0);
   assert.equal(starts(node).length, 4);
@@ -40,7 +40,7 @@ Deno.test("no more than max_workers start at a time, four unless the datacenter 
   assert.equal(node.running.size, 9);
 });
 
-Deno.test("no more than 32 stop at a time, and all of them in the end", () => {
+Deno.test("at most 32 resources stop at a time, and all of them stop eventually", () => {
   const desk = new Desk(1);
   desk.run(2000);
   desk.write("datacenter.cfg", "max_workers: 99\n");
@@ -53,12 +53,12 @@ Deno.test("no more than 32 stop at a time, and all of them in the end", () => {
   desk.write("ha/resources.cfg", "# none\n");
   desk.run(1000);
   assert.equal(node.stopping.size, 32);
-  // As some end, others begin.
+  // As some stops finish, others begin.
   desk.endStops(node);
   assert.equal(node.running.size, 0);
 });
 
-Deno.test("resources that cannot be stopped keep no other from stopping, however many they are", () => {
+Deno.test("resources that cannot be stopped never block other stops, however many there are", () => {
   const desk = new Desk(1);
   const node = desk.node(0);
   node.watchdog = null;
@@ -108,7 +108,7 @@ function failing(scope: FailureScope): { tried: string[]; state: string | undefi
   return { tried, state: resources.find(({ id }) => id === WEB)?.state };
 }
 
-Deno.test("a failure is tried again here, then elsewhere", () => {
+Deno.test("a failed resource is retried on the same node, then elsewhere", () => {
   const { tried, state } = failing("once");
   assert.deepEqual(
     tried.toSorted(),
@@ -117,19 +117,19 @@ Deno.test("a failure is tried again here, then elsewhere", () => {
   assert.equal(state, "error");
 });
 
-Deno.test("a failure of this node is tried elsewhere at once", () => {
+Deno.test("after a node-specific failure the resource is tried elsewhere immediately", () => {
   const { tried, state } = failing("node");
   assert.deepEqual(tried.toSorted(), ["nodeA", "nodeB", "nodeC"]);
   assert.equal(state, "error");
 });
 
-Deno.test("a failure that is the definition's own is tried nowhere else", () => {
+Deno.test("a failure caused by the definition is not retried on other nodes", () => {
   const { tried, state } = failing("everywhere");
   assert.equal(tried.length, 1);
   assert.equal(state, "error");
 });
 
-Deno.test("what is left of a failed resource and does not end is tried again, until it can start anew", () => {
+Deno.test("stopping the remains of a failed resource is retried until the resource can restart", () => {
   const desk = new Desk(1);
   desk.run(2000);
   desk.define("on_stop_failure block");
@@ -148,7 +148,7 @@ Deno.test("what is left of a failed resource and does not end is tried again, un
   assert.ok(node.running.has(WEB));
 });
 
-Deno.test("an agent's words in any script fit a report", () => {
+Deno.test("an agent's message fits into a report in any writing system", () => {
   const desk = new Desk(1);
   desk.run(2000);
   desk.define("");
@@ -160,7 +160,7 @@ Deno.test("an agent's words in any script fit a report", () => {
   assert.ok(new TextEncoder().encode(shown()).length <= 300);
 });
 
-Deno.test("the highest priority starts first, also where the definition stands last", () => {
+Deno.test("the highest priority starts first, even if it is defined last", () => {
   const file = `max_workers: 1\n`;
   const desk = slow(1, "");
   desk.write("datacenter.cfg", file);
@@ -178,7 +178,7 @@ function prioritized(priority: number): string {
   return `exec: p${priority}\n\tcommand run\n\tpriority ${priority}\n`;
 }
 
-Deno.test("what is ignored is neither restarted nor looked at, and seen to once it is wanted again", () => {
+Deno.test("an ignored resource is neither restarted nor monitored until it is wanted again", () => {
   const desk = new Desk(1);
   desk.run(2000);
   desk.define();
@@ -197,7 +197,7 @@ Deno.test("what is ignored is neither restarted nor looked at, and seen to once 
   assert.ok(node.running.has(WEB));
 });
 
-Deno.test("what failed is not started again once it is not wanted, though that is decided later", () => {
+Deno.test("a failed resource that is no longer wanted is not restarted, even if the decision comes later", () => {
   const desk = new Desk(1);
   desk.run(2000);
   desk.define();
@@ -213,7 +213,7 @@ Deno.test("what failed is not started again once it is not wanted, though that i
   assert.deepEqual(starts(node), []);
 });
 
-Deno.test("a stop that fails again and again is told ever more seldom, and tried all the same", () => {
+Deno.test("a stop that keeps failing is still retried, but reported less and less often", () => {
   const desk = new Desk(1);
   desk.run(2000);
   desk.define("on_stop_failure block");
@@ -236,7 +236,7 @@ Deno.test("a stop that fails again and again is told ever more seldom, and tried
   assert.equal(told.length, 1 + Math.floor(Math.log2(tries)));
 });
 
-Deno.test("a resource fails after as many failed checks in a row as it says, and is checked sooner", () => {
+Deno.test("a resource fails after the configured number of consecutive failed checks, and is rechecked sooner", () => {
   const desk = new Desk(1);
   const node = desk.node(0);
   node.holdMonitors = true;
@@ -244,7 +244,7 @@ Deno.test("a resource fails after as many failed checks in a row as it says, and
   desk.define("failure_threshold 3", "monitor_interval 60");
   desk.run(1000);
   const before = { stops: 0 };
-  /** Makes the next check end like this; returns how long it took until that check. */
+  /** Makes the next check return this result; returns how long it took until that check. */
   const check = (health: ProcessHealth): number => {
     const began = desk.now;
     for (;;) {
@@ -268,14 +268,14 @@ Deno.test("a resource fails after as many failed checks in a row as it says, and
   assert.equal(before.stops, 0);
   check(slow);
   assert.equal(node.take().filter(({ kind }) => kind === "stop").length, 1);
-  // A resource that has stopped counts as down at once.
+  // A resource that has stopped counts as down immediately.
   desk.run(4 * TIMING.haRoundMs);
   node.take();
   check({ state: "stopped" });
   assert.equal(node.take().filter(({ kind }) => kind === "stop").length, 1);
 });
 
-Deno.test("a check that began before a restart does not count against what was restarted", () => {
+Deno.test("a check that began before a restart does not count against the restarted resource", () => {
   const desk = new Desk(1);
   const node = desk.node(0);
   node.holdMonitors = true;
@@ -293,12 +293,12 @@ Deno.test("a check that began before a restart does not count against what was r
   assert.equal(checks().length, 1, "the next one is due");
 });
 
-Deno.test("a changed check that never succeeded ends nothing, and says so until it is corrected", () => {
+Deno.test("a changed check that has never succeeded stops nothing, and is reported until it is corrected", () => {
   const desk = new Desk(1);
   const node = desk.node(0);
   node.holdMonitors = true;
   desk.run(2000);
-  /** Answers the next check; returns what the node then says of the resource. */
+  /** Answers the next check; returns what the node then reports about the resource. */
   const check = (health: ProcessHealth): string => {
     for (const end = desk.now + 61_000; desk.now < end; desk.run(TIMING.beatMs)) {
       const look = node.take().find((effect) => effect.kind === "monitor");
@@ -328,12 +328,12 @@ Deno.test("a changed check that never succeeded ends nothing, and says so until 
   assert.equal(stops(), 1, "a check that succeeded once counts");
 });
 
-/** What the node says about `exec:web`. */
+/** What the node reports about `exec:web`. */
 function remarkOn(node: DeskNode): string | undefined {
   return node.core.view().resources.find(({ id }) => id === WEB)?.detail;
 }
 
-/** The events since the last call that say that a resource runs with an old definition. */
+/** The events since the last call that report a resource running with an old definition. */
 function outdatedIn(node: DeskNode): unknown[] {
   return node.take().flatMap((effect) =>
     effect.kind === "say" && effect.saying.because?.code === "ha.outdated"
@@ -342,7 +342,7 @@ function outdatedIn(node: DeskNode): unknown[] {
   );
 }
 
-Deno.test("a running resource whose command is edited keeps running, and says so until it restarts", () => {
+Deno.test("a running resource whose command is edited keeps running, and is flagged until it restarts", () => {
   const desk = new Desk(1);
   const node = desk.node(0);
   const write = (command: string, state = "started", priority = 0) => {
@@ -368,7 +368,7 @@ Deno.test("a running resource whose command is edited keeps running, and says so
   assert.deepEqual([remarkOn(node), node.running.size], ["", 1]);
 });
 
-Deno.test("a virtual machine's driver tells whether its definition has changed", () => {
+Deno.test("a virtual machine's driver reports whether its definition has changed", () => {
   const vm = resourceId("vm:100");
   const desk = new Desk(1);
   const node = desk.node(0);
@@ -394,7 +394,7 @@ Deno.test("a virtual machine's driver tells whether its definition has changed",
   assert.deepEqual(check(""), ["", []]);
 });
 
-Deno.test("a restarted daemon claims an old definition only if the start is on record", () => {
+Deno.test("a restarted daemon reports an old definition only if the start was recorded", () => {
   for (const isKnown of [true, false]) {
     const desk = new Desk(1);
     desk.run(2000);
@@ -410,7 +410,7 @@ Deno.test("a restarted daemon claims an old definition only if the start is on r
   }
 });
 
-Deno.test("startSum() stays what earlier versions recorded, and covers only what a start needs", () => {
+Deno.test("startSum() matches what earlier versions recorded, and covers only what a start needs", () => {
   const sumOf = (text: string) => {
     const [resource] = readResources(text).resources.values();
     return resource === undefined ? undefined : startSum(resource.action);
@@ -428,7 +428,7 @@ Deno.test("startSum() stays what earlier versions recorded, and covers only what
   for (const [text, sum] of table) assert.equal(sumOf(text), sum, text);
 });
 
-Deno.test("what was wrong with a resource while it ran does not look like a failed stop", () => {
+Deno.test("an earlier failure of a running resource is not shown as a failed stop", () => {
   const desk = new Desk(1);
   const node = desk.node(0);
   desk.run(2000);

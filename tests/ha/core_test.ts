@@ -30,7 +30,7 @@ function running(count = 3): { desk: Desk; node: DeskNode } {
   return { desk, node };
 }
 
-Deno.test("a tenure begins: the keeper is told first, then the watchdog is opened, then the barrier asked", () => {
+Deno.test("a tenure begins by telling the keeper, then opening the watchdog, then requesting the barrier", () => {
   const desk = new Desk(1);
   const node = desk.node(0);
   desk.fact(node, { fact: "heartbeat.lease", majority: true, provenAt: instant(desk.now) });
@@ -45,7 +45,7 @@ Deno.test("a tenure begins: the keeper is told first, then the watchdog is opene
   ]);
 });
 
-Deno.test("a lapse kills before anything else goes out, and pets nothing", () => {
+Deno.test("a lapsed lease kills resources before any other effect, and does not pet the watchdog", () => {
   const { desk, node } = running();
   node.joined = false;
   desk.now += TIMING.leaseMs + 1;
@@ -56,14 +56,14 @@ Deno.test("a lapse kills before anything else goes out, and pets nothing", () =>
   assert.ok(rest.includes("ha.empty") && rest.includes("watchdog-disarm"), "once all is gone");
 });
 
-Deno.test("the step that is late kills first, even where it brings the news that would have saved it", () => {
+Deno.test("a late step kills first, even if its event would have renewed the lease", () => {
   const { desk, node } = running();
   desk.now += TIMING.leaseMs + 1;
   desk.fact(node, { fact: "heartbeat.lease", majority: true, provenAt: instant(desk.now - 10) });
   assert.equal(acts(node.take())[0], "kill-all");
 });
 
-Deno.test("a lost judgement kills at once, with a tenure or without", () => {
+Deno.test("a lost tie-break kills resources immediately, with or without a tenure", () => {
   const { desk, node } = running();
   const lost = { fact: "storage.lost", because: reason("ha.guard-storage-lost") } as const;
   desk.fact(node, lost);
@@ -74,12 +74,12 @@ Deno.test("a lost judgement kills at once, with a tenure or without", () => {
   assert.ok(acts(fresh.take()).includes("kill-all"));
 });
 
-Deno.test("nothing starts before the read barrier of this very tenure", () => {
+Deno.test("nothing starts before the read barrier of the current tenure", () => {
   const { desk, node } = running();
   const again = desk.restart(0);
   node.running.clear();
   // The node is online, and the decisions that it has applied say that it runs the resource, but
-  // nobody answers the barrier.
+  // the barrier is never answered.
   again.joined = false;
   desk.apply(again);
   desk.fact(again, { fact: "heartbeat.lease", majority: true, provenAt: instant(desk.now) });
@@ -105,7 +105,7 @@ Deno.test("nothing starts before the read barrier of this very tenure", () => {
   assert.deepEqual([...again.running], [WEB]);
 });
 
-Deno.test("a node that finds itself in fence starts nothing until the manager takes it back", () => {
+Deno.test("a node that finds itself in state fence starts nothing until the manager readmits it", () => {
   const { desk, node } = running();
   node.joined = false;
   desk.leader = nodeId(2);
@@ -124,7 +124,7 @@ Deno.test("a node that finds itself in fence starts nothing until the manager ta
   assert.deepEqual(desk.broken, []);
 });
 
-Deno.test("a node without a watchdog runs nothing before that is written down", () => {
+Deno.test("a node without a watchdog runs nothing until that fact is recorded", () => {
   const desk = new Desk(3);
   desk.node(0).watchdog = null;
   desk.run(400, false);
@@ -147,7 +147,7 @@ Deno.test("a node without a watchdog runs nothing before that is written down", 
   assert.deepEqual([...bare.running], [WEB]);
 });
 
-Deno.test("a failing resource restarts here as often as it may, then it is given up here", () => {
+Deno.test("a failing resource restarts locally up to its limit, then the node gives up on it", () => {
   const { desk, node } = running(1);
   for (const restarts of [1, 0]) {
     node.running.delete(WEB);
@@ -159,14 +159,14 @@ Deno.test("a failing resource restarts here as often as it may, then it is given
   assert.equal(node.core.view().resources[0]?.state, "error");
 });
 
-Deno.test("a start that fails clears away what is left before it is tried again", () => {
+Deno.test("a failed start is cleaned up before it is retried", () => {
   const { desk, node } = running(1);
   node.running.delete(WEB);
   desk.feed(node, { kind: "exited", id: WEB, how: "signal 9" });
   assert.deepEqual(acts(node.take()).filter((act) => act === "stop" || act === "start"), ["stop"]);
 });
 
-Deno.test("HaCore drains: stops, says that it leaves, disarms, and starts nothing again", () => {
+Deno.test("HaCore drains: it stops resources, announces its departure, disarms, and restarts nothing", () => {
   const { desk, node } = running();
   desk.feed(node, { kind: "request", request: { request: "ha.shutdown", tag: "api:1" } });
   desk.settle();
@@ -185,7 +185,7 @@ Deno.test("HaCore drains: stops, says that it leaves, disarms, and starts nothin
   assert.deepEqual(desk.broken, []);
 });
 
-Deno.test("a damaged status decides nothing, starts nothing and stops nothing", () => {
+Deno.test("with a damaged status nothing is decided, started or stopped", () => {
   const { desk, node } = running();
   desk.write("ha/manager_status", "{}");
   desk.run(3000);
@@ -194,7 +194,7 @@ Deno.test("a damaged status decides nothing, starts nothing and stops nothing", 
   assert.ok(!all.includes("stop") && !all.includes("start") && !all.includes("config.propose"));
 });
 
-Deno.test("frames that are none change nothing", () => {
+Deno.test("malformed frames are ignored", () => {
   const { desk, node } = running();
   const view = node.core.view();
   for (const bytes of [new Uint8Array(0), new Uint8Array(50).fill(255), new Uint8Array([1])]) {
@@ -203,7 +203,7 @@ Deno.test("frames that are none change nothing", () => {
   assert.deepEqual(node.core.view(), view);
 });
 
-Deno.test("deadline() never lies in the past once a step was made", () => {
+Deno.test("deadline() is never in the past after a step", () => {
   const { desk, node } = running();
   for (let round = 0; round < 50; round++) {
     desk.now += 37;
@@ -212,7 +212,7 @@ Deno.test("deadline() never lies in the past once a step was made", () => {
   }
 });
 
-Deno.test("who learns the history of a cluster tells none of its old faults", () => {
+Deno.test("a node that replays a cluster's history does not report its old errors", () => {
   const desk = new Desk(2);
   desk.run(3000);
   for (const text of ["nonsense\n", "exec: a\n\tcommand run\n\tstate stoped\n"]) {
@@ -234,7 +234,7 @@ Deno.test("who learns the history of a cluster tells none of its old faults", ()
   assert.equal(told(late).filter(isFault).length, 1);
 });
 
-Deno.test("a node that holds its lease opens its watchdog again when the profile changes", () => {
+Deno.test("a node that holds its lease reopens its watchdog when the profile changes", () => {
   const desk = new Desk(1);
   const node = desk.node(0);
   desk.fact(node, { fact: "heartbeat.lease", majority: true, provenAt: instant(desk.now) });

@@ -1,7 +1,7 @@
 /**
  * A few HaCores around one real tree. Proposals wait until the test puts them into the log, and
  * "running" is a set of resources for each node. Only the HA part runs; the test simulates the
- * others: a node either reaches a majority or is cut off from everybody.
+ * others: a node either reaches a majority or is cut off from all other nodes.
  *
  * @module
  */
@@ -50,25 +50,28 @@ export class DeskNode {
   /** Whether it is connected to the others. */
   joined = true;
   /**
-   * When a majority began to hear the node again, while the others have not learnt that yet; null
-   * otherwise.
+   * When a majority began to hear from the node again, while the others have not learnt that yet;
+   * null otherwise.
    */
   unheardSince: number | null = null;
   /** Number of log entries that it has applied. */
   applied = 0;
-  /** While set, stops do not end. */
+  /** While set, stops do not complete. */
   holdStops = false;
-  /** While set, migrations do not end, neither at the source nor at the target. */
+  /** While set, migrations do not complete, at either the source or the target. */
   holdMoves = false;
-  /** While set, starts do not end. */
+  /** While set, starts do not complete. */
   holdStarts = false;
-  /** While set, checks do not end. */
+  /** While set, checks do not complete. */
   holdMonitors = false;
-  /** While set, searches for running resources do not end. */
+  /** While set, searches for running resources do not complete. */
   holdLooks = false;
   /** While set, searches for running resources fail. */
   blind = false;
-  /** What the node says if it lacks something to start what does not run there; null if it lacks nothing. */
+  /**
+   * What the node reports as missing to start a resource that is not running there; null if nothing
+   * is missing.
+   */
   lacks: string | null = null;
   /** What survives each kill of all resources; null if nothing does. */
   survivor: string | null = null;
@@ -78,11 +81,11 @@ export class DeskNode {
   readonly keeper: { until: Instant };
   /** The checksums of the definitions with which resources were started here. */
   sums = new Map<ResourceId, string>();
-  /** Stops that have not ended yet. */
+  /** Stops that have not completed yet. */
   readonly stopping = new Map<number, ResourceId>();
   /** Machines whose memory is being transferred. */
   readonly moving = new Map<number, ResourceId>();
-  /** Starts that have not ended yet. */
+  /** Starts that have not completed yet. */
   readonly starting = new Map<number, ResourceId>();
   readonly effects: HaEffect[] = [];
 
@@ -221,7 +224,7 @@ export class Desk {
     this.feed(node, { kind: "fact", fact });
   }
 
-  /** Processes an event and everything that follows from it, in order. */
+  /** Processes an event and all its consequences, in order. */
   feed(node: DeskNode, event: HaEvent): void {
     this.#queue.push({ node, event });
     if (this.#queue.length > 1) return;
@@ -234,7 +237,7 @@ export class Desk {
     }
   }
 
-  /** Ends the pending starts, with or without a failure. */
+  /** Completes the pending starts, with or without a failure. */
   endStarts(
     node: DeskNode,
     { failure = null, scope }: { failure?: string | null; scope?: FailureScope } = {},
@@ -247,8 +250,8 @@ export class Desk {
   }
 
   /**
-   * Ends the pending hand-overs, with or without a failure; without one, the machine has stopped
-   * here.
+   * Completes the pending hand-overs, with or without a failure; without one, the machine has
+   * stopped here.
    */
   endMoves(node: DeskNode, failure: string | null = null): void {
     for (const [tag, id] of [...node.moving]) {
@@ -258,7 +261,7 @@ export class Desk {
     }
   }
 
-  /** Ends the pending stops, with or without a failure. */
+  /** Completes the pending stops, with or without a failure. */
   endStops(node: DeskNode, failure: string | null = null): void {
     for (const [tag, id] of node.stopping) {
       node.stopping.delete(tag);
@@ -305,7 +308,7 @@ export class Desk {
     if (this.#tree.find("ha/manager_status") !== null) this.write("ha/manager_status", null);
   }
 
-  /** Defines `exec:web` with these further properties, each `key value`. */
+  /** Defines `exec:web` with these additional properties, each `key value`. */
   define(...properties: string[]): void {
     const lines = ["command /bin/web", ...properties].map((line) => `\t${line}\n`);
     this.write("ha/resources.cfg", `exec: web\n${lines.join("")}`);

@@ -5,7 +5,7 @@ import { Desk, TIMING } from "./desk.ts";
 
 const WEB = resourceId("exec:web");
 
-Deno.test("a decision of an older epoch that arrives late is refused, and nothing starts by it", () => {
+Deno.test("a late decision from an older epoch is refused, and starts nothing", () => {
   const desk = new Desk(3);
   const [a, b] = [desk.node(0), desk.node(1)];
   desk.run(2000);
@@ -31,7 +31,7 @@ Deno.test("a decision of an older epoch that arrives late is refused, and nothin
   assert.deepEqual([...b.running], [WEB]);
 });
 
-Deno.test("a manager that lacks what it was refused for decides nothing more until it has it", () => {
+Deno.test("a manager whose proposal was refused as stale decides nothing more until it has caught up", () => {
   const desk = new Desk(3);
   const a = desk.node(0);
   desk.run(2000);

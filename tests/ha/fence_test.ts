@@ -40,7 +40,7 @@ function runsElsewhere(desk: Desk, dead: DeskNode): boolean {
   return desk.nodes.some((node) => node !== dead && node.running.has(WEB));
 }
 
-Deno.test("storage proof is asked for the disks of the resource, and must cover each of them", () => {
+Deno.test("storage proof is requested for the resource's disks, and must cover each of them", () => {
   const { desk, manager, dead } = silent(`luns ${ONE},${TWO}`);
   const wanted = asked(manager);
   assert.ok(wanted.length > 0);
@@ -55,7 +55,7 @@ Deno.test("storage proof is asked for the disks of the resource, and must cover 
   assert.equal(runsElsewhere(desk, dead), true);
 });
 
-Deno.test("a resource that names no disk may live on any: only a proof for all will do", () => {
+Deno.test("a resource that names no disk may use any, so it needs a proof for all disks", () => {
   const { desk, manager, dead } = silent();
   assert.deepEqual(asked(manager)[0], null);
   desk.fact(manager, { fact: "storage.fenced", node: dead.id, disks: [ONE, TWO], because });
@@ -66,7 +66,7 @@ Deno.test("a resource that names no disk may live on any: only a proof for all w
   assert.equal(runsElsewhere(desk, dead), true);
 });
 
-Deno.test("a proof for all disks of the manager is none for a disk that it does not have", () => {
+Deno.test("a proof for all of the manager's disks does not cover a disk that the manager lacks", () => {
   const { desk, manager, dead } = silent(`luns ${ONE},${TWO}`);
   const fenced = (disks: readonly string[] | null) =>
     desk.fact(manager, { fact: "storage.fenced", node: dead.id, disks, because });

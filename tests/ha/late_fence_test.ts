@@ -27,9 +27,9 @@ function parted(): { desk: Desk; manager: DeskNode; owner: DeskNode; third: Desk
   return { desk, manager, owner, third };
 }
 
-Deno.test("a silence that ended before `fence` was read proves nothing: its node may have begun anew", () => {
+Deno.test("a silence that ended before `fence` was read proves nothing: the node may have restarted", () => {
   const { desk, manager, owner, third } = parted();
-  // The third node hears it again, and the manager still has the third node's earlier report.
+  // The third node hears from it again, and the manager still has the third node's earlier report.
   owner.unheardSince = desk.now;
   owner.joined = third.joined = true;
   desk.run(2 * beatMs);
@@ -45,7 +45,7 @@ Deno.test("a silence that ended before `fence` was read proves nothing: its node
   assert.ok(owner.running.has(WEB));
 });
 
-Deno.test("a silence that is long when `fence` is decided proves a death with the next beat", () => {
+Deno.test("a silence that is already long when `fence` is decided proves death at the next beat", () => {
   const { desk, manager, owner, third } = parted();
   manager.joined = third.joined = true;
   desk.run(beatMs);

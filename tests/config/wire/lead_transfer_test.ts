@@ -1,4 +1,6 @@
-/** Leadership transfer: at once, only to a node that is up to date, and never without a reason. */
+/**
+ * Leadership transfer: immediate, only to a node that is up to date, and never without a reason.
+ */
 import assert from "node:assert/strict";
 import { type NodeId, nodeId } from "../../../mod/base/id.ts";
 import type { MessageOf } from "../../../mod/config/wire/messages.ts";
@@ -27,7 +29,7 @@ function settled(seed: number, nodes = 3, witness = false): Desk {
   return desk;
 }
 
-Deno.test("the target is told to campaign only when it holds the end of the log, and nothing new gets in", () => {
+Deno.test("the target is told to campaign only once its log is complete, and new writes are held back", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.acknowledge(3, 1);
@@ -43,14 +45,14 @@ Deno.test("the target is told to campaign only when it holds the end of the log,
   });
   assert.equal(lone.outcomes.get("before")?.ok, true);
   assert.equal(lone.outcomes.has("after"), false, "it is not refused");
-  // The target has won, and gets the writes that waited.
+  // The target has won, and receives the pending writes.
   lone.hear(3, { ...BEAT, term: 2 });
   assert.equal(lone.outcomes.get("t")?.ok, true);
   const ask = lone.last(3, "forward")?.ask;
   assert.ok(ask?.kind === "propose" && ask.transaction.request.endsWith("2"));
 });
 
-Deno.test("a target that does nothing is given up after an election timeout, and the leader goes on", () => {
+Deno.test("a transfer to an idle target is aborted after an election timeout, and the leader continues", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.acknowledge(3, 1);
@@ -68,7 +70,7 @@ Deno.test("a target that does nothing is given up after an election timeout, and
   assert.ok(lone.codes.has("config.kept-lead"));
 });
 
-Deno.test("a transfer to nobody, to a stranger, to a silent one or to a second one is refused", () => {
+Deno.test("a transfer to a non-member or a silent node, or during another transfer, is refused", () => {
   const lone = new Lone();
   lone.lead(2);
   const why = (to: number | null, tag: string) => {
@@ -87,7 +89,7 @@ Deno.test("a transfer to nobody, to a stranger, to a silent one or to a second o
   assert.match(why(2, "e"), /another transfer is in progress/);
 });
 
-Deno.test("timeout-now is obeyed from the leader of our term, and only where our log is not behind", () => {
+Deno.test("timeout-now is obeyed only from the current leader, and only if the log is up to date", () => {
   const order: MessageOf<"timeout-now"> = {
     ...{ kind: "timeout-now", term: 1, lastIndex: 1, lastTerm: 1 },
   };
@@ -108,7 +110,7 @@ Deno.test("timeout-now is obeyed from the leader of our term, and only where our
   assert.ok(vote?.transfer && !vote.pre && vote.term === 2, "at once, and without asking first");
 });
 
-Deno.test("a voter that hears its leader votes for whom that leader sent, and for nobody else", () => {
+Deno.test("a voter with a live leader grants its vote only to the target of a transfer", () => {
   const vote = {
     kind: "vote",
     ...{ term: 2, pre: false, transfer: false, lastIndex: 9, lastTerm: 1 },
@@ -121,7 +123,7 @@ Deno.test("a voter that hears its leader votes for whom that leader sent, and fo
   assert.equal(lone.last(3, "vote-reply")?.granted, true);
 });
 
-Deno.test("transfers in any cluster, under writes: the named one leads, one term later, nothing is lost", () => {
+Deno.test("a transfer under write load elects the target in the next term and loses nothing", () => {
   for (let seed = 1; seed <= 30; seed++) {
     const desk = settled(seed, seed % 3 === 0 ? 5 : seed % 3 === 1 ? 2 : 3);
     const from = desk.leader();
@@ -156,7 +158,7 @@ function yielded(desk: Desk, node: NodeId): boolean {
   return desk.facts.some((each) => each.node === node && each.fact.fact === "config.yielded");
 }
 
-Deno.test("a leader that stops hands over before it is gone, and does not campaign again", () => {
+Deno.test("a stopping leader hands over before it exits, and does not campaign again", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const desk = settled(seed);
     const leader = desk.leader();
@@ -176,7 +178,7 @@ Deno.test("a leader that stops hands over before it is gone, and does not campai
   }
 });
 
-Deno.test("a leader without anybody to hand over to yields at once, and leads to the end", () => {
+Deno.test("a stopping leader with no successor yields immediately, and leads until it exits", () => {
   const desk = settled(3);
   const leader = desk.leader();
   assert.ok(leader);
@@ -200,7 +202,7 @@ Deno.test("a leader without anybody to hand over to yields at once, and leads to
   assert.equal(yielded(desk, follower.id), true);
 });
 
-Deno.test("of a pair with a witness, who stops first sees the register name both", () => {
+Deno.test("when a node of a pair with a witness stops, it waits until the register lists both nodes", () => {
   const desk = settled(5, 2, true);
   desk.until(() => desk.register.set.length === 2);
   desk.crash(desk.node(1));
@@ -222,12 +224,12 @@ Deno.test("of a pair with a witness, who stops first sees the register name both
   assert.equal(desk.outcomes.get(tag)?.ok, true);
 });
 
-Deno.test("who is told to lead by a slow leader has a whole election's time for it, and needs one term", () => {
+Deno.test("the target of a slow leader's transfer gets a full election timeout, and needs only one term", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const lone = new Lone(specOf(3, false), CONFIG_LIMITS, seed);
     lone.hear(2, { ...BEAT, entries: [entryOfTerm(1)] });
     const { electionMinMs } = timingOf("fast");
-    // Shortly before the node would have started an election by itself.
+    // Shortly before the node would have started an election on its own.
     lone.now += electionMinMs - 1;
     const order = { kind: "timeout-now", term: 1, lastIndex: 1, lastTerm: 1 } as const;
     lone.hear(2, order);

@@ -1,4 +1,4 @@
-/** Which cluster configurations in its log other nodes may already use. */
+/** Which cluster configurations in a node's log may already be in use on other nodes. */
 import assert from "node:assert/strict";
 import type { ClusterSpec } from "../../../mod/base/cluster/cluster.ts";
 import { nodeId } from "../../../mod/base/id.ts";
@@ -22,7 +22,7 @@ function sizes(open: readonly ClusterSpec[]): number[] {
   return open.map(({ members }) => members.length);
 }
 
-Deno.test("Specs.open() is what a majority may go by that need not share a voter with half of the told one", () => {
+Deno.test("Specs.open() returns the specs in the log whose majorities may not overlap", () => {
   const table: [string, Specs, number, number[]][] = [
     ["a third in the place of the witness", specs(PAIR, 0, THREE), 9, [3]],
     ["committed", specs(PAIR, 0, THREE), 10, []],
@@ -30,8 +30,8 @@ Deno.test("Specs.open() is what a majority may go by that need not share a voter
     ["two changes in a row", specs(THREE, 0, FOUR, specOf(5, true)), 9, [4, 5]],
     ["the first of them is known: half of four", specs(THREE, 0, FOUR, specOf(5, true)), 10, [5]],
     ["one of a pair goes", specs(PAIR, 0, LONE), 0, [1]],
-    // After a restart, a node uses the newest configuration in its log at once, but must not rely
-    // on it alone.
+    // After a restart, a node uses the newest configuration in its log immediately, but must not
+    // rely on it alone.
     ["inherited", specs(PAIR, 10, THREE), 9, [2]],
     ["inherited, known", specs(PAIR, 10, THREE), 10, []],
   ];
@@ -40,7 +40,7 @@ Deno.test("Specs.open() is what a majority may go by that need not share a voter
   }
 });
 
-Deno.test("Specs.open() says nothing of what a person gave itself, or what another leader dropped", () => {
+Deno.test("Specs.open() ignores forced specs, and specs that another leader truncated", () => {
   const forced = specs(PAIR, 0);
   const entry = {
     ...{ kind: "forced" as const, spec: LONE, highest: 9, writer: nodeId(1), out: [], author: "a" },
@@ -53,7 +53,7 @@ Deno.test("Specs.open() says nothing of what a person gave itself, or what anoth
   assert.deepEqual(dropped.open(9), []);
 });
 
-Deno.test("Specs.votesIndex is where votes were changed last, not names", () => {
+Deno.test("Specs.votesIndex is the index of the last change of votes, and ignores renames", () => {
   assert.equal(specs(THREE, 0).votesIndex, 0);
   assert.equal(specs(THREE, 0, { ...THREE, name: "other" }).votesIndex, 0);
   assert.equal(specs(THREE, 0, FOUR, { ...FOUR, name: "other" }).votesIndex, 10);

@@ -4,7 +4,7 @@ import { encodeEntry } from "../../../mod/config/wire/messages.ts";
 import { Desk, specOf } from "../cluster.ts";
 import { Lone } from "../lone.ts";
 
-Deno.test("a thousand barriers at once cost two rounds: the first one's, and one for all others", () => {
+Deno.test("a thousand concurrent barriers take two rounds: one for the first, one for all the others", () => {
   const lone = new Lone();
   lone.lead(2);
   const rounds = () =>
@@ -21,7 +21,7 @@ Deno.test("a thousand barriers at once cost two rounds: the first one's, and one
   assert.equal(rounds().size - before, 2);
 });
 
-Deno.test("a round that got lost holds nobody up: the next heartbeat is one for all who wait", () => {
+Deno.test("a lost round blocks no barrier: the next heartbeat serves as the round for all waiters", () => {
   const lone = new Lone();
   lone.lead(2);
   lone.request({ request: "config.barrier", tag: "a" });
@@ -32,7 +32,7 @@ Deno.test("a round that got lost holds nobody up: the next heartbeat is one for 
   assert.deepEqual(told, ["a", "b"]);
 });
 
-Deno.test("a barrier at any node makes what was acknowledged before it readable there", () => {
+Deno.test("a barrier on any node makes all earlier acknowledged writes readable there", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const desk = new Desk(seed, specOf(3, false));
     desk.until(() => desk.leader() !== undefined);
@@ -51,7 +51,7 @@ Deno.test("a barrier at any node makes what was acknowledged before it readable 
   }
 });
 
-Deno.test("a follower whose barrier is answered waits until it has applied what the leader had", () => {
+Deno.test("a barrier on a follower waits until the follower has applied the leader's read index", () => {
   const lone = new Lone();
   const entry = { term: 1, body: encodeEntry({ kind: "noop" }) };
   const append = { kind: "append", term: 1, round: 0 } as const;
@@ -65,12 +65,12 @@ Deno.test("a follower whose barrier is answered waits until it has applied what 
   assert.deepEqual([lone.core.view().applied, answered()], [2, 1]);
 });
 
-Deno.test("who refuses an append of a former term proves no round: it may be one of a former life", () => {
+Deno.test("rejecting an append from an older term confirms no round: the sender may have restarted", () => {
   const lone = new Lone();
   const append = { kind: "append", prevIndex: 0, prevTerm: 0, entries: [], commit: 0 } as const;
   lone.hear(2, { ...append, term: 5, round: 1 });
   assert.equal(lone.last(2, "append-reply")?.round, 1);
-  // Node 2 also led term 4, crashed, and counts its rounds from 0 again. This old message comes
+  // Node 2 also led term 4, crashed, and counts its rounds from 0 again. This old message arrives
   // late.
   lone.hear(2, { ...append, term: 4, round: 900 });
   const { ok, term, round } = lone.last(2, "append-reply") ?? assert.fail();

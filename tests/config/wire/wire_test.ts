@@ -23,7 +23,7 @@ import { anyEntry, anyMessage, anyTransaction, damaged } from "../arbitrary.ts";
 import { entryOfTerm, Lone, transactionOf } from "../lone.ts";
 import { specOf } from "../cluster.ts";
 
-Deno.test("messages and entries come back from the wire as they were", () => {
+Deno.test("messages and entries survive encoding and decoding unchanged", () => {
   fc.assert(fc.property(anyMessage, (message) => {
     assert.deepEqual(decodeMessage(encodeMessage(message)), message);
   }));
@@ -52,7 +52,7 @@ Deno.test("decodeMessage() and decodeEntry() never throw, and read nothing twice
   );
 });
 
-Deno.test("decodeMessage() sets nothing aside for counts and lengths that the bytes do not bear out", () => {
+Deno.test("decodeMessage() allocates nothing for counts and lengths that exceed the input", () => {
   const append = encodeMessage({
     kind: "append",
     ...{ term: 1, prevIndex: 0, prevTerm: 0, commit: 0, round: 0 },
@@ -66,7 +66,7 @@ Deno.test("decodeMessage() sets nothing aside for counts and lengths that the by
   }
 });
 
-Deno.test("transactionFault() passes only what can be encoded into one frame", () => {
+Deno.test("transactionFault() accepts only transactions that fit into one frame", () => {
   fc.assert(fc.property(anyTransaction, (transaction) => {
     if (transactionFault(transaction) !== null) return;
     assert.ok(
@@ -116,7 +116,7 @@ Deno.test("transactionFault() passes only what can be encoded into one frame", (
   }
 });
 
-Deno.test("changeFault() passes only what can be encoded", () => {
+Deno.test("changeFault() accepts only changes that can be encoded", () => {
   const learner = { change: "add-learner", name: "c", links: ["c:1"], peer: "c:2" } as const;
   assert.equal(changeFault(learner), null);
   assert.equal(changeFault({ change: "witness", disk: null }), null);
@@ -145,7 +145,7 @@ Deno.test("changeFault() passes only what can be encoded", () => {
   }
 });
 
-Deno.test("messageFault() refuses what could be stored but never applied or counted on from", () => {
+Deno.test("messageFault() rejects entries that cannot be applied, and terms that could overflow", () => {
   const append = (entry: { term: number; body: Uint8Array }) => ({
     kind: "append" as const,
     ...{ term: 1, prevIndex: 0, prevTerm: 0, commit: 1, round: 0 },

@@ -8,7 +8,7 @@ const missing = await qemuMissing();
 if (missing !== null) console.log(`skipped  boot tests of a pair: ${missing}`);
 
 Deno.test({
-  name: "the other node boots its copy, and everybody learns that it does not start",
+  name: "the other node boots its copy, and all nodes learn that it fails to start",
   ignore: missing !== null,
   fn: async () => {
     const cluster = new LocalCluster({

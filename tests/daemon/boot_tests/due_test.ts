@@ -7,7 +7,7 @@ const NIGHT = new Date(2026, 11, 22, 3, 0).getTime();
 const HOUR = 3_600_000;
 const WORKED = { at: NIGHT, node: "n2", result: "worked", said: "would have been back" } as const;
 
-Deno.test("each machine is tested once a night, and whenever somebody asks", () => {
+Deno.test("each machine is tested once a night, and on request", () => {
   const plan = { ...NO_BOOT_TESTS, minute: 180, since: NIGHT - 2 * HOUR };
   const due = (more: Partial<BootTestPlan>, now: number) =>
     isBootTestDue({ ...plan, ...more }, "vm:1", now);

@@ -1,9 +1,9 @@
-/** The commands by which the driver of a resource uses a scheduled copy. */
+/** The commands that a resource's driver runs to use a scheduled copy. */
 import assert from "node:assert/strict";
 import { addCommands, removeCommands } from "../../../mod/daemon/copies/scheduled/commands.ts";
 import { ran } from "../../../scripts/lab/shell.ts";
 
-Deno.test("the stand-in for drbdadm keeps the role of a scheduled copy, and only that", async () => {
+Deno.test("the drbdadm stand-in stores the role of a scheduled copy, and nothing else", async () => {
   const top = await Deno.makeTempDir({ prefix: "pentad-commands-" });
   const places = {
     ...{ run: `${top}/run`, known: `${top}/known`, helper: `${top}/helper` },
@@ -14,7 +14,7 @@ Deno.test("the stand-in for drbdadm keeps the role of a scheduled copy, and only
     addCommands("shop", places);
     assert.equal((await drbdadm("role")).out, "Secondary\n");
     assert.equal((await drbdadm("primary")).code, 0);
-    // A daemon that is started again finds the resource running.
+    // A restarted daemon finds the resource running.
     addCommands("shop", places);
     assert.equal((await drbdadm("role")).out, "Primary\n");
     assert.equal((await drbdadm("secondary")).code, 0);

@@ -12,7 +12,9 @@ const SIZE = "200M";
 const TOP = "/mnt";
 const LIMIT_SECONDS = 60;
 
-/** What {@link CopyHosts} needs and this host lacks, in words; null if nothing is missing. */
+/**
+ * Describes the prerequisites of {@link CopyHosts} that this host lacks; null if there are none.
+ */
 export async function copyHostsMissing(): Promise<string | null> {
   const systems = await Deno.readTextFile("/proc/filesystems");
   if (!/\tbtrfs\n/.test(systems)) return "the kernel has no btrfs";
@@ -70,7 +72,7 @@ export class CopyHosts extends CopyPair {
     return text;
   }
 
-  /** Ends the program that sends a snapshot from a node, once it runs. */
+  /** Kills the program that sends a snapshot from a node, as soon as it is running. */
   async endSender(name: Name): Promise<void> {
     await until("a snapshot is sent", LIMIT_SECONDS, () => {
       const sender = this.#hosts.pids(NAMES.indexOf(name)).find((pid) =>

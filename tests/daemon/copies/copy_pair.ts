@@ -27,7 +27,7 @@ export class CopyPair {
   runsOn: Name | null = "a";
   /** The nodes that are alive. */
   readonly alive = new Set<string>(NAMES);
-  /** The question of a driver, by node. */
+  /** The driver's pending request, by node. */
   readonly #questions = new Map<Name, string>();
   readonly answers = new Map<Name, string | null>();
   readonly said: string[] = [];
@@ -52,18 +52,18 @@ export class CopyPair {
     this.#clock += minutes * 60_000;
   }
 
-  /** The driver of the resource asks on a node. */
+  /** Makes a request on a node, as the resource's driver does. */
   ask(name: Name): void {
     this.#questions.set(name, crypto.randomUUID());
     this.answers.delete(name);
   }
 
-  /** The daemon of a node ends, as in a crash. */
+  /** Terminates a node's daemon, as in a crash. */
   forget(name: Name): void {
     this.#keepers.delete(name);
   }
 
-  /** Lets the nodes work until this is so. */
+  /** Runs the nodes until the condition holds. */
   async until(what: string, isSo: () => boolean, names: readonly Name[] = NAMES): Promise<void> {
     const end = performance.now() + this.#limitSeconds * 1000;
     while (!isSo()) {
@@ -74,7 +74,7 @@ export class CopyPair {
     }
   }
 
-  /** Waits until every node has the newest snapshot, and that is a new one. */
+  /** Waits until there is a new snapshot, and every node has it. */
   async copied(): Promise<void> {
     const before = this.copy.snapshots[this.copy.source]?.id;
     await this.until("all nodes have a snapshot", () => {
@@ -83,7 +83,7 @@ export class CopyPair {
     });
   }
 
-  /** Lets the resource start on a node; returns why it may not, or null. */
+  /** Tries to start the resource on a node; returns why it may not start, or null. */
   async starts(name: Name): Promise<string | null> {
     this.runsOn = name;
     this.ask(name);

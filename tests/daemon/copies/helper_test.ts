@@ -23,7 +23,7 @@ async function withHelper(body: (world: World) => Promise<void>): Promise<void> 
   }
 }
 
-/** Waits until this many processes have asked. */
+/** Waits until this many processes have sent a request. */
 async function asked(pipes: AnswerPipes, count: number): Promise<readonly AskedQuestion[]> {
   for (;;) {
     const waiting = pipes.waiting();
@@ -32,7 +32,7 @@ async function asked(pipes: AnswerPipes, count: number): Promise<readonly AskedQ
   }
 }
 
-Deno.test("who asks gets its own answer, and not one that somebody left", async () => {
+Deno.test("each request gets its own answer, not a stale one left in the pipe", async () => {
   await withHelper(async ({ folder, ask }) => {
     const pipes = new AnswerPipes(folder, DISK_EVENTS);
     await pipes.open("data");
@@ -48,7 +48,7 @@ Deno.test("who asks gets its own answer, and not one that somebody left", async 
   });
 });
 
-Deno.test("a disk with the name of a removed one gets a pipe of its own", async () => {
+Deno.test("a disk that reuses the name of a removed disk gets a new pipe", async () => {
   await withHelper(async ({ folder, ask }) => {
     const pipes = new AnswerPipes(folder, DISK_EVENTS);
     await pipes.open("data");
@@ -79,7 +79,7 @@ Deno.test("repeated answers do not fill the pipe of a process that does not read
   });
 });
 
-Deno.test("an answer that another process has read is given again", async () => {
+Deno.test("an answer that another process has consumed is sent again", async () => {
   await withHelper(async ({ folder, ask }) => {
     const pipes = new AnswerPipes(folder, DISK_EVENTS);
     await pipes.open("data");
@@ -93,7 +93,7 @@ Deno.test("an answer that another process has read is given again", async () => 
     using other = await Deno.open(answersPath(folder, "data"), { read: true, write: true });
     await other.read(new Uint8Array(1000));
     child.kill("SIGCONT");
-    // It may have read a part of the first answer, and then cannot understand the next line.
+    // It may have read part of the first answer, and then cannot parse the next line.
     let isDone = false;
     const ended = child.status.finally(() => isDone = true);
     while (!isDone) {
@@ -105,7 +105,7 @@ Deno.test("an answer that another process has read is given again", async () => 
   });
 });
 
-Deno.test("a question waits for a daemon that is started again", async () => {
+Deno.test("a request waits while the daemon restarts", async () => {
   await withHelper(async ({ folder, ask }) => {
     const before = new AnswerPipes(folder, DISK_EVENTS);
     await before.open("data");

@@ -1,4 +1,4 @@
-/** What a host remembers of its copies. */
+/** What a host remembers about its copies. */
 import assert from "node:assert/strict";
 import {
   disksHere,
@@ -7,7 +7,7 @@ import {
   writeMarker,
 } from "../../../mod/daemon/copies/marker.ts";
 
-Deno.test("a host knows its replicated disks, and takes no other entry for one", async () => {
+Deno.test("a host lists its replicated disks, and ignores other entries", async () => {
   const known = await Deno.makeTempDir({ prefix: "pentad-known-" });
   try {
     assert.deepEqual(disksHere({ known: `${known}/none` }), []);

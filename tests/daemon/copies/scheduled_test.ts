@@ -20,7 +20,7 @@ function onHosts(name: string, body: (hosts: CopyHosts) => Promise<void>): void 
   });
 }
 
-/** Makes the data on a, and waits until both have its first snapshot. */
+/** Creates the data on a, and waits until both hosts have the first snapshot. */
 async function begin(hosts: CopyHosts): Promise<void> {
   await hosts.must("a", "btrfs subvolume create /mnt/shop; echo 1 > /mnt/shop/orders");
   await hosts.copied();

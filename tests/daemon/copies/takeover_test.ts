@@ -35,7 +35,7 @@ async function recordOf(node: LocalNode): Promise<ScheduledCopy | null> {
   return parseScheduled(new Uint8Array(await answer.arrayBuffer()));
 }
 
-Deno.test("the resource goes on with the copy, and comes back without loss", {
+Deno.test("the resource fails over to the copy, and moves back without data loss", {
   ignore: missing !== null,
 }, async () => {
   const names = ["nodeA", "nodeB", "nodeC"];

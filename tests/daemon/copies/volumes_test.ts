@@ -1,4 +1,7 @@
-/** Volumes in files, with real loop devices. Logical volumes are tried in `tests/lab/copies_test.ts`. */
+/**
+ * Volumes in files, with real loop devices. Logical volumes are tested in
+ * `tests/lab/copies_test.ts`.
+ */
 import assert from "node:assert/strict";
 import {
   bytesOf,
@@ -18,7 +21,7 @@ if (!hasLoops) {
 }
 
 Deno.test({
-  name: "a file becomes a volume, grows while it is open, and goes without a trace",
+  name: "a file becomes a volume, grows while open, and is removed without a trace",
   ignore: !hasLoops,
   async fn() {
     const folder = `${await Deno.makeTempDir({ prefix: "pentad volume ü " })}/`;
@@ -45,7 +48,7 @@ Deno.test({
   },
 });
 
-Deno.test("planVolume() says what is missing", async () => {
+Deno.test("planVolume() reports what is missing", async () => {
   const size = 2 ** 50;
   await assert.rejects(
     planVolume("data", "/var/lib/", { size, begun: "" }),
@@ -55,7 +58,7 @@ Deno.test("planVolume() says what is missing", async () => {
   await assert.rejects(group, /there is no volume group "no-such-group"/);
 });
 
-Deno.test("openVolume() refuses what is no device", async () => {
+Deno.test("openVolume() refuses a path that is not a device", async () => {
   await assert.rejects(openVolume("/dev/no-such-device"), /there is no device/);
   await assert.rejects(openVolume("/dev/null"), /is not a block device/);
   await assert.rejects(openVolume("/var/lib/no-such-file.img"), /is missing/);

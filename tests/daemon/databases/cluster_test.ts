@@ -1,6 +1,6 @@
 /**
- * Three daemons, two of them on hosts with a PostgreSQL, a MariaDB and a Redis: the addresses follow the
- * writers, whose host loses its power again and again while clients write.
+ * Three daemons, two of them on hosts with PostgreSQL, MariaDB and Redis: the addresses follow the
+ * writers, whose host repeatedly loses power while clients write.
  */
 import assert from "node:assert/strict";
 import { until } from "../../../scripts/lab/shell.ts";
@@ -18,7 +18,7 @@ const databases = DATABASES.filter(({ name, missing }) => {
 });
 if (hostsMissing !== null) console.log(`skipped  databases in a cluster: ${hostsMissing}`);
 const TAKEOVERS = Number(Deno.env.get("PENTAD_TEST_TAKEOVERS") ?? 1);
-/** On a host that is too busy for `fast`, nodes that live count as dead again and again. */
+/** On a host that is too busy for `fast`, live nodes are repeatedly declared dead. */
 const PROFILE = Deno.env.get("PENTAD_TEST_PROFILE") === "standard" ? "standard" : "fast";
 const LIMIT_MS = 300_000;
 const WRITES_MIN = 10;
@@ -43,7 +43,7 @@ class Shop {
   readonly hosts: SshHosts;
   readonly cluster: LocalCluster;
   readonly clients: Deno.ChildProcess[] = [];
-  /** The power of the two hosts with databases, and of the third one. */
+  /** The power supplies of the two database hosts, and of the third host. */
   readonly power: readonly [HostPower, HostPower, HostPower];
 
   constructor(hosts: SshHosts) {
@@ -60,12 +60,12 @@ class Shop {
         pids: () => hosts.pids(at),
         clean: () => this.#clean(at),
       });
-    // What else runs on the third host belongs to the test.
+    // Everything else that runs on the third host belongs to the test.
     const ofThird = { node: this.third, pids: () => [], clean: () => Promise.resolve() };
     this.power = [powerOf(0), powerOf(1), new HostPower(ofThird)];
   }
 
-  /** The third node, which lives. */
+  /** The third node, which stays up. */
   get third() {
     return this.cluster.node(2);
   }
@@ -82,7 +82,7 @@ class Shop {
     return this.hosts.address(0).replace(/\d+$/, String(last));
   }
 
-  /** Lets nodeA write, and nodeB follow. */
+  /** Makes nodeA the writer, and nodeB its follower. */
   async add(database: ClusteredDatabase): Promise<void> {
     const { name, agent, make, copy, parameters } = database;
     const packed = `${this.cluster.folder}/${name}.tar`;
@@ -101,7 +101,7 @@ class Shop {
     if (table !== undefined) await this.on(2, table, address);
   }
 
-  /** Lets a client write to each database. */
+  /** Starts a client that writes to each database. */
   load(): void {
     const [program = "", ...prefix] = this.hosts.prefix(2);
     for (const database of databases) {
@@ -139,7 +139,7 @@ class Shop {
     await this.third.until(`${node} writes`, isSo, LIMIT_MS);
   }
 
-  /** The host whose instance of a database writes, as the third node knows it. */
+  /** The host whose instance of a database is the writer, according to the third node. */
   async writerOf({ name }: ClusteredDatabase): Promise<0 | 1> {
     const nodeIn = ({ resources }: StatusDocument) =>
       resources.find(({ id, state }) => id === `ocf:${name}` && state === "started")?.node;
@@ -168,7 +168,7 @@ class Shop {
     }
   }
 
-  /** Everything that was confirmed is there, and only one instance accepts writes. */
+  /** Checks that all confirmed writes are present, and that only one instance accepts writes. */
   async check(): Promise<void> {
     for (const database of databases) {
       const { name, read } = database;
@@ -187,7 +187,7 @@ class Shop {
     return await this.on(at, `cd /run/${name}; ${writes} || :`);
   }
 
-  /** Nobody answers for the addresses of a host that has lost its power. */
+  /** Nothing responds at the addresses of a host that has lost power. */
   async #clean(at: number): Promise<void> {
     const scripts = databases.map((each) =>
       `ip address delete ${this.addressOf(each)}/24 dev eth0 2>/dev/null; ` +
@@ -196,7 +196,7 @@ class Shop {
     await this.on(at, scripts.join("\n"));
   }
 
-  /** What the nodes and their hosts know, to explain a failure. */
+  /** The state of the nodes and their hosts, to explain a failure. */
   async describe(): Promise<string> {
     const parts = [(await this.third.cli("status")).stdout];
     for (const [at, node] of this.cluster.nodes.entries()) {
@@ -218,7 +218,7 @@ class Shop {
   }
 }
 
-Deno.test("addresses follow the writers, whose confirmed transactions survive every death", {
+Deno.test("addresses follow the writers, and confirmed transactions survive every node failure", {
   ignore: hostsMissing !== null || databases.length === 0,
 }, async () => {
   const shop = new Shop(await SshHosts.make(3));
@@ -254,7 +254,7 @@ Deno.test("addresses follow the writers, whose confirmed transactions survive ev
     const counts = databases.map((each) => `${each.name} ${shop.written(each).length}`);
     console.log(`confirmed transactions, all kept: ${counts.join(", ")}`);
 
-    // Both die, and the one that died first is old.
+    // Both hosts die, so the copy on the host that died first is old.
     const writer = await shop.writerOf(any);
     const old = writer === 0 ? 1 : 0;
     await shop.power[old].cut();
@@ -274,7 +274,7 @@ Deno.test("addresses follow the writers, whose confirmed transactions survive ev
     await shop.untilCurrent(both);
     await shop.check();
 
-    // A writer that is cut off has ended before the next one begins.
+    // A partitioned writer stops before the next writer starts.
     const apart = await shop.writerOf(any);
     shop.power[apart].leaveOff();
     await shop.hosts.isolate(apart);

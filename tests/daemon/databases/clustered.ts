@@ -1,6 +1,6 @@
 /**
- * PostgreSQL, MariaDB and Redis as they are set up on the hosts of a cluster. Each has its files in a folder
- * of its own below `/run`, which no other host sees.
+ * PostgreSQL, MariaDB and Redis as they are set up on the hosts of a cluster. Each keeps its files
+ * in its own directory below `/run`, which other hosts cannot see.
  */
 import { MAKE_MARIADB, mariadbMissing, mariadbSettings } from "./mariadb_world.ts";
 import { BIN, postgresqlMissing } from "./postgresql_world.ts";
@@ -12,11 +12,11 @@ export interface ClusteredDatabase {
   readonly missing: string | null;
   readonly agent: string;
   readonly parameters: readonly string[];
-  /** Makes the database on the first host. */
+  /** Creates the database on the first host. */
   readonly make: string;
-  /** Makes a follower on the second host, where a copy of the folder is. */
+  /** Creates a follower on the second host, which has a copy of the directory. */
   readonly copy: string;
-  /** Removes what no reboot would leave, although the data survives it. */
+  /** Removes the state that would not survive a reboot; the data is kept. */
   readonly reboot: string;
   /** Writes the number `$2` to the address `$1`; prints "yes" if a follower has it as well. */
   readonly write: string;
@@ -96,7 +96,7 @@ const mariadb: ClusteredDatabase = {
   writes: `${MARIADB} -S socket -e "select 'yes' where not @@read_only" 2>/dev/null`,
 };
 
-/** Makes the table for the numbers at the address `$1`. */
+/** Creates the table for the numbers at the address `$1`. */
 export const TABLES: Readonly<Record<string, string>> = {
   postgresql: `${PSQL} -h "$1" -c "create table numbers (number int primary key)"`,
   mariadb: `${MARIADB} -h "$1" -e "create database shop; create table shop.numbers (number int)"`,

@@ -1,5 +1,5 @@
 /**
- * Hosts with an instance of a database each, on addresses of their own on loopback, and a record that they
+ * Hosts with one database instance each, on separate loopback addresses, and a record that they
  * share in place of the cluster's. Agents, servers and pentad's driver are the real ones.
  */
 import {
@@ -31,10 +31,10 @@ export interface Installation {
   readonly engine: Engine;
   /** The value of OCF_ROOT. */
   readonly ocf: string;
-  /** Makes the instance of a host, and returns how its agent finds it. */
+  /** Creates a host's instance, and returns the settings that its agent needs to find it. */
   readonly make: (folder: string, at: number) => Promise<Readonly<Record<string, string>>>;
   readonly server: (agent: DatabaseAgent) => LocalDatabase["server"];
-  /** Files below the folder of a host in which its server has written its process id. */
+  /** The server's PID files, below the directory of a host. */
   readonly locks: readonly string[];
 }
 
@@ -106,7 +106,9 @@ export class DatabaseHosts {
     return host;
   }
 
-  /** Starts the resource on a host, as the manager would have it; returns why it does not start. */
+  /**
+   * Starts the resource on a host, as the manager would; returns the reason if it does not start.
+   */
   async start(at: number): Promise<string | null> {
     return await this.#drive(
       at,
@@ -123,12 +125,12 @@ export class DatabaseHosts {
     return await this.#drive(at, (driver, spec, done) => driver.stop(spec, null, done));
   }
 
-  /** The power of a host fails. */
+  /** Cuts the power of a host. */
   async kill(at: number): Promise<void> {
     const host = this.host(at);
     this.alive.delete(host.name);
     await host.local.agent.kill();
-    // Where nobody waits for processes that have ended, their ids stay in use, unlike after a reboot.
+    // If nothing reaps the terminated processes, their ids stay in use, unlike after a reboot.
     for (const lock of this.#locks) await Deno.remove(`${this.folder}/${host.name}/${lock}`);
     host.held = null;
   }
@@ -137,7 +139,7 @@ export class DatabaseHosts {
     this.alive.add(this.host(at).name);
   }
 
-  /** Lets all living hosts work until this is so. */
+  /** Runs all live hosts until the condition holds. */
   async until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
     const end = performance.now() + LIMIT_MS;
     while (!await isSo()) {
@@ -156,7 +158,7 @@ export class DatabaseHosts {
     );
   }
 
-  /** False after a moment, to look at something that may take long. */
+  /** Returns false after a short pause, for polling something that may take a long time. */
   async passed(): Promise<false> {
     await pause(TICK_MS);
     return false;

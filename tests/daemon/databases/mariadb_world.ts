@@ -8,7 +8,7 @@ const PORT = 7306;
 const SERVER = "/usr/sbin/mariadbd";
 const USER = "replica";
 
-/** What these tests need and this host lacks, in words; null if nothing is missing. */
+/** Describes the prerequisites of these tests that this host lacks; null if there are none. */
 export function mariadbMissing(): string | null {
   if (Deno.uid() !== 0) return "not root";
   for (const path of [SERVER, `${PROGRAMS.ocf}/resource.d/heartbeat/mariadb`, "/usr/bin/bc"]) {
@@ -32,8 +32,8 @@ export function mariadbSettings(more: readonly string[]): string {
 }
 
 /**
- * Makes a database with a user for its followers in a directory. The server that does it has an
- * address of its own.
+ * Creates a database in a directory, with a user for its followers. The server that does this uses
+ * a separate address.
  */
 export const MAKE_MARIADB = `set -e
 mariadb-install-db --defaults-file="$1/my.cnf" --datadir="$1/data" --user=mysql --skip-test-db \\
@@ -55,7 +55,7 @@ async function run(script: string, ...words: readonly string[]): Promise<string>
   return out;
 }
 
-/** The first host has the database, and the other one a copy of it. */
+/** The first host has the database, and the other host has a copy of it. */
 export const mariadb: Installation = {
   engine: "mariadb",
   locks: ["run/pid"],
@@ -81,8 +81,8 @@ export async function sql(at: number, query: string): Promise<string> {
 }
 
 /**
- * Writes numbers to the table `shop.numbers` of a host until its server ends, and adds those to
- * `confirmed` whose transactions the server has confirmed.
+ * Writes numbers to the table `shop.numbers` of a host until its server exits, and adds each number
+ * to `confirmed` once the server has confirmed its transaction.
  */
 export async function write(at: number, load: Load): Promise<void> {
   const child = new Deno.Command("mariadb", {

@@ -1,4 +1,4 @@
-/** Real instances of PostgreSQL under load, whose writer dies again and again. */
+/** Real instances of PostgreSQL under load, whose writer dies repeatedly. */
 import assert from "node:assert/strict";
 import { DatabaseAgent } from "../../../mod/daemon/databases/agent.ts";
 import { PostgreSql } from "../../../mod/daemon/databases/postgresql.ts";
@@ -29,7 +29,7 @@ Deno.test("PostgreSQL keeps every confirmed transaction when its writer dies", {
     await takeOver(hosts, { rounds: TAKEOVERS, write, numbersOn });
   }));
 
-Deno.test("an old instance of PostgreSQL never writes, also not after both have died", {
+Deno.test("an old PostgreSQL instance never writes, even after both hosts have died", {
   ignore: missing !== null,
 }, () =>
   withHosts(async (hosts) => {
@@ -70,7 +70,7 @@ Deno.test(
     }),
 );
 
-Deno.test("PostgreSQL that was never replicated, or lacks its agent, is no follower", {
+Deno.test("PostgreSQL cannot be a follower if it is standalone or lacks its agent", {
   ignore: missing !== null,
 }, () =>
   withHosts(async (hosts) => {

@@ -1,4 +1,6 @@
-/** Instances of PostgreSQL for {@link DatabaseHosts}. Needs Debian's postgresql and the agent of PAF. */
+/**
+ * Instances of PostgreSQL for {@link DatabaseHosts}. Needs Debian's postgresql and the PAF agent.
+ */
 import { PostgreSql } from "../../../mod/daemon/databases/postgresql.ts";
 import { addressOf, type Installation } from "./database_hosts.ts";
 import { PROGRAMS } from "./redis_world.ts";
@@ -17,7 +19,7 @@ function programs(): string | null {
 }
 export const BIN = programs();
 
-/** What these tests need and this host lacks, in words; null if nothing is missing. */
+/** Describes the prerequisites of these tests that this host lacks; null if there are none. */
 export function postgresqlMissing(): string | null {
   if (Deno.uid() !== 0) return "not root";
   if (BIN === null) return `no ${VERSIONS}`;
@@ -39,7 +41,7 @@ async function run(script: string): Promise<string> {
   return out;
 }
 
-/** The first host has the database, and the others a copy of it. */
+/** The first host has the database, and the others have a copy of it. */
 export const postgresql: Installation = {
   engine: "postgresql",
   locks: ["data/postmaster.pid", `.s.PGSQL.${PORT}.lock`],
@@ -77,8 +79,8 @@ export async function sql(at: number, query: string): Promise<string> {
 }
 
 /**
- * Writes numbers to the table `numbers` of a host until its server ends, and adds those to `confirmed`
- * whose transactions the server has confirmed.
+ * Writes numbers to the table `numbers` of a host until its server exits, and adds each number to
+ * `confirmed` once the server has confirmed its transaction.
  */
 export async function write(at: number, load: Load): Promise<void> {
   const connection = `host=${addressOf(at)} port=${PORT} dbname=postgres connect_timeout=2`;
@@ -86,7 +88,7 @@ export async function write(at: number, load: Load): Promise<void> {
     args: ["-u", "postgres", "--", `${BIN}/psql`, "-XAtq", "-v", "ON_ERROR_STOP=1", connection],
     ...{ stdin: "piped", stdout: "piped", stderr: "null", cwd: "/" },
   }).spawn();
-  // The server returns the number only once the transaction is confirmed: it is one of its own.
+  // Each insert is its own transaction, so the number is returned only once it is confirmed.
   const insert = (number: number) => `insert into numbers values (${number}) returning number;`;
   await writeThrough(child, insert, load);
 }

@@ -1,6 +1,7 @@
 /**
- * The power of a host in a network namespace. A watchdog that resets the host ends its daemon only, so the
- * rest ends here, and the host starts again. On a busy machine, this may happen at any time.
+ * The power supply of a host in a network namespace. A watchdog reset kills only the host's daemon,
+ * so this class kills the other processes and restarts the host. On a busy machine, this may happen
+ * at any time.
  */
 import type { LocalNode } from "../../support/local_cluster.ts";
 
@@ -8,13 +9,13 @@ export interface PowerParts {
   readonly node: LocalNode;
   /** Ids of the processes on the host. */
   readonly pids: () => readonly number[];
-  /** Removes what no reboot would leave. */
+  /** Removes the state that would not survive a reboot. */
   readonly clean: () => Promise<void>;
 }
 
 export class HostPower {
   readonly #parts: PowerParts;
-  /** What has run since before the daemon did, and belongs to the test. */
+  /** Processes that were running before the daemon started, and that belong to the test. */
   readonly #own: ReadonlySet<number>;
   #isOn = true;
   #reset: Promise<void> = Promise.resolve();
@@ -24,7 +25,7 @@ export class HostPower {
     this.#own = new Set(parts.pids());
   }
 
-  /** From now on, the host starts again whenever its daemon has ended. */
+  /** From now on, the host restarts whenever its daemon exits. */
   watch(): void {
     this.#parts.node.ended().then(() => {
       if (!this.#isOn) return;
@@ -34,25 +35,25 @@ export class HostPower {
 
   async #restart(): Promise<void> {
     await this.#end();
-    // If it does not answer in time, it may still do so later.
+    // If it does not respond in time, it may still do so later.
     if (this.#isOn) await this.#parts.node.start().catch(() => {});
   }
 
-  /** The power fails: no process is left. */
+  /** Cuts the power: no process is left. */
   async cut(): Promise<void> {
     this.#isOn = false;
     await this.#reset;
     await this.#end();
   }
 
-  /** The power is back. */
+  /** Restores the power. */
   async on(): Promise<void> {
     this.#isOn = true;
     await this.#parts.node.start();
     this.watch();
   }
 
-  /** The host does not start again by itself. */
+  /** The host does not restart automatically. */
   leaveOff(): void {
     this.#isOn = false;
   }
@@ -65,7 +66,7 @@ export class HostPower {
         try {
           Deno.kill(pid, "SIGKILL");
         } catch {
-          // It has just ended.
+          // It has just exited.
         }
       }
     }

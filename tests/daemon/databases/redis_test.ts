@@ -1,4 +1,4 @@
-/** Real instances of Redis under load, whose writer dies again and again. */
+/** Real instances of Redis under load, whose writer dies repeatedly. */
 import assert from "node:assert/strict";
 import { DatabaseAgent } from "../../../mod/daemon/databases/agent.ts";
 import { Redis } from "../../../mod/daemon/databases/redis.ts";
@@ -30,7 +30,7 @@ Deno.test("Redis keeps every confirmed write when its writer dies", {
     await takeOver(hosts, { rounds: TAKEOVERS, write, numbersOn });
   }));
 
-Deno.test("an old instance of Redis never writes, also not after both have died", {
+Deno.test("an old Redis instance never writes, even after both hosts have died", {
   ignore: missing !== null,
 }, () =>
   withHosts(true, async (hosts) => {
@@ -69,7 +69,7 @@ Deno.test(
     }),
 );
 
-Deno.test("Redis with data of its own, or without its agent, is no follower", {
+Deno.test("Redis cannot be a follower if it has its own data or lacks its agent", {
   ignore: missing !== null,
 }, () =>
   withHosts(false, async (hosts) => {

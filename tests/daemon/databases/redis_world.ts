@@ -11,7 +11,7 @@ export const PROGRAMS = {
   ocf: Deno.env.get("PENTAD_TEST_OCF") ?? "/usr/lib/ocf",
 };
 
-/** What these tests need and this host lacks, in words; null if nothing is missing. */
+/** Describes the prerequisites of these tests that this host lacks; null if there are none. */
 export function redisMissing(): string | null {
   if (Deno.uid() !== 0) return "not root";
   for (

@@ -1,4 +1,4 @@
-/** The load on a database whose writer dies again and again. @module */
+/** The load on a database whose writer dies repeatedly. @module */
 import assert from "node:assert/strict";
 import type { DatabaseHosts } from "./database_hosts.ts";
 
@@ -17,14 +17,14 @@ export function newLoad(): Load {
 /** How the tests use one engine. */
 export interface Takeovers {
   readonly rounds: number;
-  /** Writes to a host until its server ends. */
+  /** Writes to a host until its server exits. */
   readonly write: (at: number, load: Load) => Promise<void>;
   readonly numbersOn: (at: number) => Promise<ReadonlySet<number>>;
 }
 
 /**
  * Kills the writer under load, lets the other host take over, and checks that everything confirmed is
- * there. Host 0 writes first. Returns the last writer, and the load, which can go on.
+ * there. Host 0 writes first. Returns the last writer, and the load, which can be continued.
  */
 export async function takeOver(
   hosts: DatabaseHosts,
@@ -64,8 +64,8 @@ export function mustBeKept({ confirmed }: Load, kept: ReadonlySet<number>): void
 }
 
 /**
- * Writes through a client of the database until its server ends. `insert` returns the statements for a
- * number, which print that number once the server has confirmed it.
+ * Writes through a client of the database until its server exits. `insert` returns the statements
+ * for a number, which print that number once the server has confirmed it.
  */
 export async function writeThrough(
   client: Deno.ChildProcess,

@@ -1,4 +1,4 @@
-/** A new daemon still shows what the one before it found out about the shared disk. */
+/** A restarted daemon still shows its predecessor's test results for the shared disk. */
 import assert from "node:assert/strict";
 import type { KeptTest } from "../../../mod/base/cluster/disk_test.ts";
 import { TESTS_FOLDER } from "../../../mod/host/linux/disk/test_results.ts";
@@ -18,14 +18,14 @@ interface View {
   readonly tests: { readonly checks: readonly Shown[]; readonly faults: readonly string[] };
 }
 
-Deno.test("tests of a shared disk are shown, with their time, after a restart of the daemon", async () => {
+Deno.test("the test results of a shared disk are shown, with their time, after a daemon restart", async () => {
   const cluster = new LocalCluster({ names: ["nodeA"], disk: true, watchdog: "none" });
   const node = cluster.node(0);
   const show = async () => JSON.parse(await node.run("storage", "show", "--json")).view as View;
   try {
     await node.start();
     const lun = node.disk;
-    // Test the disk before anybody uses it, through two paths, so that every property can be
+    // Test the disk before it is in use, through two paths, so that every property can be
     // tested.
     await node.run("storage", "check", lun, "--second", lun, "--settings", node.settings);
     await node.run("init", "local", "--profile", "fast", "--disk", lun);

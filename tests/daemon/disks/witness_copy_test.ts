@@ -1,4 +1,4 @@
-/** A witness on another machine, as a node's storage part opens it. */
+/** A witness on another machine, as opened by a node's storage core. */
 import assert from "node:assert/strict";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { nodeId } from "../../../mod/base/id.ts";
@@ -7,7 +7,7 @@ import { WitnessPlaces } from "../../../mod/daemon/disks/witness_places.ts";
 import type { Disk, DiskFailure } from "../../../mod/host/ports.ts";
 import { ServerWorld } from "../../host/witness/server_world.ts";
 
-Deno.test("a witness that was put back to an older copy begins anew only while it has no vote", async () => {
+Deno.test("a witness that was rolled back to an older copy is reinitialized only while it has no vote", async () => {
   const server = new ServerWorld();
   const memory = Deno.makeTempDirSync({ prefix: "pentad-memory-" });
   const places = new WitnessPlaces({ open: () => assert.fail("it is no disk") }, memory);
@@ -49,7 +49,7 @@ Deno.test("a witness that was put back to an older copy begins anew only while i
   }
 });
 
-Deno.test("a witness that opens after the cluster has left it is closed", () => {
+Deno.test("a witness that finishes opening after the cluster has replaced it is closed", () => {
   const memory = Deno.makeTempDirSync({ prefix: "pentad-memory-" });
   const opens: ((result: Disk | DiskFailure) => void)[] = [];
   const places = new WitnessPlaces({ open: (_path, done) => opens.push(done) }, memory);

@@ -1,8 +1,8 @@
 /**
  * The network between two nodes is cut, and both still reach the witness on another machine: one
- * goes on, the other ends what it runs, and nothing ever runs twice.
+ * node continues, the other stops its resources, and nothing ever runs twice.
  *
- * PENTAD_CUT_ROUNDS: how often that happens.
+ * PENTAD_CUT_ROUNDS: the number of cuts.
  */
 import assert from "node:assert/strict";
 import { LocalCluster, type LocalNode, pause } from "../../support/local_cluster.ts";
@@ -10,11 +10,14 @@ import { assertAlone, ledgerOf } from "../../support/ledger.ts";
 import { ServerWorld } from "../../host/witness/server_world.ts";
 
 const ROUNDS = Number(Deno.env.get("PENTAD_CUT_ROUNDS") || 2);
-/** Each of the nodes runs the service of its own name. */
+/** Each node runs the service that is named after it. */
 const HOMES = { "exec:a": "nodeA", "exec:b": "nodeB" } as const;
 const SETTLED_MS = 120_000;
 
-/** Waits until both nodes are as before a cut: each runs its own service, and the witness counts. */
+/**
+ * Waits until both nodes have recovered from a cut: each runs its own service, and the witness
+ * counts.
+ */
 async function whole({ nodes }: LocalCluster): Promise<void> {
   for (const node of nodes) {
     await node.until(
@@ -44,7 +47,7 @@ async function winner({ nodes }: LocalCluster): Promise<LocalNode> {
   }
 }
 
-Deno.test("a network cut lets one of two nodes go on, and starts nothing twice", async () => {
+Deno.test("after a network partition one of two nodes continues, and nothing runs twice", async () => {
   const server = new ServerWorld();
   const names = Object.values(HOMES);
   const cluster = new LocalCluster({ names, disk: false, watchdog: "process" });

@@ -38,7 +38,7 @@ async function survives(cluster: LocalCluster): Promise<void> {
   );
 }
 
-Deno.test("a pair takes a witness on another machine, and one of the two goes on by it", async () => {
+Deno.test("a pair gets a witness on another machine, and the survivor continues with its vote", async () => {
   const server = new ServerWorld();
   try {
     await withPair(async (cluster) => {
@@ -58,7 +58,7 @@ Deno.test("a pair takes a witness on another machine, and one of the two goes on
   }
 });
 
-Deno.test("a folder that both reach is the witness, until it is taken away again", async () => {
+Deno.test("a directory that both nodes reach serves as the witness until it is removed", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-nas-" });
   try {
     await withPair(async (cluster) => {
@@ -82,7 +82,7 @@ Deno.test("a folder that both reach is the witness, until it is taken away again
   }
 });
 
-Deno.test("a pair takes a witness in a bucket, and one of the two goes on by it", async () => {
+Deno.test("a pair gets a witness in a bucket, and the survivor continues with its vote", async () => {
   const server = await S3Server.start();
   const { accessKeyId, secretAccessKey, endpoint, region, bucket } = server.home;
   const keys = { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey };

@@ -54,7 +54,7 @@ function refused(situation: WitnessSituation, names: readonly string[]): string 
   return assert.fail("it was not refused");
 }
 
-Deno.test("planWitness() gives, takes away, and of a pair replaces in two steps", () => {
+Deno.test("planWitness() adds and removes a witness, and replaces that of a pair in two steps", () => {
   const disks = [disk(A), disk(B)];
   assert.deepEqual(planWitness(pair(disks), ["/dev/a"]), { steps: [A], warnings: [] });
   assert.deepEqual(planWitness(pair(disks), [B]).steps, [B], "a disk is named by its uuid too");
@@ -66,7 +66,7 @@ Deno.test("planWitness() gives, takes away, and of a pair replaces in two steps"
   assert.match(warnings[0] ?? "", /neither node can run services while the other one is silent/);
 });
 
-Deno.test("planWitness() changes at once what has no vote, and says so", () => {
+Deno.test("planWitness() replaces a witness without a vote in one step, with a warning", () => {
   const heard = [2, 3].map((id) => ({ node: nodeId(id), ageMs: 0 }));
   const disks = [disk(A, { heard }), disk(B, { heard })];
   const { steps, warnings } = planWitness(pair(disks, withWitness(3, A)), ["/dev/b"]);
@@ -76,7 +76,7 @@ Deno.test("planWitness() changes at once what has no vote, and says so", () => {
   assert.deepEqual(planWitness(alone, [A]).steps, [A]);
 });
 
-Deno.test("planWitness() takes disks together that were labelled together, and only those", () => {
+Deno.test("planWitness() groups disks only if they were labelled together", () => {
   const group = [A, B, C];
   const disks = [...group.map((uuid) => disk(uuid, { group })), disk(D)];
   for (const names of [["/dev/b"], ["/dev/b", "/dev/a", "/dev/c"], [B, B]]) {
@@ -123,7 +123,7 @@ Deno.test("planWitness() refuses a disk that cannot be the witness, and says why
   assert.match(warnings[0] ?? "", /no test has shown yet that "\/dev\/a" can fence/);
 });
 
-Deno.test("planWitness() refuses what the cluster could not commit", () => {
+Deno.test("planWitness() refuses a change that the cluster could not commit", () => {
   const silent = pair([disk(A)], { online: new Set() });
   assert.match(refused(silent, ["/dev/a"]), /^config\.unsafe-membership: "node2" is silent/);
   const taken = pair([disk(A)], { ...withWitness(2, A), online: new Set() });

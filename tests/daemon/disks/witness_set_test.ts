@@ -43,7 +43,7 @@ function pair({ votes = true, fails = false } = {}) {
   return { done, set };
 }
 
-Deno.test("setWitness() keeps the location of the witness that it names, whether it votes or not", async () => {
+Deno.test("setWitness() keeps the location of the named witness, whether it votes or not", async () => {
   for (const name of [AWAY, HOME.path]) {
     const { done, set } = pair();
     assert.deepEqual((await set(name)).steps, []);
@@ -54,7 +54,7 @@ Deno.test("setWitness() keeps the location of the witness that it names, whether
   }
 });
 
-Deno.test("setWitness() removes the location of a witness before its vote, and says so if that fails", async () => {
+Deno.test("setWitness() removes the location of a witness before its vote, and reports a failure", async () => {
   for (const [names, steps] of [[[], ["null"]], [["/dev/d"], ["null", DISK]]] as const) {
     const { done, set } = pair();
     await set(...names);

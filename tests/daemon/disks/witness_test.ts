@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { LocalCluster, type LocalNode, pause } from "../../support/local_cluster.ts";
 
-/** Repeats the command until it is no longer refused because something is not ready yet. */
+/** Retries the command while it is refused because something is not ready yet. */
 async function insist(node: LocalNode, ...words: string[]): Promise<string> {
   const end = performance.now() + 30_000;
   for (;;) {
@@ -17,7 +17,7 @@ async function insist(node: LocalNode, ...words: string[]): Promise<string> {
   }
 }
 
-Deno.test("a dead witness disk is replaced while the pair runs, and the survivor of a death goes on", async () => {
+Deno.test("a dead witness disk is replaced while the pair runs, and a later failover works", async () => {
   const cluster = new LocalCluster({
     names: ["nodeA", "nodeB"],
     ...{ disk: true, spareDisks: 1, watchdog: "process" },
@@ -35,7 +35,7 @@ Deno.test("a dead witness disk is replaced while the pair runs, and the survivor
     // The old witness disk is gone for good: the command exists for this case.
     for (const node of [a, b]) Deno.removeSync(node.diskAt(0));
     for (const node of [a, b]) node.signal("SIGKILL", "disk-worker");
-    // The command must also work on a node that does not lead.
+    // The command must also work on a node that is not the leader.
     const [before, after] = (await insist(b, "set", b.diskAt(1))).split("\t");
     assert.equal(before, first.disk);
     for (const node of [a, b]) {

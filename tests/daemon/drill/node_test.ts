@@ -1,4 +1,4 @@
-/** A node's part in a drill: which orders it accepts, and how it ends what it runs. */
+/** A node's part in a drill: which orders it accepts, and how it stops its resources. */
 import assert from "node:assert/strict";
 import { type Drill, isUnderWay, parseDrill, printDrill } from "../../../mod/base/cluster/drill.ts";
 import { instant } from "../../../mod/base/time.ts";
@@ -42,7 +42,7 @@ Deno.test("parseDrill() reads what printDrill() writes, and nothing else", () =>
   assert.equal(parseDrill(Uint8Array.of(0xff)), null);
 });
 
-Deno.test("isUnderWay(): a drill whose command died is over some time after the node is back", () => {
+Deno.test("isUnderWay(): a drill whose command died expires some time after the node is back", () => {
   const begun: Drill = { ...ORDER, state: "begun" };
   assert.equal(isUnderWay(begun, NOW + 60_000), true);
   assert.equal(isUnderWay(begun, NOW + 3_600_000), false);
@@ -51,7 +51,7 @@ Deno.test("isUnderWay(): a drill whose command died is over some time after the 
   assert.equal(isUnderWay(ORDER, NOW + 1), false);
 });
 
-Deno.test("refusalOf(): a node dies only if the others can do without it, and it comes back", () => {
+Deno.test("refusalOf(): a node may fail only if the others can do without it, and it will come back", () => {
   const { quorate, ha, nodes } = healthy();
   const well: Circumstances = {
     overview: { quorate, ha, nodes },
@@ -72,7 +72,7 @@ Deno.test("refusalOf(): a node dies only if the others can do without it, and it
     [{}, { overview: { quorate, ha, nodes: [self] } }, /no other node/],
     [{ kind: "hang" }, { stays: "nobody starts it" }, /nobody starts it/],
     [{ kind: "kill" }, { stays: "nobody starts it" }, /nobody starts it/],
-    // Whoever is only cut off needs nobody to start it.
+    // A node that is only cut off does not need to be restarted.
     [{}, { stays: "nobody starts it" }, null],
   ];
   for (const [order, circumstances, why] of cases) {
@@ -82,7 +82,7 @@ Deno.test("refusalOf(): a node dies only if the others can do without it, and it
   }
 });
 
-/** A clock whose timers fire when the test says so. */
+/** A clock whose timers fire under the test's control. */
 function handClock() {
   const due = new Set<() => void>();
   const clock = {
@@ -97,7 +97,7 @@ function handClock() {
   return { clock, fire };
 }
 
-Deno.test("endServices() disarms the watchdog only once nothing runs any more", () => {
+Deno.test("endServices() disarms the watchdog only after all resources have stopped", () => {
   const log: string[] = [];
   const { clock, fire } = handClock();
   const results = ["it hangs in state D", null];
@@ -115,7 +115,7 @@ Deno.test("endServices() disarms the watchdog only once nothing runs any more", 
   assert.deepEqual(log, ["lease over", "kill", "kill", "disarm", "done"]);
 });
 
-Deno.test("NodeCable: nothing passes while it is cut, and old connections end with the cut", () => {
+Deno.test("NodeCable: a cut blocks all traffic and closes existing connections", () => {
   const log: string[] = [];
   const { clock, fire } = handClock();
   let arrives = (_bytes: Uint8Array) => {};

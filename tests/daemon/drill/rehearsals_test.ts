@@ -1,4 +1,4 @@
-/** The scheduled rehearsal: who carries it out, when, and what every node says about it. */
+/** The scheduled rehearsal: which node runs it, when, and what every node reports about it. */
 import assert from "node:assert/strict";
 import {
   type DrillSchedule,
@@ -17,7 +17,8 @@ function setUp({ self = 2, quorate = true }: { self?: number; quorate?: boolean 
   const heard: string[] = [];
   const clock = { now: since };
   const runs = { count: 0 };
-  // The death of nodeA is rehearsed first, so nodeB does it although it is not the manager.
+  // The failure of nodeA is rehearsed first, so nodeB runs the rehearsal although it is not the
+  // manager.
   const members = ["nodeA", "nodeB"].map((name, at) => ({ name, id: at + 1 }));
   const runtime = {
     ...{ self, spec: { members }, board: { view: { quorate, online: [1, 2] } } },
@@ -36,7 +37,7 @@ function setUp({ self = 2, quorate = true }: { self?: number; quorate?: boolean 
 }
 type Parts = ConstructorParameters<typeof Rehearsals>[0];
 
-Deno.test("Rehearsals: one node of a majority rehearses when it is due, and not again at once", async () => {
+Deno.test("Rehearsals: one node with quorum runs a due rehearsal, and does not repeat it immediately", async () => {
   const { rehearsals, heard, clock, runs } = setUp();
   rehearsals.look();
   assert.equal(runs.count, 0);
@@ -59,7 +60,7 @@ Deno.test("Rehearsals: one node of a majority rehearses when it is due, and not 
   }
 });
 
-Deno.test("runRehearsal() runs the command of an administrator, and says why it failed", async () => {
+Deno.test("runRehearsal() runs the same command as an administrator, and reports why it failed", async () => {
   const shell = (script: string) => ["/bin/sh", "-c", script, "sh"];
   const said = await runRehearsal(shell('echo "$@" >&2; exit 1'), "/run/x.sock");
   assert.equal(said, "--socket /run/x.sock drill rehearse --record --json");
@@ -67,7 +68,7 @@ Deno.test("runRehearsal() runs the command of an administrator, and says why it 
   assert.match(await runRehearsal(["/no/such/program"], "x") ?? "", /NotFound/);
 });
 
-Deno.test("Rehearsals: every node reports each result once, and no old one", () => {
+Deno.test("Rehearsals: every node reports each new result once, and no old results", () => {
   const { rehearsals, schedule, heard, clock } = setUp();
   const last = { at: clock.now, node: "nodeB", result: "worked", said: "would have worked, 41 s" };
   const tell = (data: Uint8Array, whole = false) => {

@@ -27,7 +27,7 @@ async function drill(from: LocalNode, ...args: readonly string[]) {
   return JSON.parse(stdout);
 }
 
-/** Sets a schedule that is overdue: the manager rehearses, and all nodes write the result down. */
+/** Sets a schedule that is overdue: the manager rehearses, and all nodes record the result. */
 async function rehearsed({ nodes }: LocalCluster): Promise<void> {
   const [first] = nodes;
   assert.ok(first);
@@ -59,21 +59,23 @@ Deno.test("a drill moves the service, brings the node back, and never runs anyth
       assert.notEqual(service.to, owner.name);
       assert.ok(service.startedMs > 0 && report.phases.backMs > 0, JSON.stringify(report));
       const after = await owner.status();
-      // Whoever was cut off runs on; whoever died has begun a new life, in the same process.
+      // A node that was cut off keeps running; one that died has a new incarnation, in the same
+      // process.
       assert.equal(after?.node?.boot === before?.node?.boot, kind === "cut");
       for (const node of cluster.nodes) {
         const events = await node.run("events", "--stream", "ha");
-        // The events of a node that was away begin anew, or lack what happened meanwhile.
+        // The event log of a node that was away starts afresh, or lacks the events during its
+        // absence.
         if (node !== owner) assert.match(events, /drill: .*[^]*drill of node[ABC]: /);
       }
     }
     assert.ok(assertAlone(cluster, "exec:a") >= 3);
     const [owner, other] = await whole(cluster);
-    // Nothing would start a daemon again that its watchdog ends, because systemd did not start it.
+    // Nothing would restart a daemon that its watchdog kills, because systemd did not start it.
     const words = ["drill", "hang", owner.name, "--yes", "--accept-risk", "warnings"];
     const end = performance.now() + LIMIT_MS;
     let hang = await other.cli(...words);
-    // The cluster may not be ready for another drill at once.
+    // The cluster may not be ready for another drill immediately.
     while (hang.stderr.includes("ha.drill-unsafe") && performance.now() < end) {
       await pause(200);
       hang = await other.cli(...words);

@@ -44,7 +44,7 @@ async function cached(network: Namespaces, address: string): Promise<string | nu
   return /lladdr (\S+)/.exec(await must(...network.prefix(NEIGHBOUR), ...show))?.[1] ?? null;
 }
 
-/** What the server behind an address answers to the third host. */
+/** The response that the third host gets from the server behind an address. */
 async function hear(network: Namespaces, address: string): Promise<string> {
   const script = `const c = await Deno.connect({ hostname: "${address}", port: 7000 });
     console.log(await new Response(c.readable).text());`;
@@ -68,7 +68,7 @@ async function owner(
 
 Deno.test({
   name:
-    "an address and a machine go on at the other node, and who remembered the dead one reaches it",
+    "an address and a machine fail over, and a host that cached the dead node's MAC reaches them",
   ignore: MISSING !== null,
   fn: () =>
     withPair(async (cluster, network) => {
@@ -110,8 +110,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a machine that is ordered elsewhere runs on: its memory goes along, and QEMU begins but once",
+  name: "a migrated machine keeps running: its memory moves with it, and QEMU starts only once",
   ignore: MISSING !== null || NO_QEMU !== null,
   fn: () =>
     withPair(async (cluster) => {

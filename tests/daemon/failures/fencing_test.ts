@@ -1,5 +1,5 @@
 /**
- * Power fencing of real nodes by the real `fence_ipmilan`. The simulated board controls the
+ * Power fencing of real nodes with the real `fence_ipmilan`. The simulated board controls the
  * processes of a node instead of a host.
  */
 import assert from "node:assert/strict";
@@ -24,7 +24,7 @@ esac
 }
 
 Deno.test({
-  name: "a node that hangs is switched off by its board; what it ran goes on elsewhere",
+  name: "a hung node is powered off by its board, and its resources restart elsewhere",
   ignore: MISSING !== null,
   async fn() {
     const names = ["nodeA", "nodeB", "nodeC"];
@@ -43,7 +43,7 @@ Deno.test({
       board = new IpmiBoard(hostOf(owner));
       const add = ["node", "fence-device", "add", owner.name, "--agent", "fence_ipmilan"];
       await others[0]?.run(...add, ...board.parameters, "--timeout", "60");
-      // By then, the node that manages, whichever it is, has seen that the board has power.
+      // By then, the manager, whichever node that is, has seen that the board has power.
       for (const node of others) {
         for (let state = ""; state !== "on";) {
           const shown = JSON.parse(await node.run("node", "fence-device", "show", "--json"));

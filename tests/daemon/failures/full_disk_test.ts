@@ -13,7 +13,7 @@ const SLEEP_SECONDS = 100_000 + Deno.pid;
 const ROOT = Deno.uid() === 0;
 if (!ROOT) console.log("skipped: daemons on a full disk: not root");
 
-/** Runs a test on nodes, of which the first has its state directory on a small disk. */
+/** Runs a test on a cluster whose first node has its state directory on a small disk. */
 function onSmallDisk(
   body: (cluster: LocalCluster, solo: LocalNode, state: string) => Promise<void>,
   { names = ["solo"], mount = false, megabytes = 32 }: {
@@ -43,7 +43,7 @@ function onSmallDisk(
 }
 
 Deno.test({
-  name: "on a full disk a node ends what it runs, says so, refuses writes and can be read",
+  name: "on a full disk a node stops its resources, reports it, refuses writes and serves reads",
   ignore: !ROOT,
   fn: onSmallDisk(async (cluster, solo, state) => {
     const command = await formed(cluster, solo);
@@ -56,21 +56,20 @@ Deno.test({
     assert.deepEqual([out.nodes[0]?.state, out.votes.present, out.resources[0]?.state], [
       ...["failed", 0, "unknown"],
     ]);
-    // Nobody keeps the watchdog alive any more: if it were still armed, it would have fired by
-    // then.
+    // Nothing resets the watchdog any more: if it were still armed, it would have fired by then.
     const bitten = performance.now() + 2 * timingOf("fast").watchdogMs;
     while (performance.now() < bitten) await solo.status();
     assert.equal(await runs(command), false);
     const ended = /exec:web\s.*ended on this node: cannot write the database: its disk is full/;
     assert.match(await solo.run("ha", "list"), ended);
-    // Everything that is known of it can still be read here, and so can its end.
+    // The resource's whole log can still be read here, including its stop.
     assert.match(await solo.run("ha", "log", "exec:web"), /events on solo:[^]*exec-web started/);
     assert.match(await solo.run("ha", "log", "exec:web"), ended);
     const refused = await put(solo, "c", "x");
     assert.equal(refused.status, 507);
     assert.match(await refused.text(), /node\.disk-full/);
     assert.equal(await (await solo.api("GET", "/v1/config/a")).text(), "one");
-    // There is room again: the daemon reads its database once more and continues.
+    // There is space again: the daemon rereads its database and continues.
     const { pid } = solo;
     Deno.removeSync(`${state}/filler`);
     await solo.until("it works", ({ config, resources: [web] }) => (
@@ -79,7 +78,7 @@ Deno.test({
     assert.equal(solo.pid, pid);
     assert.equal(await runs(command), true);
     assert.equal(await (await solo.api("GET", "/v1/config/a")).text(), "one");
-    // An orderly stop on a full disk is not taken for a crash.
+    // An orderly stop on a full disk is not mistaken for a crash.
     await untilOut(solo, state);
     await solo.stop();
     Deno.removeSync(`${state}/filler`);
@@ -90,7 +89,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "on a full disk the tree stays mounted and readable, and writes fail at once",
+  name: "on a full disk the tree stays mounted and readable, and writes fail immediately",
   ignore: !ROOT || MISSING !== null,
   fn: onSmallDisk(async (cluster, solo, state) => {
     await cluster.form();
@@ -105,7 +104,7 @@ Deno.test({
       await assert.rejects(Deno.writeTextFile(path, "x"), /Read-only file system/);
     }
     await assert.rejects(Deno.mkdir(`${solo.mount}/folder`), /Read-only file system/);
-    // If somebody unmounts it, the daemon mounts it again, as on a healthy node.
+    // If it is unmounted, the daemon mounts it again, as on a healthy node.
     await new Deno.Command("umount", { args: [solo.mount] }).output();
     await solo.until("the loss is noticed", (status) => status.mount.state === "failed");
     await mounted(solo);
@@ -120,7 +119,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "who writes large files again and again does not fill the disk",
+  name: "repeatedly writing large files does not fill the disk",
   ignore: !ROOT,
   fn: onSmallDisk(async (cluster, solo) => {
     await cluster.form();
@@ -128,12 +127,12 @@ Deno.test({
     for (let at = 0; at < 150; at++) {
       const headers = { [at === 0 ? "If-None-Match" : "If-Match"]: "*" };
       const { ok, status } = await solo.api("PUT", "/v1/config/report", { body: file, headers });
-      // A write that a busy disk delays has an unknown outcome, which is not the subject here.
+      // A write that a busy disk delays has an unknown outcome, which is not tested here.
       assert.ok(ok || status === 504, `write ${at}: ${status}`);
     }
     const { failed, config: { free_bytes } } = await solo.until("it answers", () => true);
     assert.equal(failed, null);
-    // The write-ahead log takes part of the reserve until its next checkpoint.
+    // The write-ahead log uses part of the reserve until its next checkpoint.
     assert.ok((free_bytes ?? 0) > 2e6, `${free_bytes} bytes are left`);
   }, { megabytes: 96 }),
 });
@@ -185,7 +184,7 @@ for (const names of [["nodeA", "nodeB"], ["nodeA", "nodeB", "nodeC"]]) {
 }
 
 Deno.test({
-  name: "a node that starts on a full disk says so, and runs once there is room",
+  name: "a node that starts on a full disk reports it, and runs once there is space",
   ignore: !ROOT,
   fn: onSmallDisk(async (cluster, solo, state) => {
     await cluster.form();
@@ -208,7 +207,7 @@ Deno.test({
     await solo.until("it works", ({ config }) => config.writable);
     assert.equal(solo.pid, pid);
     assert.equal(await (await solo.api("GET", "/v1/config/a")).text(), "one");
-    // A daemon that waits for room can be stopped.
+    // A daemon that is waiting for space can be stopped.
     await solo.stop();
     fill(`${state}/filler`);
     await solo.start();
@@ -218,8 +217,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "while HA is disarmed a full disk ends nothing, and the node says what may still be running there",
+  name: "with HA disarmed a full disk stops nothing, and the node reports what may still run",
   ignore: !ROOT,
   fn: onSmallDisk(async (cluster, solo, state) => {
     const command = await formed(cluster, solo);
@@ -239,7 +237,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a host whose disk is full becomes no member, says why, and becomes one when there is room",
+  name: "a host with a full disk cannot become a member until there is space, and says why",
   ignore: !ROOT,
   fn: onSmallDisk(async (_cluster, solo, state) => {
     await solo.start();
@@ -266,7 +264,7 @@ async function formed(cluster: LocalCluster, solo: LocalNode): Promise<string> {
   return command;
 }
 
-/** How often a disk was filled: each time needs other names. */
+/** How many times a disk has been filled: each time needs different file names. */
 let filled = 0;
 
 /** Fills the disk until the node gives up because of it. */

@@ -1,4 +1,4 @@
-/** How a running node ends: a leave and a stop at once, and a leave that fails. */
+/** How a running node shuts down: a concurrent leave and stop, and a leave that fails. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { Daemon } from "../../../mod/daemon/daemon.ts";
@@ -15,7 +15,7 @@ import { parseSettings } from "../../../mod/base/settings.ts";
 import { LocalCluster, type LocalNode } from "../../support/local_cluster.ts";
 import { specOf } from "../../config/cluster.ts";
 
-Deno.test("a stop waits for the leave under way, whatever becomes of it, and nobody leaves after it", async () => {
+Deno.test("a stop waits for a pending leave, even one that fails, and later leaves are refused", async () => {
   for (const fails of [false, true]) {
     const [going, done] = [new Going(), [] as string[]];
     const leave = Promise.withResolvers<void>();
@@ -33,7 +33,7 @@ Deno.test("a stop waits for the leave under way, whatever becomes of it, and nob
   }
 });
 
-Deno.test("asked to stop again a node stops once, and hurries", async () => {
+Deno.test("a second stop request speeds up the stop instead of repeating it", async () => {
   const [going, done] = [new Going(), [] as string[]];
   const stop = Promise.withResolvers<void>();
   const ask = () => going.stop(() => stop.promise, () => void done.push("hurry"));
@@ -43,7 +43,7 @@ Deno.test("asked to stop again a node stops once, and hurries", async () => {
   await both;
 });
 
-Deno.test("a membership that cannot be put away is told as that; without its identity it has ended", () => {
+Deno.test("a failure to archive a membership is reported; it has ended once the identity is moved", () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-going-" });
   const identity = { node: nodeId(1), clusterKey: new Uint8Array(32), spec: specOf(1, false) };
   const make = () => {
@@ -57,7 +57,7 @@ Deno.test("a membership that cannot be put away is told as that; without its ide
     Deno.writeTextFileSync(`${folder}/left-1`, "in the way");
     assert.throws(() => endMembership(folder, "1"), refused);
     assert.notEqual(readIdentity(folder), null);
-    // The identity is moved away, but the database cannot follow it.
+    // The identity is moved away, but moving the database fails.
     Deno.mkdirSync(`${folder}/left-2/config.db`, { recursive: true });
     endMembership(folder, "2");
     assert.equal(readIdentity(folder), null);
@@ -72,7 +72,7 @@ Deno.test("a membership that cannot be put away is told as that; without its ide
   }
 });
 
-Deno.test("a host becomes a member neither before its daemon has gone on, nor once that stops", async () => {
+Deno.test("init waits until the daemon has started, and is refused once the daemon stops", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-going-" });
   const [links, peer] = [["192.0.2.1:5405"], "192.0.2.1:5406"];
   const settings = JSON.stringify({ name: "nodeA", state: folder, run: folder, links, peer });
@@ -95,7 +95,7 @@ Deno.test("a host becomes a member neither before its daemon has gone on, nor on
   }
 });
 
-Deno.test("an init that fails leaves no database, and labels no disk that it could not use", async () => {
+Deno.test("a failed init leaves no database, and labels no disk that it could not use", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-going-" });
   const [state, asked, disk] = [`${folder}/state`, `${folder}/asked`, "/dev/none"];
   const [links, peer] = [["192.0.2.1:5405"], "192.0.2.1:5406"];
@@ -169,7 +169,7 @@ async function leaving(node: LocalNode): Promise<void> {
   while (!(await node.cli("events")).stdout.includes(`${node.name} is shutting down`));
 }
 
-Deno.test("a node that is stopped while it leaves has left, and ends", async () => {
+Deno.test("a node that is stopped during a leave completes the leave and exits", async () => {
   await withSlowStop(["nodeA", "nodeB"], async ([a, b], slow) => {
     assert.ok(a && b);
     const refused = await a.cli("leave");
@@ -187,7 +187,7 @@ Deno.test("a node that is stopped while it leaves has left, and ends", async () 
   });
 });
 
-Deno.test("a node that cannot leave after it stopped all runs everything again", async () => {
+Deno.test("a node whose leave fails after stopping its resources restarts them all", async () => {
   await withSlowStop(["nodeA", "nodeB"], async ([a, b], slow) => {
     assert.ok(a && b);
     await a.run("ha", "stop", "exec:slow");
@@ -204,7 +204,7 @@ Deno.test("a node that cannot leave after it stopped all runs everything again",
   });
 });
 
-Deno.test("who cannot be let go is told so before anything stops", async () => {
+Deno.test("a node that may not leave is refused before any resource stops", async () => {
   await withSlowStop(["nodeA", "nodeB", "nodeC"], async ([a, b, c], slow) => {
     assert.ok(a && b && c);
     const before = [(await a.status())?.node?.boot, slow.pids()];
@@ -228,7 +228,7 @@ Deno.test("who cannot be let go is told so before anything stops", async () => {
   });
 });
 
-Deno.test("a node that emptied itself and cannot leave takes resources again", async () => {
+Deno.test("a drained node whose leave fails accepts resources again", async () => {
   await withSlowStop(["nodeA", "nodeB", "nodeC"], async ([a, b, c], slow) => {
     assert.ok(a && b && c);
     for (const { name } of [b, c]) await a.run("node", "maintenance", name, "off");
@@ -252,7 +252,7 @@ Deno.test("a node that emptied itself and cannot leave takes resources again", a
   });
 });
 
-Deno.test("a node that cannot leave names what stays, with the reason, and not all of many", () => {
+Deno.test("a node that cannot leave lists the remaining resources with reasons, and truncates a long list", () => {
   const shown = (id: string, reason: string, state = "relocate") => ({
     ...{ id: id as ResourceId, state: state as "relocate", node: nodeId(1), reason },
     ...{ home: null, wanted: "started", runsSince: null, detail: "" },

@@ -10,7 +10,7 @@ const BURST = 200;
 const CONNECTIONS = 200;
 const BYTES_A_CONNECTION = 16 * 1024;
 
-/** Random bytes of any length, or a real packet that was cut or changed. */
+/** Random bytes of any length, or a real packet that was truncated or modified. */
 function hostileBytes(prng: Prng, samples: readonly Uint8Array[]): Uint8Array {
   const sample = prng.pick(samples) ?? new Uint8Array(0);
   const bytes = prng.chance(0.5) ? prng.bytes(prng.between(0, 1600)) : sample.slice();
@@ -68,7 +68,7 @@ Deno.test("hostile packets on both ports change nothing but counters", async () 
     const [a, b] = [cluster.node(0), cluster.node(1)];
     await a.run("config", "set", "treasure", "gold");
     await a.run("ha", "add", "exec:sleep", "--command", "sleep 27182", "--wait", "30");
-    // The manager has written all that it had to write about the start.
+    // The manager has finished all its writes about the start.
     const version = (await a.status())?.config.version;
     const before = await b.until("it has the same", ({ config }) => config.version === version);
     const samples = await overhear(b, 20);

@@ -20,7 +20,7 @@ const NOTE: IncarnationNote = {
 };
 const TRACES: Traces = { kernel: "k1", lastSeen: 60_000, keeper: [], wasReset: false, panic: null };
 
-Deno.test("deathOf() names the cause by what is left of that life", () => {
+Deno.test("deathOf() infers the cause from what the previous incarnation left behind", () => {
   const why = (note: Partial<IncarnationNote>, traces: Partial<Traces>) =>
     deathOf({ ...NOTE, ...note }, { ...TRACES, ...traces })?.why;
   assert.equal(why({ ended: true }, {}), undefined);
@@ -65,7 +65,7 @@ Deno.test("kernelPanicSince() finds the newest crash, wherever its messages are"
   }
 });
 
-Deno.test("readNote() takes back what was written, and nothing else", () => {
+Deno.test("readNote() parses a valid note, and rejects anything else", () => {
   const death: Death = { at: "2026-01-01T00:00:00.000Z", why: "x", ran: [] };
   const text = JSON.stringify({ ...NOTE, death });
   assert.deepEqual(readNote(text), { ...NOTE, death });
@@ -77,7 +77,7 @@ Deno.test("readNote() takes back what was written, and nothing else", () => {
   }
 });
 
-Deno.test("whereabouts() groups by node, and names no endless list", () => {
+Deno.test("whereabouts() groups by node, and truncates long lists", () => {
   const nodes = new Map([["a", "n1"], ["b", "n2"], ["c", "n2"]]);
   const nodeOf = (id: string) => nodes.get(id) ?? null;
   assert.equal(
@@ -95,7 +95,7 @@ async function eventsOf(node: LocalNode, code: string): Promise<string[]> {
   return lines.filter((line) => line.code === code).map(({ text }) => text);
 }
 
-Deno.test("a daemon that was killed is not taken for one that hung", async () => {
+Deno.test("a killed daemon is not mistaken for a hung one", async () => {
   const cluster = new LocalCluster({ names: ["solo"], disk: false, watchdog: "process" });
   try {
     await cluster.form();
@@ -109,7 +109,7 @@ Deno.test("a daemon that was killed is not taken for one that hung", async () =>
       const { pid } = node;
       Deno.kill(pid, signal);
       await node.ended();
-      // The keeper writes this once the watchdog's time is over.
+      // The keeper writes this once the watchdog timeout has expired.
       assert.match(await keeperTells(node, `daemon ${pid}`), line);
       await node.start();
       const { death } = await node.until("it tells", ({ death }) => death !== undefined);
@@ -120,7 +120,7 @@ Deno.test("a daemon that was killed is not taken for one that hung", async () =>
   }
 });
 
-Deno.test("a node says what it cannot clean up, and serves again once the command is corrected", async () => {
+Deno.test("a node reports a failed cleanup, and runs resources again once the command is corrected", async () => {
   const cluster = new LocalCluster({ names: ["solo"], disk: false, watchdog: "process" });
   try {
     await cluster.form();
@@ -130,7 +130,7 @@ Deno.test("a node says what it cannot clean up, and serves again once the comman
     const command = ["--command", "sleep 100000", "--cleanup", cleanup];
     await node.run("ha", "add", "exec:web", ...command, "--wait", "30");
     await node.crash();
-    // The keeper ends what runs here once its lease is over.
+    // The keeper kills this node's resources once the lease has expired.
     await keeperTells(node, "cannot end all resources");
     await node.start();
     const { guard } = await node.until("it says so", ({ guard }) => guard.left !== undefined);
@@ -157,18 +157,18 @@ async function keeperTells(node: LocalNode, words: string): Promise<string> {
   }
 }
 
-/** The keeper's log without its times. */
+/** The keeper's log without timestamps. */
 function keeperLines(node: LocalNode): string[] {
   try {
     const text = Deno.readTextFileSync(`${node.folder}/run/keeper.log`);
     return text.split("\n").map((line) => line.slice(line.indexOf(" ") + 1));
   } catch {
-    // It has had nothing to write yet.
+    // The keeper has not logged anything yet.
     return [];
   }
 }
 
-Deno.test("a node whose power was cut tells it afterwards, with what went elsewhere", async () => {
+Deno.test("a node that lost power reports it afterwards, and lists the resources that moved", async () => {
   const names = ["nodeA", "nodeB", "nodeC"];
   const cluster = new LocalCluster({ names, disk: false, watchdog: "process" });
   try {
@@ -200,7 +200,7 @@ Deno.test("a node whose power was cut tells it afterwards, with what went elsewh
       told = await eventsOf(node, "node.died");
       if (told.length === 2) assert.match(told[1] ?? "", /are now: exec:web on node[AC]$/);
     }
-    // A node that was shut down in order has nothing to report.
+    // A node that was shut down cleanly has nothing to report.
     const other = cluster.node(2);
     Deno.kill(other.pid, "SIGTERM");
     await other.ended();

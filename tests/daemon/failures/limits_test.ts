@@ -1,6 +1,6 @@
 /**
  * The limits of the tree at their real size, with real daemons and mounts. The test always creates
- * 25,000 files; PENTAD_FILES asks for more: 300000 exceeds the limit of inodes.
+ * 25,000 files; PENTAD_FILES sets a higher number: 300000 exceeds the inode limit.
  */
 import assert from "node:assert/strict";
 import { requestId } from "../../../mod/base/id.ts";
@@ -18,7 +18,7 @@ const FILES = Number(Deno.env.get("PENTAD_FILES") ?? 25_000);
 const INODES_MAX = 256 * 1024;
 /** Files per folder; one transaction creates a folder with its files. */
 const FOLDER = 500;
-/** For everything that happens by itself, also on a busy machine. */
+/** Timeout for everything that happens automatically; long enough for a busy machine. */
 const LIMIT_MS = 300_000;
 
 /**
@@ -88,7 +88,7 @@ async function restart(node: LocalNode): Promise<void> {
 }
 
 Deno.test({
-  name: `${FILES} files: listing, memory, a restart and a newcomer; no inode past the limit`,
+  name: `${FILES} files: listing, memory use, a restart and a new member; the inode limit holds`,
   ignore: MISSING !== null,
   fn: async () => {
     const names = ["nodeA", "nodeB"];
@@ -174,7 +174,7 @@ except OSError as error: print(made, errno.errorcode[error.errno])
 `;
 
 test(
-  "128 MiB and not one byte more: ENOSPC, what was there is whole",
+  "the tree holds exactly 128 MiB: further writes fail with ENOSPC, and existing data is intact",
   ["nodeA"],
   async (cluster) => {
     const { mount } = cluster.node(0);
@@ -202,7 +202,7 @@ test(
     });
     assert.equal((await response.json()).code, "config.full");
     assert.equal(await run(cluster, "cat $A/small; test ! -s $A/new"), "old");
-    // Changes that need no more room still work, and everything works again once there is room.
+    // Changes that need no extra space still work, and everything works again once space is freed.
     await run(cluster, "printf new > $A/small; rm $A/f1; echo x > $A/new");
     assert.equal(await run(cluster, "cat $A/small $A/new"), "newx\n");
     memory("full", cluster.node(0));

@@ -13,7 +13,7 @@ function damage(node: LocalNode): void {
   }
 }
 
-Deno.test("a damaged database of a pair is put aside, and given back by the other node", async () => {
+Deno.test("a damaged database in a pair is moved aside, and restored from the other node", async () => {
   await withCluster(["nodeA", "nodeB"], async (cluster) => {
     const [founder, other] = [cluster.node(0), cluster.node(1)];
     assert.equal((await put(founder, "a", "one")).status, 201);
@@ -34,7 +34,7 @@ Deno.test("a damaged database of a pair is put aside, and given back by the othe
   });
 });
 
-Deno.test("a damaged database that nobody else holds is no reason to begin with an empty one", async () => {
+Deno.test("a damaged database with no other copy is never replaced by an empty one", async () => {
   await withCluster(["solo"], async (cluster) => {
     const solo = cluster.node(0);
     assert.equal((await put(solo, "a", "one")).status, 201);
@@ -51,7 +51,7 @@ Deno.test("a damaged database that nobody else holds is no reason to begin with 
   });
 });
 
-Deno.test("what is said to do about a lost database gives all of its last backup back", async () => {
+Deno.test("the suggested remedy for a lost database restores the whole last backup", async () => {
   await withCluster(["solo"], async (cluster) => {
     const solo = cluster.node(0);
     const [state, backup] = [`${solo.folder}/state`, `${cluster.folder}/b.db`];

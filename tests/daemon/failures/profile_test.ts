@@ -6,7 +6,7 @@ import { LocalCluster, pause } from "../../support/local_cluster.ts";
 /** Too long for `fast`, and harmless for `standard`. */
 const PAUSE_MS = 1700;
 
-Deno.test("a pause goes on record, and another profile restarts nothing", async () => {
+Deno.test("a pause is recorded, and changing the profile restarts nothing", async () => {
   const names = ["nodeA", "nodeB"];
   const cluster = new LocalCluster({ names, disk: true, watchdog: "process" });
   const [a, b] = [cluster.node(0), cluster.node(1)];

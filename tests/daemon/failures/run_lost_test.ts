@@ -4,7 +4,7 @@ import { LocalCluster } from "../../support/local_cluster.ts";
 import { promised } from "../../support/promised.ts";
 import { existsSync } from "node:fs";
 
-Deno.test("a daemon that begins anew without its run directory starts nothing beside what runs still", async () => {
+Deno.test("a daemon that restarts without its run directory does not start a running resource twice", async () => {
   const cluster = new LocalCluster({ names: ["solo"], disk: false, watchdog: "none" });
   const solo = cluster.node(0);
   const [run, lock, twice] = ["run", "lock", "twice"].map((name) => `${solo.folder}/${name}`);
@@ -35,7 +35,7 @@ Deno.test("a daemon that begins anew without its run directory starts nothing be
   }
 });
 
-Deno.test("a keeper that is begun after the run directory was lost knows the same processes", async () => {
+Deno.test("a keeper started after the run directory was lost recognizes the same processes", async () => {
   const cluster = new LocalCluster({ names: ["solo"], disk: false, watchdog: "none" });
   const solo = cluster.node(0);
   const run = `${solo.folder}/run`;
@@ -73,7 +73,7 @@ function running(file: string): number {
     try {
       if (Deno.readLinkSync(`/proc/${name}/fd/9`) === file) count++;
     } catch {
-      // The process has ended, or does not have this descriptor.
+      // The process has exited, or does not have this descriptor.
     }
   }
   return count;

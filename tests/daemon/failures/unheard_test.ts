@@ -6,7 +6,7 @@ const MISSING = await namespacesMissing();
 if (MISSING !== null) console.log(`skipped: filtered beats: ${MISSING}`);
 
 Deno.test({
-  name: "a leader whose beats are filtered hands over, and another node manages",
+  name: "a leader whose beats are filtered hands over, and another node becomes the manager",
   ignore: MISSING !== null,
   fn: async () => {
     const names = ["nodeA", "nodeB", "nodeC"];

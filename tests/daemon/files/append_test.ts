@@ -9,7 +9,7 @@ import { python, run, settled, test } from "./mount_world.ts";
 const SECONDS = Number(Deno.env.get("PENTAD_WRITE_SECONDS") ?? 4);
 
 test(
-  "every line that shells append on both nodes is there once",
+  "every line that shells append on both nodes appears exactly once",
   ["nodeA", "nodeB"],
   async (cluster) => {
     await run(cluster, ": > $A/log");
@@ -44,7 +44,11 @@ with tempfile.TemporaryFile(dir=sys.argv[1]) as file:
     print(file.read().decode().split())
 `;
 
-test("a temporary file has what its program and a child wrote", ["nodeA"], async (cluster) => {
-  const found = await python(TEMPORARY, cluster.node(0).mount);
-  assert.equal(found, "['child', 'parent']\n");
-});
+test(
+  "a temporary file contains what its program and a child process wrote",
+  ["nodeA"],
+  async (cluster) => {
+    const found = await python(TEMPORARY, cluster.node(0).mount);
+    assert.equal(found, "['child', 'parent']\n");
+  },
+);

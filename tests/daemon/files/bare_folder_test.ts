@@ -1,4 +1,4 @@
-/** The folder below the mount of a real daemon, while nothing is mounted there. */
+/** The directory underneath a real daemon's mount, while nothing is mounted on it. */
 import assert from "node:assert/strict";
 import { setImmutable } from "../../../mod/host/ffi/fuse_device.ts";
 import { freeFolder } from "../../../mod/host/linux/fuse/mount_point.ts";
@@ -25,7 +25,7 @@ async function elsewhere(body: (home: string) => Promise<void>): Promise<void> {
 }
 
 test(
-  "without its daemon, the mount point takes no file that would reach no other node",
+  "without the daemon, the mount point refuses files that would not be replicated",
   ["solo"],
   async (cluster) => {
     const solo = cluster.node(0);
@@ -58,7 +58,7 @@ test(
 );
 
 test(
-  "who has left the cluster can do with the mount point what it likes",
+  "after a node has left the cluster, its mount point is no longer protected",
   ["nodeA", "nodeB"],
   async (cluster) => {
     const gone = cluster.node(1);

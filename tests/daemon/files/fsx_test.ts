@@ -6,7 +6,7 @@ import { test } from "./mount_world.ts";
 
 const { operations, seeds } = amount({ operations: 500, seeds: 4 });
 /**
- * Seeds that run at once: an operation mostly waits for its commit, and several operations can
+ * Seeds that run concurrently: an operation mostly waits for its commit, and several operations can
  * share one.
  */
 const AT_ONCE = 4;
@@ -25,14 +25,14 @@ async function play(ask: FsxAsk): Promise<string | null> {
 }
 
 test(
-  "random operations on a mounted file are what they are on plain bytes",
+  "random operations on a mounted file give the same results as on a byte array",
   ["nodeA"],
   async (cluster) => {
     const left = Array.from({ length: seeds }, (_, at) => at + 1);
     await Promise.all(Array.from({ length: AT_ONCE }, async () => {
       for (let seed = left.shift(); seed !== undefined; seed = left.shift()) {
         const path = `${cluster.node(0).mount}/fsx-${seed}`;
-        // deno-lint-ignore no-await-in-loop -- the next one, once this has ended
+        // deno-lint-ignore no-await-in-loop -- one after the other
         const failure = await play({ path, seed, operations });
         assert.equal(failure, null, `seed ${seed}: ${failure}`);
       }

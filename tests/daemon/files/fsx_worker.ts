@@ -57,7 +57,7 @@ function opener(path: string): Open {
 }
 
 /**
- * Repeats fsync(2): if the host stalls, the mount returns an error to programs that cannot wait
+ * Retries fsync(2): if the host stalls, the mount returns an error to programs that cannot wait
  * longer.
  */
 function synced(file: Deno.FsFile): void {

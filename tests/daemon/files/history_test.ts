@@ -35,7 +35,7 @@ function sourceOf(asks: HistoryRequest[]): HistorySource {
   };
 }
 
-Deno.test("readHistory() gives as many as are asked for, newest first, and reads no page too many", async () => {
+Deno.test("readHistory() returns the requested number of records, newest first, and reads no extra page", async () => {
   const asks: HistoryRequest[] = [];
   const ids = async (limit: number, path: string | null = null) => {
     asks.length = 0;
@@ -55,7 +55,7 @@ Deno.test("readHistory() gives as many as are asked for, newest first, and reads
   assert.ok(asks.every(({ undo }) => !undo));
 });
 
-Deno.test("readHistory() is refused with the reason where the history cannot be read", async () => {
+Deno.test("readHistory() fails with the reason if the history cannot be read", async () => {
   const source: HistorySource = (_ask, done) =>
     done({ failure: "History entry 2 fails its CRC-32" });
   await assert.rejects(

@@ -33,7 +33,7 @@ async function alike(one: LocalNode, other: LocalNode): Promise<void> {
   throw new Error(`${other.name} does not become what ${one.name} is:\n${other.log()}`);
 }
 
-Deno.test("of three daemons one that holds something else is named, and is given what the others have", async () => {
+Deno.test("a diverged daemon among three is identified, and resynchronized from the others", async () => {
   await withCluster(["nodeA", "nodeB", "nodeC"], async (cluster) => {
     const [founder, , odd] = [cluster.node(0), cluster.node(1), cluster.node(2)];
     assert.equal((await put(founder, "notes", "one")).status, 201);
@@ -42,7 +42,7 @@ Deno.test("of three daemons one that holds something else is named, and is given
       ({ config }) => config.writable,
     );
     await odd.until("it holds that", ({ config }) => config.index >= index);
-    // This answer comes after everything that is applied is on the disk.
+    // This response is sent only after all applied entries are on the disk.
     assert.match(await odd.run("config", "history"), /create notes/);
     await odd.crash();
     drift(odd, "notes");

@@ -17,7 +17,7 @@ const FILES = 6;
 const CLIENTS = 6;
 /** PENTAD_FAULTS sets another number. */
 const FAULTS = Number(Deno.env.get("PENTAD_FAULTS") ?? 8);
-/** Operations between two faults, so that each fault meets traffic. */
+/** Operations between two faults, so that each fault occurs under load. */
 const OPERATIONS_A_FAULT = 40;
 const REQUEST_MS = 3000;
 
@@ -115,7 +115,7 @@ function valueOf(input: FileInput): string {
   return "value" in input ? input.value : "";
 }
 
-/** Nodes are cut off by packet filters if possible, otherwise by their cables. */
+/** Nodes are cut off by packet filters if possible, otherwise at their cables. */
 interface Network {
   readonly namespaces: Namespaces | null;
   readonly cluster: LocalCluster;
@@ -130,7 +130,7 @@ async function cut({ namespaces, cluster }: Network, prng: Prng, at: number): Pr
     await namespaces.isolate(at);
     return "isolate";
   }
-  // Cut one direction only: the others hear the node, but it does not hear them.
+  // Cut one direction only: the others hear from the node, but it does not hear from them.
   for (let from = 0; from < cluster.nodes.length; from++) {
     if (from !== at) await namespaces.deafen(at, from);
   }
@@ -142,7 +142,7 @@ async function mend({ namespaces, cluster }: Network, at: number): Promise<void>
   else await namespaces.heal();
 }
 
-/** Causes one fault, and repairs it before returning. */
+/** Injects one fault, and repairs it before returning. */
 async function strike(
   network: Network,
   prng: Prng,
@@ -168,7 +168,7 @@ async function strike(
   return `${told} ${node.name}`;
 }
 
-Deno.test("what clients see of three daemons under kill, stop and cut is linearizable", async () => {
+Deno.test("the client history of three daemons is linearizable under kills, stops and partitions", async () => {
   const seed = Math.floor(Math.random() * 2 ** 31);
   const prng = new Prng(seed);
   const missing = await namespacesMissing();

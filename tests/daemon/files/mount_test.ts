@@ -1,6 +1,6 @@
 /**
  * The replicated tree as real programs see it, with real daemons and mounts. Needs root and
- * /dev/fuse; otherwise each test is ignored and says so. `calls_test.ts` tests what each call
+ * /dev/fuse; otherwise each test is skipped with a notice. `calls_test.ts` tests what each call
  * returns.
  */
 import assert from "node:assert/strict";
@@ -54,7 +54,7 @@ const PROGRAMS: readonly (readonly [string, string, string])[] = [
   ],
 ];
 
-test("real programs are content with the mount, and the other node has the same bytes", [
+test("real programs work on the mount, and the other node has the same bytes", [
   "nodeA",
   "nodeB",
 ], async (cluster) => {
@@ -76,8 +76,8 @@ test("real programs are content with the mount, and the other node has the same 
 });
 
 /**
- * Adds one $3 times to the number in the file $1, under a lock that the program $2 takes. No call
- * hangs: on a busy machine, one that is not answered in time fails with EAGAIN, and is tried again.
+ * Increments the number in the file $1, $3 times, under a lock that the program $2 takes. No call
+ * hangs: on a busy machine, a call that times out fails with EAGAIN, and is retried.
  */
 const COUNTER = `count() { for ((i = 0; i < $3; i++)); do case $2 in
 flock) until (
@@ -101,7 +101,7 @@ esac; done; }`;
 const COUNTS = 25;
 
 for (const program of ["flock", "python3"]) {
-  test(`locks of ${program} hold on both nodes: no increment of a counter is lost`, [
+  test(`locks taken by ${program} hold across both nodes: no counter increment is lost`, [
     "nodeA",
     "nodeB",
   ], async (cluster) => {
@@ -122,7 +122,7 @@ for (const program of ["flock", "python3"]) {
 }
 
 test(
-  "a lock of one node is in the way on the other, until its program is killed",
+  "a lock on one node blocks the other node until its holder is killed",
   ["nodeA", "nodeB"],
   async (cluster) => {
     if ((await shell(cluster, "command -v flock")).code !== 0) {
@@ -139,7 +139,7 @@ test(
 );
 
 test(
-  "errors have their own causes, and limits hold before anything is written",
+  "errors report their specific causes, and limits are enforced before anything is written",
   ["nodeA", "nodeB"],
   async (cluster) => {
     await run(cluster, "echo old > $A/big");
@@ -174,7 +174,7 @@ test(
   },
 );
 
-test("what close() acknowledged is there whole after a SIGKILL, and nothing is half there", [
+test("writes acknowledged by close() survive a SIGKILL intact, and no file is partly written", [
   "nodeA",
   "nodeB",
 ], async (cluster) => {
@@ -239,7 +239,7 @@ async function write(path: string, text: string): Promise<number> {
 }
 
 test(
-  "four writers on each of three nodes end with equal trees",
+  "four writers on each of three nodes end up with identical trees",
   ["nodeA", "nodeB", "nodeC"],
   async (cluster) => {
     const writers = cluster.nodes.flatMap((node) => [0, 1, 2, 3].map((lane) => ({ node, lane })));
@@ -274,7 +274,7 @@ test(
 );
 
 test(
-  "a stale mount of a killed daemon is taken over, and an orderly stop leaves none",
+  "a killed daemon's stale mount is taken over, and an orderly stop leaves no mount",
   ["nodeA"],
   async (cluster) => {
     const node = cluster.node(0);

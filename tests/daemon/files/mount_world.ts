@@ -84,7 +84,7 @@ export function test(
   });
 }
 
-/** Waits until a node's mount is there. */
+/** Waits until a node's mount is available. */
 export async function mounted(node: LocalNode): Promise<void> {
   await node.until("it is mounted", (status) => status.mount.state === "mounted");
 }

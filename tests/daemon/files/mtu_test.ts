@@ -8,7 +8,7 @@ const MISSING = await namespacesMissing();
 if (MISSING !== null) console.log(`skipped: jumbo frames: ${MISSING}`);
 
 Deno.test({
-  name: "long writes pass a switch that drops jumbo frames, and status names both sizes",
+  name: "long writes get through a switch that drops jumbo frames, and status shows both sizes",
   ignore: MISSING !== null,
   fn: async () => {
     const network = await Namespaces.make(2);

@@ -51,12 +51,12 @@ async function follow(
   return lines;
 }
 
-/** Removes the files that the HA manager writes by itself. */
+/** Removes the files that the HA manager writes automatically. */
 function ofClients(tree: readonly string[]): string[] {
   return tree.filter((line) => !/^(ha\/manager_status|priv\/lock\/)/.test(line));
 }
 
-Deno.test("write, history, undo, watch, backup, and the same tree restored on an empty host", async () => {
+Deno.test("write, history, undo, watch, backup, and a restore of the same tree on an empty host", async () => {
   const cluster = new LocalCluster({ names: ["old", "new"], disk: false, watchdog: "none" });
   try {
     const [old, fresh] = [cluster.node(0), cluster.node(1)];
@@ -146,7 +146,7 @@ Deno.test("write, history, undo, watch, backup, and the same tree restored on an
   }
 });
 
-Deno.test("a restore for a drill starts nothing, beside a cluster that lives", async () => {
+Deno.test("a restore for a drill starts nothing while the original cluster is running", async () => {
   const names = ["solo", "spare", "late"];
   const cluster = new LocalCluster({ names, disk: false, watchdog: "none" });
   const [solo, spare, late] = [cluster.node(0), cluster.node(1), cluster.node(2)];

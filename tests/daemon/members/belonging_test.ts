@@ -5,7 +5,7 @@ import { Belonging } from "../../../mod/daemon/lifecycle/cluster_identity.ts";
 import { retireIdentity, writeIdentity } from "../../../mod/daemon/lifecycle/identity.ts";
 import { specOf } from "../../config/cluster.ts";
 
-Deno.test("a member is no stranger before its node has begun, nor after it has stopped", () => {
+Deno.test("a member is still reported as a member before its node starts and after it stops", () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-belonging-" });
   try {
     const stranger = new Belonging(folder);

@@ -9,7 +9,7 @@ const missing = await sshHostsMissing();
 if (missing !== null) console.log(`skipped  deploys over SSH: ${missing}`);
 
 Deno.test(
-  "bare machines become a cluster: by install and init, by deploy, by install and join",
+  "bare machines form a cluster with install and init, with deploy, and with install and join",
   { ignore: missing !== null },
   async () => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-deploy-test-" });
@@ -54,8 +54,7 @@ Deno.test(
         assert.match(joined.err, /voter: "nodeB" has its vote/);
       }
 
-      // Now the new machine joins by itself. First it has its own cluster, and is refused because
-      // of that.
+      // Now the new machine joins on its own. At first it has its own cluster, so it is refused.
       const third = await machines.run(
         ...[2, file, "install", "--name", "nodeC", "--address", hosts.address(2)] as const,
       );

@@ -1,4 +1,4 @@
-/** How a node edits files of the tree that people write to, too. */
+/** How a node edits files of the tree that administrators also edit. */
 import assert from "node:assert/strict";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { nodeId } from "../../../mod/base/id.ts";
@@ -7,7 +7,7 @@ import { forgetKeys } from "../../../mod/daemon/members/remove_ssh_keys.ts";
 import type { Operation } from "../../../mod/streams.ts";
 import { specOf } from "../../config/cluster.ts";
 
-Deno.test("forgetKeys() takes a node's key from a file in any encoding, and nothing else", async () => {
+Deno.test("forgetKeys() removes a node's key from a file in any encoding, and nothing else", async () => {
   const person = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPerson0 J\u00f6rg\n";
   const node = "no-user-rc ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIMachine pentad:node2\n";
   const latin1 = (text: string) => Uint8Array.from(text, (each) => each.charCodeAt(0));

@@ -1,4 +1,4 @@
-/** What a cluster that was restored with HA disarmed knows of the cluster before it. */
+/** What a cluster that was restored with HA disarmed knows about the former cluster. */
 import assert from "node:assert/strict";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
@@ -34,7 +34,7 @@ function refused(error: unknown): boolean {
   return error instanceof ProblemError && error.problem.code === "config.not-alone";
 }
 
-Deno.test("mayArm() forgets former clusters of which nobody answers, and refuses what it cannot read", async () => {
+Deno.test("mayArm() forgets former clusters that no longer respond, and refuses an unreadable record", async () => {
   const none = treeWith(null);
   await mayArm(none.parts);
   assert.deepEqual(none.removed, []);
@@ -58,8 +58,8 @@ function door(until: (connection: Deno.TcpConn) => Promise<unknown>) {
   return { listener, served };
 }
 
-Deno.test("mayArm() refuses while a former member listens, unless a present member has its address", async () => {
-  // As a member does whose cluster has changed its key since the backup.
+Deno.test("mayArm() refuses while a former member listens, unless a current member has its address", async () => {
+  // This is how a member behaves if its cluster has changed its key since the backup.
   const { listener, served } = door((connection) => connection.read(new Uint8Array(1)));
   const [alive, other] = ["127.0.0.1", "127.0.0.2"].map((host) => `${host}:${listener.addr.port}`);
   assert.ok(alive !== undefined && other !== undefined);
@@ -67,7 +67,8 @@ Deno.test("mayArm() refuses while a former member listens, unless a present memb
     JSON.stringify({ ...JSON.parse(NOBODY), members: [{ id: 1, name: "a", links, peer }] });
   try {
     await assert.rejects(mayArm(treeWith(former(alive, [])).parts), refused);
-    // Its first address is a present member's by now, but it also answers on its second network.
+    // Its first address now belongs to a current member, but it also responds on its second
+    // network.
     const second = former(other, ["127.0.0.1:5405"]);
     await assert.rejects(mayArm(treeWith(second, [other]).parts), refused);
     const inherited = treeWith(second, [alive, other]);
@@ -79,7 +80,7 @@ Deno.test("mayArm() refuses while a former member listens, unless a present memb
   }
 });
 
-Deno.test("mayArm() takes no relay for the dead host behind it", async () => {
+Deno.test("mayArm() does not mistake a relay for the dead host behind it", async () => {
   const { listener, served } = door(() => Promise.resolve());
   const peer = `127.0.0.1:${listener.addr.port}`;
   const former = { ...JSON.parse(NOBODY), members: [{ id: 1, name: "a", links: [], peer }] };

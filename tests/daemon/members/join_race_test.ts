@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { LocalCluster } from "../../support/local_cluster.ts";
 import { parseTicket, printTicket } from "../../../mod/join/ticket.ts";
 
-/** Forwards data between two connections in both directions until they end. */
+/** Forwards data between two connections in both directions until they close. */
 async function carry(one: Deno.TcpConn, other: Deno.TcpConn): Promise<void> {
   await Promise.allSettled([
     one.readable.pipeTo(other.writable),
@@ -11,7 +11,7 @@ async function carry(one: Deno.TcpConn, other: Deno.TcpConn): Promise<void> {
   ]);
 }
 
-Deno.test("a welcome that comes after this host made a cluster of its own takes nothing of it away", async () => {
+Deno.test("a welcome that arrives after this host created its own cluster leaves that cluster intact", async () => {
   const names = ["nodeA", "nodeB"];
   const cluster = new LocalCluster({ names, disk: false, watchdog: "none", direct: true });
   const [a, b] = [cluster.node(0), cluster.node(1)];

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { LocalCluster } from "../../support/local_cluster.ts";
 
-Deno.test("who was put out, and the key renewed, while it was off can leave and join again", async () => {
+Deno.test("a node that was off during its removal and a key renewal can leave and join again", async () => {
   const names = ["nodeA", "nodeB"];
   const cluster = new LocalCluster({ names, disk: false, watchdog: "none", direct: true });
   const [a, b] = [cluster.node(0), cluster.node(1)];

@@ -35,12 +35,12 @@ async function codeOf(member: NodeRequests): Promise<string> {
   }
 }
 
-Deno.test("who was removed is told to leave, not to wait for a majority", async () => {
+Deno.test("a removed node is told to leave, not to wait for a majority", async () => {
   assert.equal(await codeOf(refusing(["config.no-quorum"], true)), "join.removed");
   assert.equal(await codeOf(refusing(["config.no-quorum"], false)), "config.no-quorum");
 });
 
-Deno.test("a change of the members waits for the one under way, and for nothing else", async () => {
+Deno.test("a membership change waits for the pending one, and for nothing else", async () => {
   const busy = "config.membership-busy";
   assert.equal(await codeOf(refusing([busy, busy], false)), "done");
   assert.equal(
@@ -75,7 +75,7 @@ Deno.test("a member that gets a resource while its removal waits for another cha
   member.stop();
 });
 
-Deno.test("an exception in a step of the node ends the process, not only the request that caused it", async () => {
+Deno.test("an exception in a step of the node terminates the process, not just the request that caused it", async () => {
   const bug = new Error("An assertion of a core failed");
   const request = () => {
     throw bug;
@@ -99,7 +99,7 @@ Deno.test("an exception in a step of the node ends the process, not only the req
   }
 });
 
-Deno.test("what still waits when the node stops is told that, and a write that its outcome is open", async () => {
+Deno.test("when the node stops, pending requests fail as stopped, and writes with an unknown outcome", async () => {
   const runtime = { node: { config: { applied: 0 } }, spec: specOf(1, false), request: () => {} };
   const member = new NodeRequests(runtime as unknown as NodeRuntime, () => {});
   const write = { expect: [], operations: [], author: "root", reason: "" };

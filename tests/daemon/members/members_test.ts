@@ -4,8 +4,8 @@ import { LocalCluster, type LocalNode, pause } from "../../support/local_cluster
 import { promised } from "../../support/promised.ts";
 
 /**
- * Clients that write until told to stop. Each uses any node that is present, and repeats requests
- * without an answer.
+ * Clients that write until told to stop. Each uses any node that is present, and retries unanswered
+ * requests.
  */
 class Writers {
   readonly acknowledged: number[] = [];
@@ -83,7 +83,7 @@ async function leaderOf(node: LocalNode): Promise<string> {
   return (await node.until("somebody leads", ({ leader }) => leader !== null)).leader ?? "";
 }
 
-Deno.test("leadership goes round, members go and come back under writes, nothing acknowledged is lost", async () => {
+Deno.test("leadership rotates and members leave and rejoin under load, and no acknowledged write is lost", async () => {
   const names = ["nodeA", "nodeB", "nodeC"];
   const cluster = new LocalCluster({ names, disk: false, watchdog: "process" });
   try {
@@ -93,7 +93,7 @@ Deno.test("leadership goes round, members go and come back under writes, nothing
     using writers = new Writers(() => present, 4);
     await writers.more(20);
     for (const name of ["nodeB", "nodeC", "nodeA"]) {
-      // On a busy machine, the leader may have changed by itself.
+      // On a busy machine, the leader may have changed on its own.
       const led = await leaderOf(a);
       const before = (await a.status())?.config.term ?? 0;
       assert.equal(await b.run("config", "transfer", name), name);
@@ -137,7 +137,7 @@ Deno.test("leadership goes round, members go and come back under writes, nothing
   }
 });
 
-Deno.test("a daemon that is told to stop hands over first: no election has to be waited for", async () => {
+Deno.test("a daemon that is told to stop hands over first, so there is no wait for an election", async () => {
   const names = ["nodeA", "nodeB", "nodeC"];
   const cluster = new LocalCluster({ names, disk: false, watchdog: "process" });
   try {
@@ -161,7 +161,7 @@ Deno.test("a daemon that is told to stop hands over first: no election has to be
   }
 });
 
-Deno.test("who is left of a lost pair goes on alone by a person's word, and takes nothing by itself", async () => {
+Deno.test("the survivor of a pair continues alone only when forced, and takes over nothing automatically", async () => {
   const cluster = new LocalCluster({
     names: ["nodeA", "nodeB"],
     disk: false,
@@ -224,7 +224,7 @@ Deno.test("who is left of a lost pair goes on alone by a person's word, and take
   }
 });
 
-Deno.test("what runs on a node moves away before it leaves, and nobody has to vouch for anything", async () => {
+Deno.test("resources move away before their node leaves, and need no manual confirmation", async () => {
   const cluster = new LocalCluster({ names: ["nodeA", "nodeB"], disk: false, watchdog: "process" });
   try {
     await cluster.form();

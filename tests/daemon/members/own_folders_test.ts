@@ -5,7 +5,7 @@ import { OwnFolders } from "../../../mod/daemon/members/own_folders.ts";
 import type { Fact, Operation } from "../../../mod/streams.ts";
 import { specOf } from "../../config/cluster.ts";
 
-/** A node that can write or not, and whose writes may be refused. */
+/** A node that may or may not be able to write, and whose writes may be refused. */
 function world() {
   const state = { quorate: false, accepts: true, asked: 0, tree: new Set<string>() };
   const runtime = {
@@ -22,7 +22,7 @@ function world() {
     },
   };
   const folders = new OwnFolders({ runtime, member } as unknown as TreeParts);
-  /** Publishes a fact this many times, and waits for what the node does then. */
+  /** Publishes a fact this many times, and waits for the node to react. */
   const hear = async (fact: Fact["fact"], times = 1) => {
     for (let at = 0; at < times; at++) {
       folders.onFact({ fact } as Fact);
@@ -32,7 +32,7 @@ function world() {
   return { state, runtime, hear };
 }
 
-Deno.test("OwnFolders waits until the node can write, and makes them anew for a new name", async () => {
+Deno.test("OwnFolders waits until the node can write, and recreates the directories after a rename", async () => {
   const { state, runtime, hear } = world();
   await hear("config.position", 100);
   assert.equal(state.asked, 0);
@@ -52,7 +52,7 @@ Deno.test("OwnFolders waits until the node can write, and makes them anew for a 
   assert.equal(state.asked, 2);
 });
 
-Deno.test("OwnFolders gives up where the tree has no place for them", async () => {
+Deno.test("OwnFolders gives up if the tree has no place for the directories", async () => {
   const { state, hear } = world();
   Object.assign(state, { quorate: true, accepts: false });
   await hear("config.position", 100);

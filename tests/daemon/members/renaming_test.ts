@@ -15,7 +15,7 @@ function together(nodes: readonly LocalNode[], names: readonly string[]) {
   );
 }
 
-Deno.test("a member is renamed where nothing names it, and moves to other addresses by its settings", async () => {
+Deno.test("a member is renamed only if nothing refers to it, and changes its addresses via its settings", async () => {
   const names = ["nodeA", "nodeB", "nodeC"];
   const cluster = new LocalCluster({ names, disk: false, watchdog: "none", direct: true });
   const [a, b, c] = [cluster.node(0), cluster.node(1), cluster.node(2)];

@@ -40,7 +40,7 @@ function together(nodes: readonly LocalNode[], count: number) {
   );
 }
 
-Deno.test("a renewal outlives deaths in each stage, a new name, a removal and who comes meanwhile", async () => {
+Deno.test("a renewal survives node failures in each stage, a rename, a removal and a concurrent join", async () => {
   const names = ["nodeA", "nodeB", "nodeC", "nodeD"];
   const cluster = new LocalCluster({ names, disk: false, watchdog: "none" });
   const [a, b, c, d] = [0, 1, 2, 3].map((at) => cluster.node(at)) as [
@@ -55,8 +55,8 @@ Deno.test("a renewal outlives deaths in each stage, a new name, a removal and wh
     await together([a, b, c], 3);
     const first = keysOf(a).key;
 
-    // One node has been down since before the new key was offered, another is renamed meanwhile,
-    // and the node that asked dies.
+    // One node has been down since before the new key was offered, another is renamed in the
+    // meantime, and the node that requested the renewal dies.
     await c.crash();
     await a.until(
       "c is away",

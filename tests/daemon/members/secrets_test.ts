@@ -222,7 +222,7 @@ function publicKey(byte: number): string {
   return `ssh-ed25519 ${btoa(String.fromCharCode(...bytes))}`;
 }
 
-Deno.test("who leaves or is removed has no key in the tree any more; lines of people stay", async () => {
+Deno.test("the key of a departed or removed node is deleted from the tree; lines added by users stay", async () => {
   const cluster = new LocalCluster({
     names: ["nodeA", "nodeB", "nodeC"],
     disk: false,

@@ -8,7 +8,7 @@ if (missing !== null) console.log(`skipped  cut joins over SSH: ${missing}`);
 const skip = { ignore: missing !== null };
 
 Deno.test(
-  "a join that is cut after any step is taken back, with what the machine had before",
+  "a join interrupted after any step can be undone, which restores the machine's previous files",
   skip,
   async () => {
     await withHosts(["nodeA", "nodeB"], async ({ hosts, cluster, join }) => {
@@ -44,7 +44,7 @@ Deno.test(
       Deno.mkdirSync(`${nodeB.mount}/qemu-server`, { recursive: true });
       for (const [path, text] of own) Deno.writeTextFileSync(`${nodeB.mount}/${path}`, text);
       for (const step of ["login", "copy", "keys", "member", "voter"]) await takenBack(step, own);
-      // What the interrupted joins left behind does not prevent a new one.
+      // The leftovers of the interrupted joins do not prevent a new join.
       const joined = await join();
       assert.equal(joined.code, 0, joined.stderr);
       const moved = await nodeA.api("GET", "/v1/config/nodes/nodeB/qemu-server/100.conf");
@@ -55,7 +55,7 @@ Deno.test(
 );
 
 Deno.test(
-  "a network that goes away in a join is told as that, and repeating it finishes",
+  "a network failure during a join is reported as such, and a retry completes the join",
   skip,
   async () => {
     await withHosts(["nodeA", "nodeB"], async ({ hosts, cluster, joinCut }) => {

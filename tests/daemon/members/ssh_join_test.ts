@@ -153,7 +153,7 @@ Deno.test("what stands against a join is said, and nothing is changed", skip, as
   });
 });
 
-Deno.test("a join that is cut after any step is finished by repeating it", skip, async () => {
+Deno.test("a join interrupted after any step is completed by running it again", skip, async () => {
   await withHosts(["nodeA", "nodeB"], async ({ cluster, join }) => {
     const nodeA = cluster.node(0);
     for (const step of ["login", "copy", "keys", "member", "voter", "trust"]) {

@@ -32,7 +32,7 @@ async function overhear(networks: readonly string[], signal: AbortSignal): Promi
           heard.add(text.replaceAll("\0", " "));
         }
       } catch {
-        // The process has ended.
+        // The process has exited.
       }
     }
     await pause(2);

@@ -15,7 +15,7 @@ export interface World {
   join(words?: readonly string[], until?: RegExp): Promise<Ran>;
   /** The same with a short timeout; calls `then` when the progress output matches `when`. */
   joinCut(when: RegExp, then: () => Promise<void>): Promise<Ran>;
-  /** Runs `pentad WORDS HOST` on host 1 about host 0, whose host key it knows. */
+  /** Runs `pentad WORDS HOST` on host 1 against host 0, whose host key it knows. */
   about(words: readonly string[]): Promise<Ran>;
 }
 
@@ -111,7 +111,7 @@ export async function runAt(
     stderr += DECODER.decode(chunk, { stream: true });
     if (then !== undefined && happened === null && until?.test(stderr)) happened = then();
     else if (then === undefined && until?.test(stderr)) {
-      // nsenter and env replace themselves by the program, so this is its process id.
+      // nsenter and env replace themselves with the program, so this is its process id.
       child.kill("SIGKILL");
       break;
     }

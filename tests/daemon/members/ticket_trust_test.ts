@@ -7,7 +7,7 @@ const missing = await sshHostsMissing();
 if (missing !== null) console.log(`skipped  SSH after a join with a ticket: ${missing}`);
 
 Deno.test(
-  "an upgrade of all nodes names those that joined with a ticket, and how to let it in",
+  "an upgrade of all nodes lists the nodes that joined with a ticket, and how to grant it access",
   { ignore: missing !== null },
   async () => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-trust-test-" });
@@ -24,7 +24,7 @@ Deno.test(
         );
         await nodeA.run("ha", "disarm");
 
-        // A file that says that it is the version which runs here already.
+        // A file that claims to be the version that is already running here.
         const file = `${folder}/pentad`;
         const { stdout } = await pentad(0, ["version", "--json"]);
         const script = `#!/bin/sh\ncat <<'END'\n${stdout.trim()}\nEND\n`;

@@ -1,4 +1,4 @@
-/** All nodes of a cluster are upgraded by one command, which can be cut off and repeated. */
+/** All nodes of a cluster are upgraded by one command, which can be interrupted and run again. */
 import assert from "node:assert/strict";
 import { executable } from "../../support/pentad_command.ts";
 import { pause } from "../../support/local_cluster.ts";
@@ -28,7 +28,7 @@ Deno.test(
       const second = ["install", "--name", "nodeB", "--address", hosts.address(1)];
       await machines.must(1, file, ...second);
       daemons.push(await machines.daemon(1));
-      // After a join over SSH, the roots of both know each other.
+      // After a join over SSH, the root users of both nodes trust each other.
       await hosts.letIn(1, 0);
       const far = [hosts.address(0), "--fingerprint", await hosts.fingerprint(0)];
       await machines.must(1, PENTAD, "join", ...far, "--remote-pentad", PENTAD);

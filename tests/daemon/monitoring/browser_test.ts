@@ -1,4 +1,4 @@
-/** The page in a real browser, while a node dies and while nobody answers. */
+/** The page in a real browser, while a node dies and while no node responds. */
 import assert from "node:assert/strict";
 import axe from "axe-core";
 import type { Page } from "playwright-core";
@@ -8,7 +8,7 @@ import { pentad } from "../../support/pentad_command.ts";
 
 if (CHROMIUM === null) console.log("skipped: the page in a browser: there is no Chromium");
 
-/** What a file of a user may contain; as HTML it would run a script. */
+/** Text that a user's file may contain; as HTML it would run a script. */
 const EVIL = "<img src=x onerror=alert(1)>";
 
 /** Runs `pentad page` on a node; returns the link that it prints. */
@@ -26,12 +26,12 @@ async function servePage(node: LocalNode) {
   return { server, reader, link: link.trim() };
 }
 
-/** Waits until the row of a table contains a text. */
+/** Waits until a table row contains a text. */
 function rowWith(page: Page, table: string, text: string) {
   return page.locator(`#${table} tr`, { hasText: text }).waitFor();
 }
 
-/** Clicks a button in the row of a table, and once more when it asks. */
+/** Clicks a button in a table row, and clicks again to confirm. */
 async function order(page: Page, row: string, name: string): Promise<void> {
   const button = page.locator(row).getByRole("button", { name });
   await button.click();
@@ -40,7 +40,7 @@ async function order(page: Page, row: string, name: string): Promise<void> {
 
 Deno.test({
   name:
-    "the page shows a takeover live, obeys, runs no text of a user, and is grey without answers",
+    "the page shows a takeover live, runs commands, escapes user text, and greys out when offline",
   ignore: CHROMIUM === null,
   async fn() {
     const names = ["nodeA", "nodeB", "nodeC"];

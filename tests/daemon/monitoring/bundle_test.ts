@@ -62,11 +62,11 @@ Deno.test("a bundle of a living member and of a dead one holds no secret of the 
       return text;
     };
     const living = await search("living");
-    // The bundle is not empty: it has what a supporter needs first.
+    // The bundle is not empty: it has what a support engineer needs first.
     for (const wanted of ["pentad.status/1", "priv/shadow.cfg", "(removed)", "ticket="]) {
       assert.ok(living.includes(wanted), wanted);
     }
-    // Somebody has put the keys into settings where they do not belong.
+    // The keys have been put into settings where they do not belong.
     await node.crash();
     const careless = { ...settings, mount: `/${key}`, disks: [`/${other}`] };
     Deno.writeTextFileSync(node.settings, JSON.stringify(careless));

@@ -1,4 +1,4 @@
-/** Captures while their readers are slow, too many, or gone. */
+/** Captures with slow readers, too many readers, or none. */
 import assert from "node:assert/strict";
 import type { NodeId } from "../../../mod/base/id.ts";
 import { exchangesIn } from "../../../mod/capture/exchange.ts";
@@ -12,7 +12,7 @@ function node() {
   return { runtime, captures: new Captures(runtime as unknown as NodeRuntime, []) };
 }
 
-Deno.test("a slow reader loses messages and learns how many", async () => {
+Deno.test("a slow reader loses messages and is told how many", async () => {
   const { captures } = node();
   const reader = captures.open().getReader();
   const frame = { bytes: new Uint8Array(1024 * 1024), dropped: null };
@@ -35,7 +35,7 @@ Deno.test("the node copies nothing once the last reader is gone", async () => {
   assert.equal(runtime.tap, null);
 });
 
-Deno.test("a capture ends when the node ends", async () => {
+Deno.test("a capture ends when the node stops", async () => {
   const { captures } = node();
   const reader = captures.open().getReader();
   const read = reader.read();

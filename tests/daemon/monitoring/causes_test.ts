@@ -1,6 +1,6 @@
 /**
- * Failures are injected into real daemons; one command must name the cause on every node that lives,
- * in no more lines than a screen has.
+ * Failures are injected into real daemons; one command must name the cause on every surviving node,
+ * in at most one screenful.
  */
 import assert from "node:assert/strict";
 import { LunFile } from "../../../mod/host/linux/disk/fake_lun.ts";
@@ -26,9 +26,9 @@ interface Failure {
   /** False for two nodes without a shared disk. */
   readonly disk?: false;
   inject(world: World): Promise<unknown>;
-  /** What `pentad explain` must say on each node, by its place; null for a dead one. */
+  /** What `pentad explain` must print on each node, by index; null for a dead node. */
   readonly told: readonly (RegExp | null)[];
-  /** What to ask for; by default, what happened last. */
+  /** What to ask about; by default, the latest incident. */
   readonly about?: readonly string[];
 }
 
@@ -96,7 +96,7 @@ const FAILURES: readonly Failure[] = [
       await a.run("--wait", "30", "ha", "add", "exec:web", "--command", "sleep 100000");
       await a.run("--wait", "30", "ha", "relocate", "exec:web", "nodeB");
       Deno.kill(b.pid, "SIGSTOP");
-      // This watchdog is a process that kills all others of the node.
+      // This watchdog is a process that kills all other processes of the node.
       await b.ended();
       await b.start();
     },
@@ -127,7 +127,7 @@ const FAILURES: readonly Failure[] = [
     async inject({ network, nodes: [a, b] }) {
       await network.plug(1, false);
       await a.until("nodeB is down", ({ nodes }) => nodes.some(({ state }) => state === "down"));
-      // The node looks at its network cards only every few seconds.
+      // The node checks its network cards only every few seconds.
       for (const end = Date.now() + LIMIT_MS; Date.now() < end; await pause(100)) {
         if (/eth0 has no carrier/.test(await b.run("events"))) break;
       }
@@ -187,7 +187,7 @@ for (const { what, names, disk = true, inject, told, about = [] } of FAILURES) {
           if (expected === null) return;
           let said = "";
           for (const end = Date.now() + LIMIT_MS; Date.now() < end && !expected.test(said);) {
-            // deno-lint-ignore no-await-in-loop -- asks again until the node knows
+            // deno-lint-ignore no-await-in-loop -- polls until the node knows
             await pause(500);
             // deno-lint-ignore no-await-in-loop -- as above
             said = await cluster.node(at).run("explain", ...about);
@@ -203,7 +203,7 @@ for (const { what, names, disk = true, inject, told, about = [] } of FAILURES) {
   });
 }
 
-Deno.test("explained: a host may not join", async () => {
+Deno.test("explained: a host is not allowed to join", async () => {
   const cluster = new LocalCluster({ names: PAIR, disk: false, watchdog: "none", direct: true });
   try {
     const [a, b] = [cluster.node(0), cluster.node(1)];

@@ -1,9 +1,9 @@
-/** What real daemons answer to "what happened?", on every node, dead ones included. */
+/** How real daemons answer "what happened?" on every node, including dead ones. */
 import assert from "node:assert/strict";
 import { pentad } from "../../cli/world.ts";
 import { LocalCluster } from "../../support/local_cluster.ts";
 
-Deno.test("after the death of a node, every node names it in one command", async () => {
+Deno.test("after a node failure, one command names it on every node", async () => {
   const names = ["nodeA", "nodeB", "nodeC"];
   const cluster = new LocalCluster({ names, disk: false, watchdog: "process", direct: true });
   try {

@@ -1,4 +1,4 @@
-/** What a node leaves on a shared disk or the witness, and what becomes of it in the records. */
+/** What a node leaves on a shared disk or the witness, and how it appears in the records. */
 import assert from "node:assert/strict";
 import type { Member } from "../../../mod/base/cluster/cluster.ts";
 import type { NodeId } from "../../../mod/base/id.ts";
@@ -13,7 +13,7 @@ const KEY = new Uint8Array(32).fill(7);
 const NOW = 1_000_000_000;
 const LIMIT_MS = 30_000;
 
-/** One daemon; `left` are the words that it has given its storage core, the newest last. */
+/** One daemon; `left` holds the last words that it has passed to its storage core, newest last. */
 function daemon(self: number, run: string, { key = KEY, past = [] as readonly PastEvent[] } = {}) {
   const [recorded, left, sent]: [Told[], Uint8Array[], Uint8Array[]] = [[], [], []];
   const trouble = new SharedTrouble({
@@ -36,7 +36,7 @@ function daemon(self: number, run: string, { key = KEY, past = [] as readonly Pa
   });
   const find = async (node: number, found: Uint8Array) => {
     words.onFact({ fact: "storage.distress", node: node as NodeId, place: "disk", words: found });
-    // Whoever asked for the record before has its answer now.
+    // Any earlier request for the record has been answered by now.
     await record;
   };
   return { trouble, words, recorded, left, sent, find };
@@ -46,7 +46,7 @@ function told(text: string, code: string): Told {
   return { stream: "heartbeat", text, code, because: null };
 }
 
-Deno.test("the others record the last words that did not reach them, once", async () => {
+Deno.test("the other nodes record last words that they had not received, exactly once", async () => {
   const [a, b] = [daemon(1, "a"), daemon(2, "b")];
   b.words.renew();
   await Promise.resolve();
@@ -78,7 +78,7 @@ Deno.test("the others record the last words that did not reach them, once", asyn
   assert.equal(stranger.recorded.length, 0);
 });
 
-Deno.test("a node that is back learns from its last words only what its own record lacks", async () => {
+Deno.test("a returning node adds only those of its last words that its own record lacks", async () => {
   const before = daemon(2, "b");
   before.trouble.note(told("the disk is full", "node.disk-full"));
   before.trouble.note(told("eth0 has no carrier", "heartbeat.no-carrier"));
@@ -90,7 +90,7 @@ Deno.test("a node that is back learns from its last words only what its own reco
   assert.deepEqual(again.recorded.map(({ code }) => code), ["heartbeat.no-carrier"]);
 });
 
-Deno.test("of much trouble, the newest fits", async () => {
+Deno.test("with many problems, the last words keep the newest that fit", async () => {
   const { trouble, left } = daemon(2, "b");
   for (let at = 0; at < 100; at++) {
     trouble.note(told(`${at} ${"ü".repeat(600)}`, "heartbeat.no-carrier"));
@@ -101,7 +101,7 @@ Deno.test("of much trouble, the newest fits", async () => {
   assert.ok(length > DISTRESS_BYTES_MAX / 2 && length <= DISTRESS_BYTES_MAX, `${length} bytes`);
 });
 
-Deno.test("a node that starts first reads on the shared disk what the last survivor has left", async () => {
+Deno.test("the first node to start reads the last survivor's last words from the shared disk", async () => {
   const names = ["nodeA", "nodeB"];
   const cluster = new LocalCluster({ names, disk: true, watchdog: "process", direct: true });
   try {
@@ -119,7 +119,7 @@ Deno.test("a node that starts first reads on the shared disk what the last survi
     const found = /nodeB's last words, on the shared disk: no contact with a leader/;
     let said = "";
     for (const end = Date.now() + LIMIT_MS; Date.now() < end && !found.test(said);) {
-      // deno-lint-ignore no-await-in-loop -- asks again until the node has read them
+      // deno-lint-ignore no-await-in-loop -- polls until the node has read them
       said = await a.run("explain");
     }
     assert.match(said, found);

@@ -5,7 +5,7 @@ import { NewestIncident } from "../../../mod/daemon/recorder/newest_incident.ts"
 
 const MINUTE = 60_000;
 
-Deno.test("the newest incident stays known, whatever else happens later", () => {
+Deno.test("the newest incident is remembered, whatever else happens later", () => {
   const newest = new NewestIncident();
   const known = () => newest.status;
   assert.equal(known(), null);

@@ -1,4 +1,4 @@
-/** Real daemons tell a webhook, a script and a mail server what needs attention, once. */
+/** Real daemons notify a webhook, a script and a mail server of each problem, once. */
 import assert from "node:assert/strict";
 import { LocalCluster, pause } from "../../support/local_cluster.ts";
 
@@ -28,7 +28,7 @@ async function until<T>(what: string, look: () => T | null | undefined | false):
   return assert.fail(what);
 }
 
-/** A mail server that Python brings along; it appends each message to a file. */
+/** A mail server that ships with Python; it appends each message to a file. */
 async function mailServer(file: string) {
   const child = new Deno.Command("python3", {
     args: ["-W", "ignore", "-c", RECEIVER, file],
@@ -39,7 +39,7 @@ async function mailServer(file: string) {
   return { port: new TextDecoder().decode(value).trim(), child, reader };
 }
 
-Deno.test("a resource that fails is told once to each target, though the manager dies", async () => {
+Deno.test("each target is notified of a failed resource once, even if the manager dies", async () => {
   const names = ["nodeA", "nodeB", "nodeC"];
   const cluster = new LocalCluster({ names, disk: false, watchdog: "process", direct: true });
   const posts: Post[] = [];
@@ -82,7 +82,7 @@ Deno.test("a resource that fails is told once to each target, though the manager
     await until("the script", () => text(files.script).includes("exec:bad is in state error"));
     const alive = cluster.nodes.find((node) => node !== manager) ?? a;
     for (let told = ""; !/"box".*"chat".*"pager"/.test(told);) {
-      // deno-lint-ignore no-await-in-loop -- what is recorded is not sent again
+      // deno-lint-ignore no-await-in-loop -- recorded notifications are not sent again
       told = await alive.run("config", "get", "ha/notified").catch(() => "");
     }
     assert.equal(failed().length, 1, JSON.stringify(posts));

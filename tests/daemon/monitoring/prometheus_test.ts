@@ -1,6 +1,6 @@
 /**
  * A real Prometheus reads the metrics of three daemons with the readers' token, and a real Alertmanager
- * passes its alerts on.
+ * forwards its alerts.
  */
 import assert from "node:assert/strict";
 import { alertRules } from "../../../mod/cli/monitoring/alert_rules.ts";
@@ -23,7 +23,7 @@ function freePort(): number {
 
 const QUIET = { stdin: "null", stdout: "null", stderr: "null" } as const;
 
-/** An Alertmanager that posts all alerts to a receiver at once. */
+/** An Alertmanager that posts all alerts to a receiver immediately. */
 class Alertmanager {
   readonly at = `127.0.0.1:${freePort()}`;
   /** The names of all alerts that arrived. */
@@ -99,7 +99,7 @@ class Prometheus {
     const end = Date.now() + LIMIT_MS;
     for (let seen = ""; Date.now() < end; await pause(200)) {
       const url = `http://${this.#at}/api/v1/query?query=${encodeURIComponent(query)}`;
-      // It answers 503 until it has started.
+      // It returns 503 until it has started.
       const answer = await fetch(url).then((got) => got.ok ? got.json() : got.text()).catch(String);
       const found = answer.data?.result ?? [];
       if (found.length === count) return found.map(({ metric }: { metric: unknown }) => metric);

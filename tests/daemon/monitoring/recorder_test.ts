@@ -1,4 +1,4 @@
-/** What the event log keeps, when it is read in pieces. */
+/** What the event log keeps when it is read in chunks. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { LINES_MAX, Recorder, ROUTINE_MAX } from "../../../mod/daemon/recorder/event_log.ts";
@@ -11,7 +11,7 @@ function recorderWith(routine: readonly boolean[]): Recorder {
   return recorder;
 }
 
-Deno.test("Recorder.after() in pieces of any size tells each line once, in order", () => {
+Deno.test("Recorder.after() returns each line once and in order, for any chunk size", () => {
   fc.assert(fc.property(fc.array(fc.boolean()), fc.integer({ min: 1, max: 9 }), (routine, most) => {
     const recorder = recorderWith(routine);
     const told: number[] = [];
@@ -38,7 +38,7 @@ Deno.test("Recorder.after() formats no more lines than it returns, however many 
   assert.equal(formatted, 3);
 });
 
-Deno.test("Recorder.after() tells of a gap where a line is gone that was no routine", () => {
+Deno.test("Recorder.after() reports a gap if a non-routine line was dropped", () => {
   const recorder = recorderWith(Array.from({ length: LINES_MAX + 2 }, () => false));
   assert.equal(recorder.after(1).gap, true);
   assert.equal(recorder.after(2).gap, false);

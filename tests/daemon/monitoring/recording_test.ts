@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { LocalCluster } from "../../support/local_cluster.ts";
 
-Deno.test("what a daemon went through can be replayed from its recording", async () => {
+Deno.test("a daemon's run can be replayed from its recording", async () => {
   const names = ["nodeA", "nodeB"];
   const cluster = new LocalCluster({
     ...{ names, disk: true, watchdog: "process", direct: true },

@@ -12,7 +12,7 @@ import {
 
 const ALL = { from: 0, to: Infinity, below: Infinity };
 
-/** A file on a disk of limited size, of which a write can be cut off. */
+/** A file on a disk of limited size, whose writes can be interrupted. */
 class Disk implements RingFile {
   bytes = new Uint8Array(0);
   room = Infinity;
@@ -57,12 +57,12 @@ function entry(text: string, ms = 1) {
   return { ms, content: encodeText(text) };
 }
 
-/** Numbers up to `count`, each as a text of some length. */
+/** Numbers up to `count`, each as a fairly long text. */
 function numbers(count: number, from = 0): string[] {
   return Array.from({ length: count }, (_, at) => `${from + at}`.padEnd(1000, "."));
 }
 
-Deno.test("the record continues where another daemon ended it", async () => {
+Deno.test("the record continues where the previous daemon left off", async () => {
   const disk = new Disk();
   for (const part of [numbers(100), numbers(50, 100), numbers(3, 150)]) {
     // deno-lint-ignore no-await-in-loop -- one daemon after the other
@@ -73,7 +73,7 @@ Deno.test("the record continues where another daemon ended it", async () => {
   assert.deepEqual(disk.texts(), numbers(153));
 });
 
-Deno.test("the newest events are kept when the ring is full, or when the disk is", async () => {
+Deno.test("the newest events are kept when the ring or the disk is full", async () => {
   for (const [most, room] of [[GROWTH_BYTES, Infinity], [64 * GROWTH_BYTES, 2 * GROWTH_BYTES]]) {
     const disk = new Disk();
     disk.room = room ?? 0;
@@ -89,7 +89,7 @@ Deno.test("the newest events are kept when the ring is full, or when the disk is
   }
 });
 
-Deno.test("a torn write costs only itself, and damage only what it hits", async () => {
+Deno.test("a torn write loses only its own events, and damage only those that it hits", async () => {
   const damage = fc.record({ cut: fc.nat(3000), flips: fc.array(fc.nat(), { maxLength: 4 }) });
   await fc.assert(
     fc.asyncProperty(damage, async ({ cut, flips }) => {
@@ -119,7 +119,7 @@ Deno.test("a torn write costs only itself, and damage only what it hits", async 
   );
 });
 
-Deno.test("events are found by their time", async () => {
+Deno.test("events can be looked up by time", async () => {
   const disk = new Disk();
   const writer = await RingWriter.open(disk, GROWTH_BYTES);
   const day = 86_400_000;

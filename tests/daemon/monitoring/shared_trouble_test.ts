@@ -1,4 +1,4 @@
-/** What the members tell each other about their trouble. */
+/** What the members tell each other about their problems. */
 import assert from "node:assert/strict";
 import type { NodeId } from "../../../mod/base/id.ts";
 import { encodeTrouble } from "../../../mod/ha/mod.ts";
@@ -11,7 +11,7 @@ const LOST: Told = {
   because: null,
 };
 
-/** Makes a node that reads the wall clock from `clock`. */
+/** Creates a node that reads the wall clock from `clock`. */
 function node(run: string, clock = { now: 1_000_000 }) {
   const [sent, recorded]: [Uint8Array[], Told[]] = [[], []];
   const trouble = new SharedTrouble({
@@ -23,7 +23,7 @@ function node(run: string, clock = { now: 1_000_000 }) {
   return { clock, sent, recorded, trouble };
 }
 
-Deno.test("trouble that only one node sees is recorded by the others, by their own clock", () => {
+Deno.test("a problem that only one node sees is recorded by the others, using their own clocks", () => {
   const [a, b] = [node("a"), node("b", { now: 5_000_000 })];
   b.trouble.note({ ...LOST, code: "heartbeat.silent" });
   assert.equal(b.sent.length, 0, "the others see this themselves");
@@ -37,7 +37,7 @@ Deno.test("trouble that only one node sees is recorded by the others, by their o
   });
 });
 
-Deno.test("a member that was out of reach gets what it missed, once", () => {
+Deno.test("a member that was unreachable receives the reports it missed, once", () => {
   const [a, b] = [node("a"), node("b")];
   b.trouble.note(LOST);
   b.trouble.note({ ...LOST, text: "eth1 has no carrier" });
@@ -58,7 +58,7 @@ Deno.test("a member that was out of reach gets what it missed, once", () => {
   b.trouble.onConnected(() => assert.fail("this is no news any more"));
 });
 
-Deno.test("what cannot be read is ignored", () => {
+Deno.test("unreadable messages are ignored", () => {
   const { trouble, recorded } = node("a");
   const events = [{ seq: 1, at: -1e300, stream: "node", code: "node.died", text: "x" }]
     .map((event) => ({ ...event, stream: "node" as const, args: [] }));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { PathWatch } from "../../../mod/daemon/network/path_watch.ts";
 
-Deno.test("a way is told of once while it is narrow, and once when it is wide again", async () => {
+Deno.test("a path with a small MTU is reported once, and once more when it recovers", async () => {
   const takes: Record<string, number> = { "192.0.2.2": 9000, "192.0.2.3": 0 };
   const told: string[] = [];
   const members = [{ name: "nodeB", links: ["192.0.2.2:5405", "192.0.2.3:5404"] }];

@@ -1,4 +1,4 @@
-/** `pentad adopt` takes over what runs, where it runs; a client that polls it notices nothing. */
+/** `pentad adopt` takes over running services in place; a polling client notices nothing. */
 import assert from "node:assert/strict";
 import { LocalCluster, type LocalNode } from "../../support/local_cluster.ts";
 import { pentad } from "../../support/pentad_command.ts";
@@ -36,7 +36,7 @@ function configure(host: ForeignHost, address: string, priority: number): string
   return path;
 }
 
-/** Ends keepalived as \`pentad adopt\` says, so that the address stays. */
+/** Stops keepalived as \`pentad adopt\` instructs, so that the address stays. */
 function freezeAndKill(host: ForeignHost): void {
   const pids = ["keepalived", "vrrp"]
     .map((name) => Number(Deno.readTextFileSync(`${host.folder}/run/${name}.pid`)));
@@ -46,7 +46,7 @@ function freezeAndKill(host: ForeignHost): void {
 }
 
 Deno.test({
-  name: "an address that keepalived leaves behind is taken over, and never missing",
+  name: "an address that keepalived leaves behind is taken over without interruption",
   ignore: MISSING !== null,
   fn: () =>
     withHosts(["lb1", "lb2", "client"], async ([lb1, lb2, client], network) => {
@@ -81,7 +81,7 @@ Deno.test({
         assert.doesNotMatch(await resourcesOf(node), /adopt/);
         const again = await node.cli("adopt", ...files);
         assert.equal(again.code, 0, again.stderr);
-        // pentad can also give away what it did not start.
+        // pentad can also hand over a resource that it did not start.
         await node.run("node", "maintenance", "lb1", "on", "--wait", "60");
         assert.match(lb1.log(), /^Deleted .* inet /m);
         await served(client);
@@ -92,7 +92,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "what Pacemaker leaves behind in maintenance is taken over, and never missing",
+  name: "resources that Pacemaker leaves behind in maintenance are taken over without interruption",
   ignore: NO_PACEMAKER !== null,
   fn: () =>
     withHosts(["old1", "old2", "client"], async ([old1, old2, client], network) => {

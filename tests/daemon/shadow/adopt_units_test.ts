@@ -1,5 +1,5 @@
 /**
- * `pentad adopt` takes over units of systemd that Pacemaker or keepalived has started, on hosts where
+ * `pentad adopt` takes over systemd units that Pacemaker or keepalived has started, on hosts where
  * systemd runs all cluster managers. Then pentad moves a unit, and starts it elsewhere when its host
  * dies.
  */
@@ -47,7 +47,7 @@ function keepalivedConf(name: string, priority: number, address: string): string
     '  notify_backup "/usr/bin/systemctl stop mail"\n}\n';
 }
 
-/** What each host is given; it lies at /given there. */
+/** The files for each host, which finds them at /given. */
 async function give(folder: string, network: Namespaces): Promise<void> {
   Deno.mkdirSync(folder);
   Deno.copyFileSync(executable() ?? await build(`${folder}/built`), `${folder}/pentad`);
@@ -72,7 +72,7 @@ install -o hacluster -g haclient -m 600 /given/cib.xml ${CIB}
 systemctl daemon-reload
 systemctl start pacemaker`;
 
-/** Installs pentad on all hosts, and makes them a cluster. */
+/** Installs pentad on all hosts, and forms a cluster. */
 async function formPentad(hosts: readonly Host[], network: Namespaces): Promise<void> {
   // These hosts have no watchdog device.
   const settings = `sed -i 's/"auto"/"process"/' /etc/pentad/settings.json`;
@@ -84,7 +84,7 @@ async function formPentad(hosts: readonly Host[], network: Namespaces): Promise<
   const [first, ...others] = hosts;
   await first?.pentad("init", "prod", "--profile", "fast");
   for (const each of others) {
-    // deno-lint-ignore no-await-in-loop -- one node after the other joins
+    // deno-lint-ignore no-await-in-loop -- the nodes join one at a time
     await each.pentad("join", "--ticket", await first?.pentad("join", "ticket", "new") ?? "");
   }
   await first?.until("all are members", async () => {
@@ -94,7 +94,7 @@ async function formPentad(hosts: readonly Host[], network: Namespaces): Promise<
   });
 }
 
-/** Makes hosts with systemd and a client in one network, and removes them in the end. */
+/** Creates hosts with systemd and a client in one network, and removes them afterwards. */
 async function withSite(
   body: (hosts: readonly Host[], client: ForeignHost, network: Namespaces) => Promise<void>,
 ): Promise<void> {
@@ -144,7 +144,7 @@ async function adoptFromKeepalived([first, second]: readonly Host[]): Promise<vo
 }
 
 Deno.test({
-  name: "units that others have started keep their processes; then one moves, and survives a death",
+  name: "adopted units keep their processes; then one moves, and survives a node failure",
   ignore: MISSING !== null,
   fn: () =>
     withSite(async (hosts, client, network) => {

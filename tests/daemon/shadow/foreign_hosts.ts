@@ -7,7 +7,7 @@ import { pause } from "../../support/local_cluster.ts";
 import { Namespaces, namespacesMissing } from "../../support/namespaces.ts";
 import { pentad } from "../../support/pentad_command.ts";
 
-/** Directories of which each host has its own. */
+/** Directories that are private to each host. */
 const OWN = [
   "/run",
   "/dev/shm",
@@ -21,7 +21,7 @@ const IN_HOST = 'hostname "$1"; mount --make-rprivate /; ' +
   `for place in ${OWN.join(" ")}; do [ -d $place ] && mount --bind "$2$place" $place; done; ` +
   'shift 2; exec "$@"';
 
-/** Why the hosts cannot be made, or lack one of the programs; null if they can. */
+/** Why the hosts cannot be created, or which program they lack; null if nothing is missing. */
 export async function hostsMissing(programs: readonly string[]): Promise<string | null> {
   const places = ["/usr/sbin", "/usr/bin"];
   const isThere = (program: string) =>
@@ -88,7 +88,7 @@ export class ForeignHost {
     return Deno.readTextFileSync(`${this.folder}/log`);
   }
 
-  /** Waits until the host's journal contains this. */
+  /** Waits until the host's journal contains this text. */
   async sees(pattern: RegExp): Promise<void> {
     const isSeen = () => {
       try {
@@ -111,7 +111,7 @@ export class ForeignHost {
     return Deno.readTextFileSync(file);
   }
 
-  /** Repeats a command on this host until it succeeds, because the cluster may not be ready. */
+  /** Retries a command on this host until it succeeds, because the cluster may not be ready. */
   async retried(...command: readonly string[]): Promise<void> {
     for (let looks = 0; looks < LOOKS_MAX; looks++) {
       // deno-lint-ignore no-await-in-loop -- it waits for another process
@@ -146,7 +146,7 @@ function kill(pid: number): void {
   }
 }
 
-/** Makes hosts in a network of their own, and removes them in the end. */
+/** Creates hosts in their own network, and removes them afterwards. */
 export async function withHosts(
   names: readonly string[],
   body: (hosts: readonly ForeignHost[], network: Namespaces) => Promise<void>,

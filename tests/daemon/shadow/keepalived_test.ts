@@ -1,4 +1,6 @@
-/** `pentad shadow` beside a real keepalived on two hosts: a drain, the way back, and a death. */
+/**
+ * `pentad shadow` beside a real keepalived on two hosts: a drain, a failback, and a node failure.
+ */
 import assert from "node:assert/strict";
 import { type ForeignHost, hostsMissing, reportOf, withHosts } from "./foreign_hosts.ts";
 
@@ -16,7 +18,7 @@ function configure(host: ForeignHost, address: string, priority: number): string
 }
 
 Deno.test({
-  name: "the report of a shadow agrees with what keepalived did",
+  name: "the shadow report agrees with what keepalived did",
   ignore: MISSING !== null,
   fn: () =>
     withHosts(["lb1", "lb2"], async ([lb1, lb2], network) => {

@@ -1,4 +1,4 @@
-/** A cluster of Pacemaker and corosync, as Debian packages them, with an address and a route. */
+/** A Pacemaker and corosync cluster, as packaged by Debian, with an address and a route. */
 import type { Namespaces } from "../../support/namespaces.ts";
 import type { ForeignHost } from "./foreign_hosts.ts";
 
@@ -22,7 +22,7 @@ export function primitive(
     `<instance_attributes id="${id}-values">${pairs.join("")}</instance_attributes></primitive>`;
 }
 
-/** Corosync's usual port, and one for hosts on which a test gives the usual one to pentad. */
+/** Corosync's usual port, and an alternative for hosts on which pentad uses the usual one. */
 export const COROSYNC_PORTS = { usual: 5405, other: 5505 } as const;
 
 /** The configuration of corosync for these hosts. */

@@ -1,6 +1,6 @@
 /**
- * `pentad shadow` beside a real Pacemaker on two hosts: a drain, the way back, and a death.
- * PENTAD_TEST_SHADOW_MINUTES: for how long nothing happens, half before the drain and half after it.
+ * `pentad shadow` beside a real Pacemaker on two hosts: a drain, a failback, and a node failure.
+ * PENTAD_TEST_SHADOW_MINUTES: the idle time, half before the drain and half after it.
  */
 import assert from "node:assert/strict";
 import { pause } from "../../support/local_cluster.ts";
@@ -12,7 +12,7 @@ if (MISSING !== null) console.log(`skipped: a shadow of Pacemaker: ${MISSING}`);
 const QUIET_MS = 60_000 * Number(Deno.env.get("PENTAD_TEST_SHADOW_MINUTES") ?? 0) / 2;
 
 Deno.test({
-  name: "the report of a shadow agrees with what Pacemaker did",
+  name: "the shadow report agrees with what Pacemaker did",
   ignore: MISSING !== null,
   fn: () =>
     withHosts(["old1", "old2"], async (hosts, network) => {

@@ -8,9 +8,9 @@ export const SERVER =
   `Deno.serve({ port: ${PORT}, hostname: "0.0.0.0" }, () => new Response("ok"))`;
 
 /**
- * Opens a new connection each time, and says how many were served, how many were not, and the longest
- * time between two answers. A connection to a missing address may just wait until it is back. But if
- * the address leaves between a request and its answer, that answer never comes.
+ * Opens a new connection each time, and reports how many were served, how many were not, and the
+ * longest time between two answers. A connection to a missing address may just wait until it is
+ * back. But if the address leaves between a request and its answer, that answer never comes.
  */
 export function clientOf(address: string): string {
   return `
@@ -35,7 +35,7 @@ for (;;) {
 }`;
 }
 
-/** What the client has counted until now. */
+/** What the client has counted so far. */
 export function polls(
   client: ForeignHost,
 ): { readonly served: number; readonly failed: number; readonly longest: number } {
@@ -46,7 +46,7 @@ export function polls(
   }
 }
 
-/** Waits until the client was served some more times. */
+/** Waits until the client has been served a few more times. */
 export async function served(client: ForeignHost): Promise<void> {
   const { served: before } = polls(client);
   while (polls(client).served < before + 10) await pause(50);

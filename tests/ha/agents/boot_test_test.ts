@@ -9,7 +9,7 @@ const TEXT = [
   ...["args: -netdev user,id=x -device e1000,netdev=x", ""],
 ].join("\n");
 
-Deno.test("a test machine has no way to the world, and keeps nothing", () => {
+Deno.test("a test machine is isolated from the outside world, and persists nothing", () => {
   const machine = readTestMachine(TEXT);
   assert.ok(!("why" in machine), "why" in machine ? machine.why : "");
   assert.deepEqual(machine.paths, ["disk:vars", "disk:shop"]);

@@ -17,7 +17,7 @@ function read(name: string, ...properties: readonly string[]) {
   return { action: [...resources.values()][0]?.action, why: faults[0]?.why ?? "" };
 }
 
-Deno.test("a container is described in the words of docker run", () => {
+Deno.test("a container is defined with the options of docker run", () => {
   const { action } = read(
     "shop",
     ...[IMAGE, "volumes /srv/shop:/data:ro", "publish 80:8080 127.0.0.1:5300-5301:53-54/udp"],
@@ -62,7 +62,7 @@ for (
   });
 }
 
-Deno.test("a host without an engine counts as empty, one whose engine does not answer does not", () => {
+Deno.test("a host without an engine counts as empty, but one with an unresponsive engine does not", () => {
   const seen = (status: number, output = "") => readContainers({ status, failure: null, output });
   assert.deepEqual([seen(5), seen(0)], [[], []]);
   const [docker, podman] = ["a", "b"].map((Name) => JSON.stringify([{ Name }], null, 4));
@@ -72,7 +72,7 @@ Deno.test("a host without an engine counts as empty, one whose engine does not a
   assert.match(JSON.stringify(seen(0, "[")), /cannot be parsed/);
 });
 
-Deno.test("the reason of an engine is reported, without its help", () => {
+Deno.test("an engine's error is reported without its help text", () => {
   for (
     const [output, why] of [
       ["docker: Error response from daemon: no space.\nSee 'docker run --help'.\n", "no space."],
@@ -85,7 +85,7 @@ Deno.test("the reason of an engine is reported, without its help", () => {
   }
 });
 
-Deno.test("an image gets a digest that its own registry gave it", () => {
+Deno.test("an image gets the digest from its own registry", () => {
   const known = ["mirror:5000/library/nginx@sha256:1", "docker.io/library/nginx@sha256:2"];
   assert.deepEqual(digestsIn(known, "docker.io/library/nginx:1.27"), ["sha256:2"]);
   assert.deepEqual(digestsIn(known, "mirror:5000/library/nginx"), ["sha256:1"]);
@@ -93,7 +93,7 @@ Deno.test("an image gets a digest that its own registry gave it", () => {
   assert.deepEqual(digestsIn([], "nginx"), []);
 });
 
-Deno.test("one container that has failed is a failed project, one that is done is not", () => {
+Deno.test("a failed container fails the project, but one that has completed does not", () => {
   const one = { name: "db", running: true, exitCode: 0, health: "healthy", restart: "" };
   const done = { ...one, name: "setup", running: false };
   assert.deepEqual(healthOf([one, done]), { state: "running" });

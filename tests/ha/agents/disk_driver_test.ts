@@ -10,7 +10,7 @@ const ASK = "pentad-copy before-promotion data";
 const ACTION = { kind: "disk", disk: "data" } as const;
 const SPEC = { id: resourceId("disk:data"), node: "nodeA", timeoutMs: null, action: ACTION };
 
-/** A host; `statuses` are the exit statuses of its programs, by their words. */
+/** A host; `statuses` are the exit statuses of its programs, by command line. */
 function host(role: string, statuses: Readonly<Record<string, number>> = {}) {
   const ran: string[] = [];
   const port: Partial<ProcessPort> = {
@@ -45,7 +45,7 @@ function stop({ driver }: ReturnType<typeof host>): string | null {
   return ends((done) => driver.stop(SPEC, 1000, done));
 }
 
-Deno.test("a disk starts once the daemon has agreed, and how to give it back is recorded", () => {
+Deno.test("a disk starts once the daemon has agreed, and how to release it is recorded", () => {
   const node = host("Secondary/Secondary");
   assert.equal(start(node), null);
   assert.deepEqual(node.ran, [ASK, "hold 1", "primary data"]);
@@ -54,19 +54,19 @@ Deno.test("a disk starts once the daemon has agreed, and how to give it back is 
   assert.ok(!old.ran.includes("hold 1"));
 });
 
-Deno.test("a disk that a virtual machine has brought is not taken over", () => {
+Deno.test("a disk that a virtual machine is using is not taken over", () => {
   const node = host("Primary/Secondary", { [ASK]: ALREADY_WRITER, "secondary data": 11 });
   assert.match(start(node) ?? "", /already in use on this node/);
   assert.deepEqual(node.ran, [ASK, "secondary data"]);
 });
 
-Deno.test("a disk that an interrupted start has left behind is taken", () => {
+Deno.test("a disk left behind by an interrupted start is acquired", () => {
   const node = host("Primary/Secondary", { [ASK]: ALREADY_WRITER });
   assert.equal(start(node), null);
   assert.deepEqual(node.ran, [ASK, "secondary data", "hold 1", "primary data"]);
 });
 
-Deno.test("an adopted disk stays on the node that writes, without a change of its role", () => {
+Deno.test("an adopted disk stays on the writer, without a role change", () => {
   const find = ({ driver }: ReturnType<typeof host>) =>
     ends((done) => driver.find({ ...SPEC, calledOff: () => false }, done));
   const writer = host("Primary/Secondary");
@@ -77,7 +77,7 @@ Deno.test("an adopted disk stays on the node that writes, without a change of it
   assert.match(find(host("", { "drbdadm role data": 20 })) ?? "", /exited with 20/);
 });
 
-Deno.test("a disk that stays in use is still held", () => {
+Deno.test("a disk that is still in use after a stop remains held", () => {
   const used = host("Primary/Secondary", { "secondary data": 11 });
   assert.match(stop(used) ?? "", /^drbdadm secondary: it exited with 11/);
   assert.ok(!used.ran.includes("free"));

@@ -1,4 +1,4 @@
-/** DRBD refuses some commands for a moment only, and others for good. */
+/** DRBD refuses some commands temporarily, and others permanently. */
 import assert from "node:assert/strict";
 import { changeOf, failureOf } from "../../../mod/ha/agents/disk/drbd.ts";
 
@@ -23,7 +23,7 @@ async function change(
   }
 }
 
-Deno.test("a change of role is tried again while the disk is in use, but not for ever", async () => {
+Deno.test("a role change is retried while the disk is in use, but not forever", async () => {
   assert.deepEqual(await change("primary", 0), [0, 1]);
   assert.deepEqual(await change("primary", 11, 10, 11, 0), [0, 4]);
   assert.deepEqual(await change("primary", 11, 17, 0), [0, 3], "the hosts were just connecting");
@@ -31,13 +31,13 @@ Deno.test("a change of role is tried again while the disk is in use, but not for
   assert.deepEqual(await change("secondary", ...Array<number>(20).fill(11)), [11, 10]);
 });
 
-Deno.test("a node that has no copy of a disk has given it back, and cannot take it", async () => {
+Deno.test("on a node without a copy of the disk, demotion succeeds and promotion fails", async () => {
   assert.deepEqual(await change("secondary", 10), [0, 1]);
   assert.deepEqual(await change("secondary", 11, 1), [0, 2]);
   assert.deepEqual(await change("primary", 1), [1, 1]);
 });
 
-Deno.test("a failure names what DRBD says, not only the program that said it", () => {
+Deno.test("a failure includes DRBD's message, not just the program's name", () => {
   const cause = "200: State change failed: (-2) Need access to UpToDate data";
   const output = `${cause}\nCommand 'drbdsetup-84 primary 200' terminated with exit code 17\n`;
   assert.deepEqual(failureOf("primary", { status: 17, failure: null, output }), {

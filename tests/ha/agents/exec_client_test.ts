@@ -1,4 +1,4 @@
-/** Commands that only start work in another service: which they are, and how to end that work. */
+/** Commands that only start work in another service: which they are, and how to stop that work. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import { splitWords } from "../../../mod/base/text/words.ts";
@@ -40,7 +40,7 @@ for (const [line, client] of CLIENTS) {
   });
 }
 
-Deno.test("a container gets a label, and is ended by it", () => {
+Deno.test("a container gets a label, and is stopped by that label", () => {
   for (const verb of [["run"], ["container", "run"]]) {
     const supervised = supervise({ command: ["/bin/docker", ...verb, "--rm", "app"] }, OWNER);
     const label = "pentad=exec:app@nodeA";
@@ -56,7 +56,7 @@ Deno.test("a container gets a label, and is ended by it", () => {
   }
 });
 
-Deno.test("a cleanup that the administrator names is taken as it is, of any command", () => {
+Deno.test("an administrator's cleanup command is used unchanged, for any command", () => {
   const named = { command: ["/srv/start"], cleanup: ["/srv/end"] };
   assert.deepEqual(supervise(named, OWNER), named);
   assert.equal(supervise({ command: ["/srv/start"] }, OWNER), null);
@@ -84,7 +84,7 @@ for (const [line, end, fault] of DEFINITIONS) {
   });
 }
 
-Deno.test("an agent's container must not come back at boot either", () => {
+Deno.test("an agent's container must not restart at boot either", () => {
   const action = { kind: "ocf", provider: "heartbeat", checkLevel: 0 } as const;
   const parameters = { image: "app", run_opts: "--restart=always --rm" };
   assert.match(definitionFault({ ...action, type: "podman", parameters }) ?? "", /at boot/);

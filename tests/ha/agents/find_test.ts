@@ -1,6 +1,6 @@
 /**
- * Before a resource starts, each node checks whether somebody else has started it there. Only a
- * check that has shown the contrary says that the resource is not running.
+ * Before a resource starts, each node checks whether something else has already started it there.
+ * The resource counts as not running only if a check has proved it.
  */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";

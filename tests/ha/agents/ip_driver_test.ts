@@ -1,4 +1,4 @@
-/** What the driver of addresses concludes from what the host says about them. */
+/** What the address driver concludes from the host's reports about addresses. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import { UNCHECKED } from "../../../mod/base/problem/running_faults.ts";
@@ -23,7 +23,7 @@ const ACTION = {
 const SPEC = { id: resourceId("ip:web"), node: "nodeA", action: ACTION, timeoutMs: null };
 const UNKNOWN: AddressState = { present: null, why: "too many open files" };
 
-/** A host with this record of the resource, and this knowledge of its address. */
+/** A host with the given record of the resource, and the given knowledge of its address. */
 function hostWith(
   note: string | null,
   state: AddressState,
@@ -35,7 +35,7 @@ function hostWith(
   return new IpDriver({ process, address, clock } as IpPorts);
 }
 
-Deno.test("an address counts as gone only if the host says so", () => {
+Deno.test("an address counts as gone only if the host confirms it", () => {
   const note = printNote(SPEC);
   const table: [string | null, AddressState, ProcessHealth["state"], boolean][] = [
     [null, true, "stopped", true],
@@ -55,14 +55,14 @@ Deno.test("an address counts as gone only if the host says so", () => {
   }
 });
 
-Deno.test("no address is taken while the host cannot say whether it is there already", () => {
+Deno.test("no address is added while the host cannot tell whether it already exists", () => {
   const ends: (Failure | null)[] = [];
   const done = (failure: Failure | null) => void ends.push(failure);
   hostWith(null, UNKNOWN).start({ ...SPEC, calledOff: () => false }, done);
   assert.deepEqual(ends, [{ why: "too many open files", scope: "once" }]);
 });
 
-Deno.test("an address is taken over only where it certainly is", () => {
+Deno.test("an address is taken over only where it is known to exist", () => {
   const table: [AddressState, string][] = [
     [true, "taken"],
     [{ present: true, why: "the link is down" }, "taken"],

@@ -1,4 +1,4 @@
-/** What the agent of MariaDB is told, so that no confirmed transaction is lost. */
+/** The options passed to the MariaDB agent so that no confirmed transaction is lost. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import type { OcfAction } from "../../../mod/ha/agents/action.ts";
@@ -18,7 +18,7 @@ function optionsOf(call: Pick<PromotableCall, "operation" | "writer">): string {
   return environment.OCF_RESKEY_additional_parameters ?? "";
 }
 
-Deno.test("only an old instance of MariaDB removes what its follower may lack", () => {
+Deno.test("only an old MariaDB instance discards transactions that its follower may lack", () => {
   const unconfirmed = /--init-rpl-role=SLAVE/;
   assert.match(optionsOf({ operation: "start", writer: "10.0.0.2" }), unconfirmed);
   const current = optionsOf({ operation: "start", writer: null });

@@ -1,4 +1,4 @@
-/** What the driver of OCF agents remembers, with agents whose answers the test chooses. */
+/** What the OCF driver remembers, with agents whose answers the test chooses. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import type { Failure } from "../../../mod/ha/agents/ocf/ocf.ts";
@@ -11,7 +11,7 @@ const METADATA = '<resource-agent name="One"><actions><action name="start"/>' +
 const INSTALLED = { start: 0, monitor: 0, stop: 0 };
 const MISSING = { start: 5, monitor: 5, stop: 5 };
 
-Deno.test("what a person began after an agent refused to is not called down when the agent goes", () => {
+Deno.test("a resource started by hand after a refused start is not reported as stopped once its agent is gone", () => {
   let statuses: Readonly<Record<string, number>> = MISSING;
   const port: Partial<ProcessPort> = {
     places: { path: "/bin", ocf: "/ocf" } as ProcessPort["places"],
@@ -45,7 +45,7 @@ Deno.test("what a person began after an agent refused to is not called down when
   assert.deepEqual(ends.map((failure) => failure === null), [false, true, true, false]);
 });
 
-Deno.test("an agent that cannot be run says nothing of its resource, and one that is late fails", () => {
+Deno.test("an agent that cannot be run does not fail its resource, but one that times out does", () => {
   for (
     const [failure, expected] of [
       [{ absent: false, unstarted: true, why: "Cannot allocate memory" }, "running"],

@@ -66,7 +66,7 @@ for (
   });
 }
 
-Deno.test("parseMetadata() never throws, and what it takes has the actions that are needed", () => {
+Deno.test("parseMetadata() never throws, and accepts only metadata with the required actions", () => {
   const damage = fc.tuple(fc.nat(GOOD.length), fc.nat(40), fc.string({ maxLength: 8 }));
   fc.assert(
     fc.property(damage, ([at, length, put]) => {
@@ -88,7 +88,7 @@ Deno.test("parseMetadata() names what is missing", () => {
   assert.equal(parseMetadata("<html/>"), "the root element is <html>, not <resource-agent>");
 });
 
-Deno.test("what an agent advises is taken for its own depth", () => {
+Deno.test("an agent's advised timeout is chosen by check depth", () => {
   const metadata = good();
   assert.equal(advisedTimeout(metadata, "stop"), 120_000);
   assert.equal(advisedTimeout(metadata, "monitor"), 7000);
@@ -115,7 +115,7 @@ for (
   Deno.test(`parseTimeout("${text}") is ${ms}`, () => assert.equal(parseTimeout(text), ms));
 }
 
-Deno.test("what the meta-data says against parameters is a doubt, a misspelled name is a fault", () => {
+Deno.test("parameters that conflict with the metadata cause a warning, a misspelled name an error", () => {
   const doubts = (given: Record<string, string>, level = 0) =>
     parameterDoubts(good(), given, level);
   assert.deepEqual(doubts({ ip: "10.0.0.1", count: "-4", flag: "Yes" }, 10), []);
@@ -159,7 +159,7 @@ for (
   });
 }
 
-Deno.test("a failure is told in the agent's own words: its last reason, or its last line", () => {
+Deno.test("a failure is reported in the agent's own words: its last reason, or its last line", () => {
   const say = (output: string) => failureOf("start", ended(1, output))?.why;
   const begin = "start exited with 1 (failed)";
   assert.equal(say(""), begin);
@@ -178,7 +178,7 @@ function unit(active: string, sub = "", more = "") {
   return read;
 }
 
-Deno.test("a unit's state is taken as it is meant", () => {
+Deno.test("unit states map to the correct resource states", () => {
   const states = [
     ["active", "running", "running"],
     ["reloading", "reload", "running"],
@@ -197,13 +197,13 @@ Deno.test("a unit's state is taken as it is meant", () => {
   assert.equal(health.why, "the unit is failed (failed): exit-code");
 });
 
-Deno.test("an enabled unit is refused, with what to do", () => {
+Deno.test("an enabled unit is refused, with a remedy", () => {
   assert.equal(unitFault("a.service", unit("inactive", "dead", "UnitFileState=static\n")), null);
   const fault = unitFault("a.service", unit("inactive", "dead", "UnitFileState=enabled\n"));
   assert.match(fault?.why ?? "", /systemctl disable --now a\.service/);
 });
 
-Deno.test("an answer without a state is none", () => {
+Deno.test("a response without a state is an error", () => {
   const read = readUnit(ended(0, "garbage\n=\nLoadState\n"));
   assert.ok("why" in read);
   assert.equal(read.scope, "once");

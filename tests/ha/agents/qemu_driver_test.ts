@@ -1,4 +1,4 @@
-/** The driver of QEMU with a machine that is slow to answer, in simulated time. */
+/** The QEMU driver with a machine that is slow to respond, in simulated time. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import { type Instant, instant, NEVER } from "../../../mod/base/time.ts";
@@ -31,7 +31,7 @@ class Machine {
   };
   readonly driver = new QemuDriver(this.#ports, new QemuStart(this.#ports));
 
-  /** Lets time pass until the operation has ended; returns its failure. */
+  /** Advances time until the operation has finished; returns its failure. */
   end(operation: (done: (failure: Failure | null) => void) => void): Failure | null {
     const ends: (Failure | null)[] = [];
     operation((failure) => void ends.push(failure));
@@ -110,7 +110,7 @@ class Machine {
   }
 }
 
-Deno.test("a QEMU that takes long to open its disks has the whole time for its start", () => {
+Deno.test("a QEMU that is slow to open its disks gets the whole start timeout", () => {
   const machine = new Machine();
   machine.status = "prelaunch";
   machine.silentUntil = 40_000;
@@ -121,7 +121,7 @@ Deno.test("a QEMU that takes long to open its disks has the whole time for its s
   assert.match(failure?.why ?? "", /is not (responding|accepting connections)/);
 });
 
-Deno.test("a QEMU that is busy for a while is shut down, and one that never answers is killed", () => {
+Deno.test("a QEMU that is busy for a while is shut down, and one that never responds is killed", () => {
   for (const [silentUntil, isKilled] of [[20_000, false], [Infinity, true]] as const) {
     const machine = new Machine();
     machine.silentUntil = silentUntil;
@@ -131,7 +131,7 @@ Deno.test("a QEMU that is busy for a while is shut down, and one that never answ
   }
 });
 
-Deno.test("of the machines that migrated here only one that never ran is killed", () => {
+Deno.test("a machine that migrated here is killed only if it never ran", () => {
   for (const [status, isKilled] of [["running", false], ["inmigrate", true]] as const) {
     const machine = new Machine();
     machine.objects = ARRIVAL;

@@ -1,4 +1,4 @@
-/** Proxmox VE's `qm` refuses to stop a locked machine: pentad stops it nevertheless. */
+/** Proxmox VE's `qm` refuses to stop a locked machine: pentad stops it anyway. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import type { VmAction } from "../../../mod/ha/agents/action.ts";
@@ -46,7 +46,7 @@ function stop(ends: (command: readonly string[]) => boolean): readonly string[] 
 
 const SHUTDOWN = "shutdown 100 --timeout 60 --forceStop 1";
 
-Deno.test("QmDriver.stop() ends a machine that a backup has locked, and one that qm cannot end", () => {
+Deno.test("QmDriver.stop() stops a machine that a backup has locked, and one that qm cannot stop", () => {
   assert.deepEqual(stop(() => true), [SHUTDOWN]);
   assert.deepEqual(stop((words) => words.includes("--skiplock")), [
     SHUTDOWN,
@@ -58,7 +58,7 @@ Deno.test("QmDriver.stop() ends a machine that a backup has locked, and one that
   assert.equal(stop(() => false).at(-1), "failed");
 });
 
-Deno.test("QmDriver.start() blames pve-ha-manager only for a machine that qm says is down", () => {
+Deno.test("QmDriver.start() blames pve-ha-manager only if qm reports the machine as down", () => {
   for (
     const [answers, words] of [[true, /pve-ha-manager/], [false, /qm status: .*timeout/]] as const
   ) {
@@ -84,7 +84,7 @@ Deno.test("QmDriver.start() blames pve-ha-manager only for a machine that qm say
   }
 });
 
-Deno.test("QmDriver.monitor() leaves a machine alone whose disks a backup reads before it runs", () => {
+Deno.test("QmDriver.monitor() treats a machine in prelaunch for a backup as running", () => {
   for (const [state, expected] of [["prelaunch", "running"], ["io-error", "failed"]] as const) {
     const healths: ProcessHealth[] = [];
     const { processes } = host(state, () => false);
@@ -96,7 +96,7 @@ Deno.test("QmDriver.monitor() leaves a machine alone whose disks a backup reads 
   }
 });
 
-Deno.test("QmDriver.monitor() looks for the machine's process if qm does not answer", () => {
+Deno.test("QmDriver.monitor() looks for the machine's process if qm does not respond", () => {
   for (const [found, expected] of [[0, "running"], [1, "failed"], [null, "running"]] as const) {
     const healths: ProcessHealth[] = [];
     const port: Partial<ProcessPort> = {

@@ -1,4 +1,4 @@
-/** QEMU's monitor as a peer: its real messages, cut anywhere, and invalid ones. */
+/** QEMU's monitor as a peer: its real messages, split at any point, and invalid ones. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { instant, NEVER } from "../../../mod/base/time.ts";
@@ -61,7 +61,7 @@ class Monitor {
   }
 }
 
-Deno.test("commands are said one by one, each after the answer to the one before", () => {
+Deno.test("commands are sent one at a time, each after the reply to the previous one", () => {
   const monitor = new Monitor("stop", "query-status");
   assert.deepEqual(monitor.said, []);
   monitor.says(GREETING.slice(0, 9));
@@ -111,7 +111,7 @@ for (
     ],
   ] as const
 ) {
-  Deno.test(`a monitor that ${name} is a failure with its reason`, () => {
+  Deno.test(`a monitor that ${name} causes a failure with a reason`, () => {
     const monitor = new Monitor("query-status");
     act(monitor);
     assert.ok(monitor.result !== null && "why" in monitor.result);
@@ -123,7 +123,7 @@ for (
   });
 }
 
-Deno.test("no bytes make reading throw, and messages are the same however they are cut", () => {
+Deno.test("reading never throws on any bytes, and yields the same messages however they are split", () => {
   const message = fc.constantFrom(
     ...[GREETING, '{"return":{},"id":1}\n', '{"id":2,"error":{}}\n', "{}\n", "null\n", "\u00ff\n"],
   );
@@ -155,7 +155,7 @@ Deno.test("no bytes make reading throw, and messages are the same however they a
   }
 });
 
-Deno.test("an error whose words are no words ends the talk, and not the daemon", () => {
+Deno.test("an error whose description is not a string ends the session, not the daemon", () => {
   for (
     const desc of ['{"toString":1,"valueOf":1}', `${"[".repeat(3000)}${"]".repeat(3000)}`, "7"]
   ) {

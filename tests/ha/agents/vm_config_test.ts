@@ -25,7 +25,7 @@ function of(words: readonly string[], option: string): string[] {
   return words.flatMap((word, at) => word === option ? [words[at + 1] ?? ""] : []);
 }
 
-Deno.test("a machine as Proxmox VE writes it is whole, and what it is about to be is left alone", () => {
+Deno.test("a definition written by Proxmox VE is read in full; pending changes and snapshots are ignored", () => {
   const text = `#a web server
 agent: 1
 boot: order=scsi0;ide2;net0
@@ -154,7 +154,7 @@ for (
   });
 }
 
-Deno.test("without the processor's help, and in a folder with a comma", () => {
+Deno.test("the command line works without KVM, and in a directory with a comma", () => {
   const words = command("serial0: socket", { kvm: false, sockets: "/r,un/vm" });
   assert.deepEqual(of(words, "-machine"), ["pc,accel=tcg"]);
   assert.deepEqual(of(words, "-cpu"), ["qemu64"]);
@@ -200,19 +200,19 @@ for (
     ["name: a\u0001", /control character/],
   ] as const
 ) {
-  Deno.test(`refused with its line: ${line}`, () => {
+  Deno.test(`refused with its line number: ${line}`, () => {
     const { faults } = readVmConfig(`# first\n${line}\nsockets: 1\n`);
     assert.deepEqual(faults.map((fault) => fault.line), [2]);
     assert.match(faults[0]?.why ?? "", why);
   });
 }
 
-Deno.test("a key that is there twice is refused, and a lock of the dead is void", () => {
+Deno.test("a duplicate key is refused, and a stale lock is ignored", () => {
   assert.match(readVmConfig("cores: 1\ncores: 2").faults[0]?.why ?? "", /already set on line 1/);
   assert.deepEqual(readVmConfig("lock: backup").faults, []);
 });
 
-Deno.test("no text makes reading throw, and what is told is bounded and has its line", () => {
+Deno.test("reading never throws on any text, and its messages are bounded and have line numbers", () => {
   const key = fc.constantFrom(
     ...["name", "cores", "memory", "cpu", "boot", "machine", "scsi0", "virtio99", "net0", "args"],
     ...["ide2", "serial0", "vga", "agent", "efidisk0", "[x]", "#", "unknown", "scsihw", "lock"],
@@ -227,14 +227,14 @@ Deno.test("no text makes reading throw, and what is told is bounded and has its 
     for (const remark of [...faults, ...warnings]) {
       assert.ok(remark.line >= 1 && remark.line <= count);
     }
-    // One line of the file must never become two arguments of QEMU by accident.
+    // One line of the file must never accidentally become two QEMU arguments.
     const words = vmCommand({ ...config, args: [] }, GROUND);
     // deno-lint-ignore no-control-regex
     for (const word of words) assert.doesNotMatch(word, /[\u0000-\u001f]/);
   }));
 });
 
-Deno.test("a path with commas stays one value of QEMU's", () => {
+Deno.test("a path with commas remains a single QEMU value", () => {
   const part = fc.string({ unit: fc.constantFrom(..."ab.-_ "), minLength: 1 });
   fc.assert(fc.property(part.filter((name) => name.trim() === name && name !== ".."), (name) => {
     const [drive = ""] = of(command(`virtio0: /x/${name},cache=writeback`), "-drive");
@@ -245,12 +245,12 @@ Deno.test("a path with commas stays one value of QEMU's", () => {
   }));
 });
 
-Deno.test("a file that is too long, or has too many lines, is not begun with", () => {
+Deno.test("a file that is too long or has too many lines is rejected without being parsed", () => {
   assert.match(readVmConfig("x".repeat(300_000)).faults[0]?.why ?? "", /longer than/);
   assert.match(readVmConfig("\n".repeat(3000)).faults[0]?.why ?? "", /more than 2048 lines/);
 });
 
-Deno.test("remarks tell first what the guest lacks, and how many more there are", () => {
+Deno.test("remarks list first what the guest lacks, then how many more remarks there are", () => {
   const lines = [
     "numa: 1",
     "net0: virtio=BC:24:11:00:00:01,firewall=1",
@@ -266,7 +266,7 @@ Deno.test("remarks tell first what the guest lacks, and how many more there are"
   assert.equal(remarks.at(-1), "and 2 more lines have no effect");
 });
 
-Deno.test("every device has a place of its own, however many there are", () => {
+Deno.test("every device gets its own slot, however many there are", () => {
   const all = Array.from({ length: 32 }, (_, at) => `net${at}: e1000=BC:24:11:00:00:${at + 10}`);
   const disks = Array.from({ length: 16 }, (_, at) => `virtio${at}: /d${at}`);
   for (const machine of ["pc", "q35"]) {

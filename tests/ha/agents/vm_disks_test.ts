@@ -1,4 +1,4 @@
-/** Who gets a replicated disk on a host: virtual machines, a resource `disk:NAME`, and people. */
+/** Who gets a replicated disk on a host: virtual machines, a resource `disk:NAME`, and users. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import type { VmAction } from "../../../mod/ha/agents/action.ts";
@@ -13,7 +13,7 @@ import type { Operation, ProcessPort } from "../../../mod/host/ports.ts";
 
 const ACTION: VmAction = { kind: "vm", vmid: 100, file: null, by: null, remarks: [] };
 
-/** A host with DRBD; `said` answers its programs. */
+/** A host with DRBD; `said` supplies the output of its programs. */
 class Host {
   role = "Secondary";
   found = "/dev/drbd200\n16384\n";
@@ -68,7 +68,7 @@ function ends(operation: (done: Done) => void): string | null {
 
 const PLACE = { name: "data", isShared: false, device: "/dev/drbd200", bytes: 8 * 1024 ** 2 };
 
-Deno.test("a virtual machine takes its disk, and gives it back at its end", () => {
+Deno.test("a virtual machine acquires its disk, and releases it when it stops", () => {
   const host = new Host();
   assert.deepEqual(host.find(), [PLACE]);
   const spec = { id: resourceId("vm:100"), timeoutMs: 1000 };
@@ -79,7 +79,7 @@ Deno.test("a virtual machine takes its disk, and gives it back at its end", () =
   assert.deepEqual(step.command.slice(-2), ["secondary", "data"]);
 });
 
-Deno.test("a disk that somebody uses on this node is refused, so that nobody takes it away later", () => {
+Deno.test("a disk already in use on this node is refused, so that it is not taken from its user later", () => {
   const host = new Host();
   host.role = "Primary";
   assert.match(String(host.find()), /^once: disk data is in use on this node/);
@@ -91,7 +91,7 @@ Deno.test("a disk that somebody uses on this node is refused, so that nobody tak
   assert.match(String(host.find()), /^node: disk data is not ready here/);
 });
 
-Deno.test("of two virtual machines that start at the same time only one gets a disk", () => {
+Deno.test("only one of two virtual machines that start at the same time gets the disk", () => {
   const host = new Host();
   let isKilled = false;
   assert.deepEqual(host.find(host.start("vm:100", () => isKilled)), [PLACE]);
@@ -103,7 +103,7 @@ Deno.test("of two virtual machines that start at the same time only one gets a d
   assert.deepEqual(host.find(), [PLACE], "everything was killed");
 });
 
-Deno.test("a failed search leaves the disk to others", () => {
+Deno.test("a failed search leaves the disk available to others", () => {
   const host = new Host();
   host.askStatus = 6;
   assert.match(String(host.find()), /is old/);
@@ -111,7 +111,7 @@ Deno.test("a failed search leaves the disk to others", () => {
   assert.deepEqual(host.find(host.start("vm:101")), [PLACE]);
 });
 
-Deno.test("a disk that is also a resource stays with that, and its guest cannot move live", () => {
+Deno.test("a disk that is also a resource stays with that resource, and its guest cannot migrate live", () => {
   const host = new Host();
   assert.equal(host.disks.migrationFault(["data"]), null);
   host.held.add("disk:data");
@@ -127,7 +127,7 @@ Deno.test("a disk that is also a resource stays with that, and its guest cannot 
   assert.match(host.disks.migrationFault(["data"]) ?? "", /^disk:data is also a separate resource/);
 });
 
-Deno.test("only two current copies that are connected let a guest leave", () => {
+Deno.test("a guest may migrate only if both copies are current and connected", () => {
   const host = new Host();
   const confirm = () => ends((done) => host.disks.confirm(resourceId("vm:100"), ["data"], done));
   assert.equal(confirm(), null);
@@ -159,7 +159,7 @@ Deno.test("a definition names a replicated disk like any other, and QEMU gets it
   ) assert.match(readVmConfig(line).faults[0]?.why ?? "", why);
 });
 
-Deno.test("a QEMU that waits has empty disks, which nobody can write to, until the guest runs", () => {
+Deno.test("a waiting QEMU has empty, read-only disks until the guest runs", () => {
   const config = withDevices(readVmConfig(TEXT).config, PLACES);
   const late = new Map(PLACES.map(({ device, bytes }) => [device, bytes]));
   const words = vmCommand(config, { vmid: 100, kvm: false, sockets: "", late });

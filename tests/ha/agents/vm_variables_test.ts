@@ -4,7 +4,7 @@ import { prepareVariables } from "../../../mod/ha/agents/vm/qemu_command.ts";
 
 const BYTES = 131_072;
 
-Deno.test("an empty volume gets the firmware's variables, and another one keeps its content", async () => {
+Deno.test("an empty volume gets the firmware's variables, and a non-empty one keeps its content", async () => {
   const folder = await Deno.makeTempDir({ prefix: "pentad-efi-" });
   try {
     const [initial, volume] = [`${folder}/initial`, `${folder}/volume`];
@@ -33,7 +33,7 @@ Deno.test("an empty volume gets the firmware's variables, and another one keeps 
   }
 });
 
-Deno.test("only a raw volume of UEFI firmware is prepared", () => {
+Deno.test("only a raw volume for UEFI firmware is prepared", () => {
   const firmware = { path: "/v.qcow2", format: "qcow2", flash: "4m" } as const;
   assert.equal(prepareVariables({ bios: "ovmf", firmware }), null);
   assert.equal(prepareVariables({ bios: "seabios", firmware: null }), null);

@@ -25,7 +25,7 @@ function only(text: string): FenceDevice {
   return device;
 }
 
-Deno.test("a device is read with its parameters, and is told them on standard input", () => {
+Deno.test("a device is read with its parameters, which its agent receives on standard input", () => {
   const device = only(BOARD);
   assert.deepEqual([device.level, device.timeoutMs, device.member], [1, 20_000, null]);
   const { agent, input } = callOf(device, "off");
@@ -49,7 +49,7 @@ const FAULTY: readonly (readonly [string, string])[] = [
 ];
 
 for (const [what, text] of FAULTY) {
-  Deno.test(`a file with ${what} names no device, and no secret is told`, () => {
+  Deno.test(`a file with ${what} yields no device, and reveals no secret`, () => {
     const { all, faults } = read(`${BOARD.replace("fence: nodeB", "fence: other")}\n${text}`);
     assert.deepEqual(all, []);
     assert.ok(faults.length > 0);
@@ -57,7 +57,7 @@ for (const [what, text] of FAULTY) {
   });
 }
 
-Deno.test("readDevices() never throws, and tells of nothing that it does not understand", () => {
+Deno.test("readDevices() never throws, and returns no device from a file with errors", () => {
   const line = fc.constantFrom(...BOARD.split("\n"), "level 2", "\tlevel 2", "", "fence: x", "\0");
   fc.assert(fc.property(fc.array(fc.oneof(line, fc.string())), (lines) => {
     const { all, faults } = read(lines.join("\n"));
@@ -67,7 +67,7 @@ Deno.test("readDevices() never throws, and tells of nothing that it does not und
   assert.ok(readDevices(new Uint8Array([0x66, 0xff, 0x0a])).faults.length > 0);
 });
 
-Deno.test("devices of one level come together, and not those of a namesake", () => {
+Deno.test("devices are grouped by level, excluding those of another member with the same name", () => {
   const of = (name: string, more: string) =>
     `fence: ${name}\n\tnode nodeB\n\tagent fence_apc\n\tparams plug=1\n${more}`;
   const devices = read([of("b", "\tlevel 2\n"), of("c", "\tlevel 2\n"), of("a", "")].join("\n"));
@@ -84,7 +84,7 @@ function ended(status: number, output = ""): OperationResult {
   return { status, failure: null, output };
 }
 
-Deno.test("answerOf(): only a status of 2 says that a host is off", () => {
+Deno.test("answerOf(): only status 2 means that a host is off", () => {
   const device = only(BOARD);
   const state = (action: "off" | "on" | "status", result: OperationResult) =>
     answerOf(device, action, result).state;
@@ -97,21 +97,21 @@ Deno.test("answerOf(): only a status of 2 says that a host is off", () => {
   assert.equal(state("status", late), "failed");
 });
 
-Deno.test("answerOf() quotes the last words of an agent, in one line and without secrets", () => {
+Deno.test("answerOf() quotes an agent's last output, on one line and without secrets", () => {
   const output = `DEBUG\n2026 Failed:\u001b[31m login "top secret" ${"x".repeat(1000)}\n\n`;
   const { why } = answerOf(only(BOARD), "status", ended(1, output));
   assert.match(why, /^fence_ipmilan exited with 1: 2026 Failed: \[31m login "•••" x+…$/);
   assert.ok(why.length < 300);
 });
 
-Deno.test("answerOf() masks a secret that begins like another one", () => {
+Deno.test("answerOf() masks a secret that shares a prefix with another one", () => {
   const params = "passwd=admin snmp_priv_passwd=admin2026 community=min20";
   const device = only(BOARD.replace(/params .*/, `params ${params}`));
   const { why } = answerOf(device, "status", ended(1, "no login with admin2026, admin or min20"));
   assert.match(why, /: no login with •••, ••• or •••$/);
 });
 
-Deno.test("fenceProofMs() counts the first level of which all devices answer", () => {
+Deno.test("fenceProofMs() counts the first level whose devices all respond", () => {
   const device = (about: Partial<FenceDeviceView>): FenceDeviceView => ({
     ...{ name: "a", node: "nodeB", agent: "fence_apc", level: 1, state: "on", why: "", at: null },
     ...{ tookMs: 400, ...about },

@@ -28,12 +28,12 @@ for (
   });
 }
 
-Deno.test("an address whose holder is only known to write no more is taken without asking", () => {
+Deno.test("an address with recover_on storage is taken without probing for its holder", () => {
   const { resource } = read("ip: 10.0.0.5\nrecover_on storage");
   assert.ok(resource?.action.kind === "ip" && !resource.action.probe);
 });
 
-Deno.test("an agent with parameters, and its timeouts are its own unless said otherwise", () => {
+Deno.test("an agent is read with its parameters, and uses its own timeouts unless they are overridden", () => {
   const { resource } = read(
     "ocf: fs\nagent ocf:heartbeat:Filesystem\n" +
       "params device=/dev/sdb 'directory=/srv/my files' x=\ncheck_level 20\nmonitor_timeout 40",
@@ -49,7 +49,7 @@ Deno.test("an agent with parameters, and its timeouts are its own unless said ot
   assert.equal(resource.monitorTimeoutMs, 40_000);
 });
 
-Deno.test("a unit has its own name, or another", () => {
+Deno.test("a unit is named after the resource, unless another name is given", () => {
   assert.deepEqual(read("systemd: nginx").resource?.action, {
     kind: "systemd",
     unit: "nginx.service",
@@ -127,7 +127,7 @@ for (
   });
 }
 
-Deno.test("no properties make reading throw, and what is read is sound", () => {
+Deno.test("reading never throws on any properties, and its result is valid", () => {
   const word = fc.string({ unit: fc.constantFrom(..."ab01.:/=' \"-_é") });
   const property = fc.tuple(
     fc.constantFrom("address", "cidr", "interface", "agent", "params", "unit", "check_level"),

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { readDatacenter, SHUTDOWN_POLICIES } from "../../../mod/ha/files/datacenter.ts";
 import { partingOf } from "../../../mod/ha/node/shutdown.ts";
 
-Deno.test("readDatacenter() reads ha and crs, and leaves the rest to others", () => {
+Deno.test("readDatacenter() reads ha and crs, and ignores the rest", () => {
   const text = "keyboard: de\nha: shutdown_policy=migrate\ncrs: ha=basic,ha-rebalance-on-start=1\n";
   const { shutdownPolicy, scheduling, faults } = readDatacenter(text);
   assert.deepEqual([shutdownPolicy, scheduling, faults], ["migrate", "basic", []]);
@@ -12,7 +12,7 @@ Deno.test("readDatacenter() reads ha and crs, and leaves the rest to others", ()
   assert.deepEqual([none.shutdownPolicy, none.scheduling], ["conditional", "dynamic"]);
 });
 
-Deno.test("readDatacenter() names the line of what it cannot read, and keeps the default", () => {
+Deno.test("readDatacenter() reports the line of an unreadable value, and keeps the default", () => {
   const { shutdownPolicy, scheduling, faults } = readDatacenter(
     "# ours\nha: shutdown_policy=never\ncrs: ha=best\n",
   );
@@ -24,7 +24,7 @@ Deno.test("readDatacenter() names the line of what it cannot read, and keeps the
   );
 });
 
-Deno.test("readDatacenter() names lines that have no effect for anybody", () => {
+Deno.test("readDatacenter() reports lines that have no effect on any program", () => {
   const text =
     "keyboard: de\n# ours\n\nha shutdown_policy=migrate\nmax_worker: 4\nmac_prefix: BC:24\n";
   const { faults } = readDatacenter(text);
@@ -32,7 +32,7 @@ Deno.test("readDatacenter() names lines that have no effect for anybody", () => 
   assert.match(faults[1]?.why ?? "", /did you mean "max_workers"/);
 });
 
-Deno.test("readDatacenter() shows how a shutdown policy is written", () => {
+Deno.test("readDatacenter() shows the syntax of a shutdown policy", () => {
   const mistakes = ["ha: shutdown-policy=migrate", "ha: shutdown_policy: migrate", "ha: migrate"];
   for (const text of [...mistakes, "shutdown_policy: migrate", "shutdown-policy: migrate"]) {
     const { faults: [fault] } = readDatacenter(text);
@@ -42,7 +42,7 @@ Deno.test("readDatacenter() shows how a shutdown policy is written", () => {
 });
 
 for (const [what, end] of [["Windows", "\r\n"], ["old Macs", "\r"]]) {
-  Deno.test(`readDatacenter() reads lines that end as on ${what}`, () => {
+  Deno.test(`readDatacenter() reads the line endings of ${what}`, () => {
     const text = ["keyboard: de", "HA: Shutdown_policy=Migrate", "max_workers:8", ""].join(end);
     const { shutdownPolicy, maxWorkers, faults } = readDatacenter(text);
     assert.deepEqual([shutdownPolicy, maxWorkers, faults], ["migrate", 8, []]);
@@ -73,7 +73,7 @@ for (const row of PARTINGS.trim().split(/[|\n]/)) {
   });
 }
 
-Deno.test("readDatacenter() reads how loads are balanced, and the network of migrations", () => {
+Deno.test("readDatacenter() reads the load balancing settings and the migration network", () => {
   const { rebalancing, migrationNetwork, faults } = readDatacenter(
     "crs: ha=static,ha-auto-rebalance=1,ha-auto-rebalance-threshold=0.4," +
       "ha-auto-rebalance-margin=5,ha-rebalance-on-start=yes\n" +

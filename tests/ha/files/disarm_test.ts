@@ -53,7 +53,7 @@ function modes(desk: Desk): string[] {
   return desk.nodes.map(({ core }) => core.view().mode);
 }
 
-Deno.test("a disarmed node gives its watchdog back, has no end of its guard, and keeps what it runs", () => {
+Deno.test("a disarmed node releases its watchdog, suspends its guard, and keeps its resources running", () => {
   const desk = disarmed();
   assert.deepEqual(modes(desk), ["disarmed", "disarmed", "disarmed"]);
   for (const node of desk.nodes) {
@@ -80,7 +80,7 @@ Deno.test("a disarmed node gives its watchdog back, has no end of its guard, and
   assert.equal(said(desk, "ha.armed").length, 1);
 });
 
-Deno.test("nothing is started, restarted, moved or fenced while it is disarmed; it is made up for afterwards", () => {
+Deno.test("nothing is started, restarted, moved or fenced while disarmed; HA catches up once armed", () => {
   const desk = disarmed();
   const node = owner(desk);
   node.running.delete(WEB);
@@ -100,7 +100,7 @@ Deno.test("nothing is started, restarted, moved or fenced while it is disarmed; 
   assert.equal(owner(desk), node, "it is started again where it was");
 });
 
-Deno.test("a node that is cut off while disarmed is never taken for dead by time, and nothing of it runs twice", () => {
+Deno.test("a node cut off while disarmed is never declared dead by timeout, and nothing runs twice", () => {
   const desk = disarmed();
   const lost = owner(desk);
   cut(desk, lost);
@@ -123,7 +123,7 @@ Deno.test("a node that is cut off while disarmed is never taken for dead by time
   assert.deepEqual(desk.broken, []);
 });
 
-Deno.test("a person's word frees what a dead node had, also where it died disarmed", () => {
+Deno.test("an administrator's confirmation frees a dead node's resources, even if it died disarmed", () => {
   const desk = disarmed();
   const lost = owner(desk);
   cut(desk, lost);
@@ -137,7 +137,7 @@ Deno.test("a person's word frees what a dead node had, also where it died disarm
   assert.equal(owner(desk).core.view().mode, "armed");
 });
 
-Deno.test("a daemon that begins anew goes on disarmed, and one that never heard of it stays guarded", () => {
+Deno.test("a restarted daemon stays disarmed, and one that missed the disarm command stays guarded", () => {
   const desk = disarmed();
   const at = desk.nodes.indexOf(owner(desk));
   desk.restart(at);
@@ -154,7 +154,7 @@ Deno.test("a daemon that begins anew goes on disarmed, and one that never heard 
   assert.ok(!deaf.running.has(WEB), "its guard has ended");
 });
 
-Deno.test("a daemon that begins anew while HA is disarmed takes no lease before a read barrier", () => {
+Deno.test("a daemon that restarts while HA is disarmed takes no lease before a read barrier", () => {
   const desk = disarmed();
   const at = desk.nodes.indexOf(owner(desk));
   desk.leaderless = true;
@@ -174,7 +174,7 @@ Deno.test("a daemon that begins anew while HA is disarmed takes no lease before 
   assert.equal(owner(desk), node);
 });
 
-Deno.test("a hand that removes the file or the decisions does not make a silent node look guarded", () => {
+Deno.test("removing the file or the decisions by hand does not make a silent node look guarded", () => {
   for (const path of [DISARM_FILE, "ha/manager_status"]) {
     const desk = disarmed();
     const lost = owner(desk);
@@ -191,7 +191,7 @@ Deno.test("a hand that removes the file or the decisions does not make a silent 
   }
 });
 
-Deno.test("what is found ill while all is disarmed is left as it is", () => {
+Deno.test("a resource that fails while HA is disarmed is left alone", () => {
   const desk = disarmed();
   const node = owner(desk);
   desk.feed(node, { kind: "exited", id: WEB, how: "exit status 1" });
@@ -203,7 +203,7 @@ Deno.test("what is found ill while all is disarmed is left as it is", () => {
   );
 });
 
-Deno.test("a guard is suspended only once everybody can read that nobody counts on it", () => {
+Deno.test("a guard is suspended only after the cluster has recorded that no node relies on it", () => {
   const desk = formed();
   desk.write(DISARM_FILE, "disarmed\n");
   for (const node of desk.nodes) desk.apply(node);
@@ -213,14 +213,14 @@ Deno.test("a guard is suspended only once everybody can read that nobody counts 
   assert.ok(desk.nodes.every(({ core }) => core.view().guard.suspended));
 });
 
-Deno.test("a registration that is lost ends what runs, disarmed or not", () => {
+Deno.test("a lost registration kills the resources, disarmed or not", () => {
   const desk = disarmed();
   const node = owner(desk);
   desk.fact(node, { fact: "storage.lost", disk: 0 } as never);
   assert.ok(!node.running.has(WEB));
 });
 
-Deno.test("modeIn() and printMode(): what cannot be read is disarmed", () => {
+Deno.test("modeIn() and printMode(): an unreadable file means disarmed", () => {
   for (const mode of ["armed", "disarmed", "arming"] as const) {
     assert.equal(modeIn(printMode(mode)), mode);
   }
@@ -246,7 +246,7 @@ const CASES: readonly (readonly [string, Scene, string])[] = [
   }, "armed"],
 ];
 for (const [what, scene, mode] of CASES) {
-  Deno.test(`an order to disarm with ${what}: ${mode}`, () => {
+  Deno.test(`a disarm command with ${what}: ${mode}`, () => {
     const situation = sceneOf({ ...scene, commands: [{ order: "disarm" }] });
     const next = plan(situation);
     assert.equal(next.mode, mode);
@@ -256,7 +256,7 @@ for (const [what, scene, mode] of CASES) {
   });
 }
 
-Deno.test("of an order to arm and one to disarm the last one counts", () => {
+Deno.test("the last of an arm and a disarm command wins", () => {
   const both = (mode: "armed" | "disarmed", ...orders: ("arm" | "disarm")[]) =>
     plan(sceneOf({ mode, commands: orders.map((each) => ({ order: each })) })).mode;
   assert.equal(both("armed", "disarm", "arm"), "armed");

@@ -15,7 +15,7 @@ function grouped(group: string, groups = GROUPS, record: string | null = "") {
   return withGroups(definitions, readGroups(groups, record));
 }
 
-Deno.test("withGroups() makes a group the rule that Proxmox VE 9 makes of it", () => {
+Deno.test("withGroups() converts a group into the same rule as Proxmox VE 9 does", () => {
   const { rules, definitions, faults } = grouped("licensed");
   assert.deepEqual(faults, []);
   assert.deepEqual(rules, [{
@@ -33,13 +33,13 @@ Deno.test("withGroups() makes a group the rule that Proxmox VE 9 makes of it", (
   ]);
 });
 
-Deno.test("withGroups() tells of a group that nobody defined", () => {
+Deno.test("withGroups() reports an undefined group", () => {
   const { rules, faults } = grouped("prefer1");
   assert.deepEqual(rules, []);
   assert.match(faults[0]?.why ?? "", /vm:100 is in the group "prefer1", which does not exist/);
 });
 
-Deno.test("a group that cannot be read keeps its last good definition", () => {
+Deno.test("an unreadable group keeps its last good definition", () => {
   const bad = GROUPS.replace("restricted 1", "restricted perhaps");
   assert.deepEqual(grouped("licensed", bad, GROUPS).rules.map(({ strict }) => strict), [true]);
   assert.match(grouped("licensed", bad, GROUPS).faults[0]?.why ?? "", /must be 0 or 1/);
@@ -47,7 +47,7 @@ Deno.test("a group that cannot be read keeps its last good definition", () => {
   assert.deepEqual(grouped("licensed", "pool: licensed\n", GROUPS).rules.length, 1);
 });
 
-Deno.test("a group stays restricted while the rule to which it was converted exists, too", () => {
+Deno.test("a group stays restricted even while the rule converted from it also exists", () => {
   const { rules: groupRules } = grouped("licensed");
   const rule = "\tresources vm:100\n\tnodes nodeB:2,nodeA\n\tstrict 1\n";
   for (const name of ["ha-group-licensed", "another-name"]) {

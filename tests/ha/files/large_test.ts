@@ -47,14 +47,14 @@ for (const [what, piece] of Object.entries(PIECES)) {
   });
 }
 
-Deno.test("a file full of sections, or of properties that look mistyped, is read", () => {
+Deno.test("a file full of sections, or of properties that look like typos, is read", () => {
   const numbered = (line: (at: number) => string) =>
     Array.from({ length: 70_000 }, (_, at) => line(at));
   readAll(numbered((at) => `exec: ${at}\n`).join(""));
   readAll(`exec: b\n\tcommand y\n${numbered((at) => `\tstat${at} x\n`).join("")}`);
 });
 
-Deno.test("whatever fills a file, it is read, and what held before holds on", () => {
+Deno.test("a file with any content is read, and the previous definitions stay in force", () => {
   const piece = fc.array(fc.constantFrom(..." \t\n\r:#[]'a\u00a0\u2028".split("")), {
     minLength: 1,
     maxLength: 6,

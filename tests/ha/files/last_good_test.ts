@@ -170,29 +170,29 @@ for (const [what, text, expected, told] of CASES) {
   });
 }
 
-Deno.test("readResources(): without a record a guess holds, as it did before there were records", () => {
+Deno.test("readResources(): without a record the best guess applies, as it did before records existed", () => {
   const text = "exec: a\n\tcommand x\n\tmax_restart many\n";
   assert.deepEqual(holds(text, null), ["exec:a x started"]);
   assert.deepEqual(holds(text, ""), []);
   assert.match(readResources(text, null).faults[0]?.why ?? "", /max_restart "many"/);
 });
 
-Deno.test("readResources(): wherever a save was cut off in a line, what it lacks is in force", () => {
+Deno.test("readResources(): if a save is truncated anywhere within a line, the missing part stays in force", () => {
   const record =
     "vm: 101\n\tstate started\nexec: web\n\tcommand /bin/web\nvm: 102\n\tstate stopped\n";
   const all = holds(record, record);
   for (const [at, next] of [...record].entries()) {
     const text = record.slice(0, at);
-    // Somebody who removes the last sections leaves whole lines.
+    // A user who removes the last sections leaves whole lines.
     if (next === "\n" || text.endsWith("\n")) continue;
-    // Somebody who deletes the last property may leave its indentation.
+    // A user who deletes the last property may leave its indentation.
     if (text.endsWith("102\n\t")) continue;
     const inForce = holds(text, record);
     assert.deepEqual(inForce.sort(), [...all].sort(), JSON.stringify(text));
   }
 });
 
-Deno.test("isUnread(): nobody removed what a faulty line may hide", () => {
+Deno.test("isUnread(): a resource that an invalid line may hide does not count as removed", () => {
   const [a, c] = [resourceId("exec:a"), resourceId("exec:c")];
   const is = (text: string, record: string | null) => {
     const read = readResources(text, record);
@@ -205,7 +205,7 @@ Deno.test("isUnread(): nobody removed what a faulty line may hide", () => {
   for (const text of ["", "\n", " \r\n\t\n"]) assert.deepEqual(is(text, GOOD), [false, true]);
 });
 
-Deno.test("what held is recorded so that it holds again, however often a bad file is read", () => {
+Deno.test("the definitions in force are recorded and stay in force, however often a bad file is read", () => {
   const piece = fc.constantFrom(
     ...["exec: a", "exec: b", "exec: c", "exec:a", " exec: b", "ct: 1", "", "#", "x", "<<<<"],
     ...["\tcommand old", "\tcommand run", "\tstate stopped", "\tstate ?", "\tmax_restart 3"],
@@ -227,7 +227,7 @@ Deno.test("what held is recorded so that it holds again, however often a bad fil
   }));
 });
 
-Deno.test("readRules(): a rule with the name of another one does not replace it", () => {
+Deno.test("readRules(): a rule that takes another rule's name does not replace that rule", () => {
   const home = "node-affinity: home\n\tresources exec:web\n\tnodes a\n";
   const apart = "resource-affinity: apart\n\tresources exec:web,exec:db\n\taffinity negative\n";
   const record = `${home}\n${apart}`;
@@ -240,7 +240,7 @@ Deno.test("readRules(): a rule with the name of another one does not replace it"
   );
 });
 
-Deno.test("a rule names nodes in any letter case", () => {
+Deno.test("node names in a rule are case-insensitive", () => {
   const text = "node-affinity: n\n\tresources exec:web\n\tnodes NODEA:2,nodeB\n\tstrict 1\n";
   const nodes = ["nodea", "nodeb", "nodec"];
   const book = new RuleBook(readRules(text), { nodes });
@@ -248,7 +248,7 @@ Deno.test("a rule names nodes in any letter case", () => {
   assert.deepEqual([...rule?.nodes ?? []], [["nodea", 2], ["nodeb", 0]]);
 });
 
-Deno.test("readRules(): while nobody knows which rules there are, that is said", () => {
+Deno.test("readRules() reports when the set of rules is unknown", () => {
   const rule = "ordering: o\n\tresources exec:a,exec:b\n";
   const broken = `${rule}\nno rule\n`;
   assert.equal(readRules(broken, null).unknown, true);

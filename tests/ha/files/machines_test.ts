@@ -1,5 +1,5 @@
 /**
- * Which node owns a machine: the one whose folder has its definition. What moves the definition.
+ * A machine is owned by the node whose directory has its definition. When that definition moves.
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
@@ -29,7 +29,7 @@ function next(scene: Scene, id = ID) {
 
 const [A, B] = [nodeId(1), nodeId(2)];
 
-Deno.test("a new machine starts where its definition lies, whoever would be better", () => {
+Deno.test("a new machine starts on the node that has its definition, even if another node is better", () => {
   const { state, node, moved } = next({
     machines: { 100: "nodeB" },
     vitals: { 2: { load: 0.9 } },
@@ -37,7 +37,7 @@ Deno.test("a new machine starts where its definition lies, whoever would be bett
   assert.deepEqual([state, node, moved], ["started", B, []]);
 });
 
-Deno.test("without a definition, or with a stranger's, it waits and says for what", () => {
+Deno.test("a machine with no definition, or one in a non-member's directory, waits and reports why", () => {
   const missing = next({});
   assert.equal(missing.state, "stopped");
   assert.match(missing.why, /there is no nodes\/\*\/qemu-server\/100\.conf/);
@@ -49,7 +49,7 @@ Deno.test("without a definition, or with a stranger's, it waits and says for wha
   );
 });
 
-Deno.test("what was stopped starts with its owner, though it ran elsewhere last", () => {
+Deno.test("a stopped machine starts on its owner, even if it last ran elsewhere", () => {
   const { state, node, moved } = next({
     machines: { 100: "nodeB" },
     services: { "vm:100": { state: "stopped", node: A } },
@@ -57,7 +57,7 @@ Deno.test("what was stopped starts with its owner, though it ran elsewhere last"
   assert.deepEqual([state, node, moved], ["started", B, []]);
 });
 
-Deno.test("a proof of its owner's death moves the definition with the decision", () => {
+Deno.test("proof of the owner's death moves the definition together with the decision", () => {
   const { state, node, moved } = next({
     machines: { 100: "nodeC" },
     nodes: { 3: { state: "dead", proof: "wait" } },
@@ -72,7 +72,7 @@ Deno.test("a proof of its owner's death moves the definition with the decision",
   ]);
 });
 
-Deno.test("a container of Proxmox VE is owned, and moves, like a machine", () => {
+Deno.test("a Proxmox VE container is owned and moved like a machine", () => {
   const id = resourceId("ct:101");
   const scene = { resources: "ct: 101\n", machines: { "ct:101": "nodeC", 101: "nodeA" } };
   const { state, node } = next(scene, id);
@@ -87,7 +87,7 @@ Deno.test("a container of Proxmox VE is owned, and moves, like a machine", () =>
   assert.match(next({ resources: "ct: 101\n" }, id).why, /no nodes\/\*\/lxc\/101\.conf/);
 });
 
-Deno.test("a proof of another's death moves nothing: the definition was put elsewhere meanwhile", () => {
+Deno.test("proof of a former owner's death moves nothing if the definition has moved in the meantime", () => {
   const { state, node, moved } = next({
     machines: { 100: "nodeB" },
     nodes: { 3: { state: "dead", proof: "wait" } },
@@ -107,7 +107,7 @@ Deno.test("a definition that vanished leaves the machine in recovery", () => {
   assert.match(why, /there is no/);
 });
 
-Deno.test("a machine that goes by order takes its definition along, once it is gone", () => {
+Deno.test("a relocated machine takes its definition along once it has stopped", () => {
   const scene = {
     machines: { 100: "nodeA" },
     services: { "vm:100": { state: "relocate", node: A, target: B } },
@@ -118,7 +118,7 @@ Deno.test("a machine that goes by order takes its definition along, once it is g
   assert.deepEqual(moved, ["nodes/nodeA/qemu-server/100.conf nodes/nodeB/qemu-server/100.conf"]);
 });
 
-Deno.test("of very many machines so many move at once as one transaction takes", () => {
+Deno.test("with very many machines, only as many move at once as fit into one transaction", () => {
   const vmids = Array.from({ length: 600 }, (_, at) => 100 + at);
   const dead = { state: "fence", node: nodeId(3) } as const;
   const situation = sceneOf({
@@ -137,7 +137,7 @@ Deno.test("of very many machines so many move at once as one transaction takes",
   assert.equal(states.filter((state) => state === "fence").length, 600 - MACHINE_MOVES_MAX);
 });
 
-Deno.test("nothing is decided to start on a node that does not own the machine afterwards", () => {
+Deno.test("no decision starts a machine on a node that will not own it", () => {
   const node = fc.constantFrom(null, A, B, nodeId(3));
   const entry: fc.Arbitrary<Partial<ServiceEntry>> = fc.record({
     state: fc.constantFrom(
@@ -174,7 +174,7 @@ Deno.test("nothing is decided to start on a node that does not own the machine a
   }));
 });
 
-Deno.test("a frozen machine that was given away meanwhile is taken from nobody", () => {
+Deno.test("a frozen machine that was reassigned in the meantime is not taken from its new owner", () => {
   const { state, node, moved } = next({
     machines: { 100: "nodeB" },
     services: { "vm:100": { state: "freeze", node: A } },
@@ -182,7 +182,7 @@ Deno.test("a frozen machine that was given away meanwhile is taken from nobody",
   assert.deepEqual([state, node, moved], ["started", A, []]);
 });
 
-Deno.test("a decision moves a definition from the node that it takes the machine from, and no other", () => {
+Deno.test("a decision moves a definition only from the node that it takes the machine from", () => {
   const at = (node: typeof A) => sceneOf({ services: { "vm:100": { state: "started", node } } });
   const { spec, status: before } = at(A);
   const moved = (folder: string) =>
@@ -193,7 +193,7 @@ Deno.test("a decision moves a definition from the node that it takes the machine
   assert.deepEqual(moved("nodeB"), []);
 });
 
-Deno.test("a node starts no machine whose definition lies elsewhere, or nowhere", () => {
+Deno.test("a node starts no machine whose definition is elsewhere or missing", () => {
   const action = { kind: "vm", vmid: 100, by: null, remarks: [] } as const;
   const file = { node: "nodeA", text: "" };
   assert.equal(ownershipFailure({ ...action, file }, "nodeA"), null);
@@ -201,7 +201,7 @@ Deno.test("a node starts no machine whose definition lies elsewhere, or nowhere"
   assert.equal(ownershipFailure({ ...action, file: null }, "nodeA")?.scope, "everywhere");
 });
 
-Deno.test("the tree's changes come in any order", () => {
+Deno.test("changes to the tree may arrive in any order", () => {
   const machines = new Machines();
   const data = new Uint8Array();
   const file = (node: string, kind: "file" | "gone") => ({

@@ -1,9 +1,9 @@
-/** Files that nobody reads because of their names: which ones are reported, and where. */
+/** Files that are never read because of their names: which ones are reported, and where. */
 import assert from "node:assert/strict";
 import { meantPath } from "../../../mod/ha/files/misnamed.ts";
 import { Desk } from "../desk.ts";
 
-Deno.test("meantPath() knows the usual mistakes", () => {
+Deno.test("meantPath() recognizes common mistakes", () => {
   const table: [string, string][] = [
     ["ha/resource.cfg", "ha/resources.cfg"],
     ["ha/ressources.cfg", "ha/resources.cfg"],
@@ -21,7 +21,7 @@ Deno.test("meantPath() knows the usual mistakes", () => {
   for (const [path, meant] of table) assert.equal(meantPath(path), meant, path);
 });
 
-Deno.test("meantPath() leaves alone what pentad, Proxmox VE and editors write, and backups", () => {
+Deno.test("meantPath() ignores backups, and files that pentad, Proxmox VE and editors write", () => {
   const paths = [
     ...["ha", "ha/resources.cfg", "ha/rules.cfg", "ha/groups.cfg", "datacenter.cfg"],
     ...["ha/resources.good", "ha/rules.good", "ha/groups.good", "ha/manager_status"],

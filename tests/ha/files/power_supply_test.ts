@@ -1,4 +1,6 @@
-/** What nodes report about their power supplies, and when the whole cluster is about to end. */
+/**
+ * What nodes report about their power supplies, and when the whole cluster is about to lose power.
+ */
 import assert from "node:assert/strict";
 import { nodeId } from "../../../mod/base/id.ts";
 import {
@@ -44,7 +46,7 @@ for (
   });
 }
 
-Deno.test("withPower() keeps what the others reported, and drops what is void", () => {
+Deno.test("withPower() keeps the other nodes' reports, and drops stale ones", () => {
   const members = [member(1), member(2), member(3, { boot: NEW })];
   const text = `n2 battery ${OLD}\nn3 low ${OLD}\nformer low ${OLD}\n`;
   const next = withPower(text, members, { name: "n1", battery: "low" });

@@ -1,6 +1,6 @@
 /**
- * The manager records valid definitions, which protects resources through deaths, restarts and
- * power cuts.
+ * The manager records valid definitions, which protects resources across node failures, restarts
+ * and power cuts.
  */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
@@ -33,7 +33,7 @@ const MISTAKES = [
   ["nothing at all", ""],
 ] as const;
 for (const [what, text] of MISTAKES) {
-  Deno.test(`${what} in ha/resources.cfg: its node dies, and it goes on elsewhere`, () => {
+  Deno.test(`${what} in ha/resources.cfg: the resource fails over when its node dies`, () => {
     const desk = running();
     desk.write(FILE, text);
     desk.run(1000);
@@ -46,21 +46,21 @@ for (const [what, text] of MISTAKES) {
     assert.deepEqual(desk.broken, []);
   });
 
-  Deno.test(`${what} in ha/resources.cfg: after a power cut of all nodes it starts again`, () => {
+  Deno.test(`${what} in ha/resources.cfg: the resource starts again after a power cut of all nodes`, () => {
     const desk = running();
     desk.write(FILE, text);
     for (const node of desk.nodes) node.running.clear();
     for (const at of desk.nodes.keys()) desk.restart(at);
     desk.run(3000);
     assert.equal(placesOf(desk).length, 1);
-    // Whoever repairs the file decides again.
+    // Once the file is repaired, it applies again.
     desk.write(FILE, "# nothing\n");
     desk.run(2000);
     assert.deepEqual(placesOf(desk), []);
   });
 }
 
-Deno.test("a resource in a restricted group of Proxmox VE 8 runs on its nodes only", () => {
+Deno.test("a resource in a restricted Proxmox VE 8 group runs only on the group's nodes", () => {
   const desk = new Desk(3);
   desk.write("ha/groups.cfg", "group: licensed\n\tnodes nodeB:2,nodeC\n\trestricted 1\n");
   desk.write(FILE, "exec: web\n\tcommand x\n\tgroup licensed\n\tstate enabled\n");
@@ -74,7 +74,7 @@ Deno.test("a resource in a restricted group of Proxmox VE 8 runs on its nodes on
   assert.deepEqual(placesOf(desk), ["nodeC"]);
 });
 
-Deno.test("while nobody knows which rules there are, nothing new is placed, and what runs is protected", () => {
+Deno.test("while the rules are unknown, nothing new is placed, and running resources stay protected", () => {
   const desk = running();
   desk.write("ha/rules.cfg", "no rule\n");
   desk.write("ha/rules.good", null);
@@ -95,7 +95,7 @@ Deno.test("while nobody knows which rules there are, nothing new is placed, and 
   assert.equal(placesOf(desk, fresh).length, 1);
 });
 
-Deno.test("what was removed while nobody kept records does not come back with a bad line", () => {
+Deno.test("an invalid line does not bring back a resource that was removed while no records were kept", () => {
   const desk = running();
   const record = "exec: web\n\tcommand x\nexec: old\n\tcommand y\n";
   // The file hides something, so the record from before the removal counts: no manager has updated
@@ -107,7 +107,7 @@ Deno.test("what was removed while nobody kept records does not come back with a 
   assert.deepEqual(placesOf(desk, resourceId("exec:old")), []);
 });
 
-Deno.test("RecordTurns: a record never holds up a decision, and is never left behind for good", () => {
+Deno.test("RecordTurns: a record never delays a decision, and is always written eventually", () => {
   const turns = new RecordTurns();
   const record = (size: number) => ({ path: "ha/x.good", text: "x".repeat(size), version: 0 });
   const [small, large] = [record(1000), record(600_000)];

@@ -1,4 +1,4 @@
-/** A section with another name is recognized by what it runs, whatever else was changed in it. */
+/** A renamed section is recognized by what it runs, whatever else was changed in it. */
 import assert from "node:assert/strict";
 import { nodeId, resourceId } from "../../../mod/base/id.ts";
 import { EMPTY_STATUS } from "../../../mod/ha/files/manager_status.ts";

@@ -1,4 +1,4 @@
-/** Proxmox VE's section format, and what `ha/resources.cfg` makes of it. */
+/** Proxmox VE's section format, and how `ha/resources.cfg` uses it. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { resourceId } from "../../../mod/base/id.ts";
@@ -22,7 +22,7 @@ exec: db
 \tnofailback
 `;
 
-Deno.test("printSections() gives back what was read, comments and unknown keys too", () => {
+Deno.test("printSections() reproduces what was read, including comments and unknown keys", () => {
   assert.equal(printSections(parseSections(SAMPLE)), SAMPLE);
   const [web, db] = parseSections(SAMPLE).sections;
   assert.ok(web && db);
@@ -117,7 +117,7 @@ for (const [what, form] of Object.entries(FORMS)) {
   });
 }
 
-Deno.test("sections survive print and read", () => {
+Deno.test("sections survive printing and parsing", () => {
   const word = fc.stringMatching(/^[a-z][a-z0-9]{0,9}$/);
   const value = fc.stringMatching(/^([!-~]([ -~]{0,20}[!-~])?)?$/);
   const line = fc.oneof(
@@ -212,7 +212,7 @@ exec: b
   }
 });
 
-Deno.test("readResources(): what cannot be read is told, and is not taken for what was removed", () => {
+Deno.test("readResources(): an unreadable section is reported, and not mistaken for a removed one", () => {
   const read = readResources(`exec: a
 \tcommand 'open
 exec: b

@@ -23,7 +23,7 @@ for (const [what, bytes, lossy] of FORMS) {
   });
 }
 
-Deno.test("of a file that is not UTF-8 only the lines that need to be are faulty", () => {
+Deno.test("in a file that is not UTF-8, only lines where the encoding matters are errors", () => {
   const latin = (text: string) => fileText(bytesOf(text, (code) => [code]));
   const good = readResources(latin("# für uns\nexec: a\n\tcommand x\n\tcomment für alle\n"), "");
   assert.deepEqual([good.resources.size, good.faults], [1, []]);

@@ -1,4 +1,4 @@
-/** The manager balances the load: few moves, each with a gain, none in a circle. */
+/** The manager balances the load: few moves, each with a gain, and no cycles. */
 import assert from "node:assert/strict";
 import { type NodeId, nodeId, type ResourceId, resourceId } from "../../../mod/base/id.ts";
 import { formatReason } from "../../../mod/base/reason.ts";
@@ -39,7 +39,7 @@ class Cluster {
   readonly #settings: Rebalancing;
   readonly #scene: Scene;
 
-  /** `resources`: how many there are; `more`: further properties of each. */
+  /** `resources`: how many there are; `more`: additional properties of each. */
   constructor(
     { resources, crs = ON, more = " auto-rebalance=1", ...scene }: Omit<Scene, "resources"> & {
       readonly resources: number;
@@ -53,13 +53,13 @@ class Cluster {
     this.#settings = readDatacenter(crs).rebalancing;
   }
 
-  /** Sets how many cores a resource uses, and where it runs if it runs nowhere yet. */
+  /** Sets how many cores a resource uses, and where it runs if it is not running yet. */
   use(id: ResourceId, cores: number, node = 1): void {
     this.#cores.set(id, cores);
     if (!this.#places.has(id)) this.#places.set(id, nodeId(node));
   }
 
-  /** Returns the busy share of each node's processors. */
+  /** Returns the processor utilization of each node. */
   loads(): readonly number[] {
     const loads = Array.from({ length: this.#scene.members ?? 3 }, () => 0);
     for (const [id, node] of this.#places) {
@@ -72,7 +72,7 @@ class Cluster {
     return Math.max(...this.loads()) - Math.min(...this.loads());
   }
 
-  /** Lets the manager decide once, and carries out at once what it decided. */
+  /** Lets the manager decide once, and carries out its decisions immediately. */
   round(at: number): void {
     const services: Record<string, Partial<ServiceEntry>> = {};
     const reports: Record<number, Record<string, "running">> = {};
@@ -109,7 +109,7 @@ class Cluster {
   }
 }
 
-/** Few resources use much, most use little, and some change from hour to hour. */
+/** A few resources use a lot, most use little, and some change from hour to hour. */
 class Drift {
   readonly #random: Prng;
   readonly #bases = new Map<ResourceId, number>();
@@ -131,7 +131,7 @@ class Drift {
 }
 
 for (const seed of [1, 2, 3]) {
-  Deno.test(`200 resources on 5 nodes: few moves halve the spread of the load, seed ${seed}`, () => {
+  Deno.test(`200 resources on 5 nodes: a few moves halve the spread of the load, seed ${seed}`, () => {
     const run = (crs: string) => {
       const cluster = new Cluster({ members: 5, resources: 200, crs });
       const drift = new Drift(seed);
@@ -168,7 +168,7 @@ function runFor(cluster: Cluster, ms: number): Cluster["moves"] {
   return cluster.moves;
 }
 
-Deno.test("a move says what it gains, and balanced nodes are left alone", () => {
+Deno.test("a move reports its gain, and balanced nodes are left alone", () => {
   const moves = runFor(lopsided(), 6 * HOUR);
   assert.deepEqual(moves.map(({ to }) => Number(to)), [2, 3]);
   assert.match(moves[0]?.why ?? "", /to balance the load: nodeA 50 % → 38 %, nodeB 0 % → 13 %/);
@@ -179,7 +179,7 @@ Deno.test("resources move only if their definition allows a restart, or they mig
   assert.deepEqual(runFor(lopsided({ more: " auto-rebalance=0" }), HOUR), []);
 });
 
-Deno.test("no move is against a rule, not even a soft one", () => {
+Deno.test("no move violates a rule, not even a soft one", () => {
   const rule = (kind: string, more: string) =>
     `${kind}: here\n\tresources exec:r0,exec:r1,exec:r2,exec:r3\n${more}`;
   const nodes = "\tnodes nodeA:2,nodeB:1\n";

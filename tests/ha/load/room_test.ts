@@ -1,4 +1,4 @@
-/** Memory is a bound for the choice of a node. */
+/** Memory constrains the choice of a node. */
 import assert from "node:assert/strict";
 import { nodeId, resourceId } from "../../../mod/base/id.ts";
 import { formatReason } from "../../../mod/base/reason.ts";
@@ -22,7 +22,7 @@ const LEFT: Scene = {
   resources: WEB_4G,
 };
 
-Deno.test("a resource goes to a node that has memory for it, even if another one is idler", () => {
+Deno.test("a resource goes to a node with enough memory, even if another node is less busy", () => {
   const idle = { gigabytes: { 1: 2, 2: 8, 3: 2 }, vitals: { 2: { load: 0.9 } } };
   const { node, text } = entryOf({ resources: WEB_4G, ...idle });
   assert.equal(node, 2);
@@ -30,20 +30,20 @@ Deno.test("a resource goes to a node that has memory for it, even if another one
   assert.equal(entryOf({ ...idle }).node, 1, "a resource without a size goes to the idlest node");
 });
 
-Deno.test("what was placed before in the same plan takes up memory", () => {
+Deno.test("resources placed earlier in the same plan take up memory", () => {
   const sections = ["a", "b", "c"].map((name) => section(`exec ${name} command=run memory=4G`));
   const scene = sceneOf({ resources: sections.join("\n"), gigabytes: { 1: 5, 2: 5, 3: 5 } });
   const nodes = [...plan(scene).status.services.values()].map(({ node }) => node);
   assert.deepEqual(nodes.sort(), [1, 2, 3]);
 });
 
-Deno.test("a takeover that fits nowhere starts where most memory is free, and says so", () => {
+Deno.test("a takeover that fits nowhere starts on the node with the most free memory, and reports it", () => {
   const { state, node, text } = entryOf({ ...LEFT, gigabytes: { 1: 1, 2: 3 } });
   assert.deepEqual([state, node], ["started", 2]);
   assert.match(text, /although it needs 4 GiB of memory and only 3 GiB is free/);
 });
 
-Deno.test("what a resource used before its node died counts as its size", () => {
+Deno.test("a resource's usage before its node died counts as its size", () => {
   const measured = { "exec:web": 4 };
   const scene = {
     ...LEFT,
@@ -61,7 +61,7 @@ const RUNS: Scene = {
   resources: WEB_4G,
 };
 
-Deno.test("a resource that runs is not moved to a node without the memory", () => {
+Deno.test("a running resource is not moved to a node without enough memory", () => {
   const nodes = { 1: { maintenance: true } };
   const kept = entryOf({ ...RUNS, nodes, gigabytes: { 1: 8, 2: 1, 3: 3 } });
   assert.deepEqual([kept.state, kept.node], ["started", 1]);
@@ -70,7 +70,7 @@ Deno.test("a resource that runs is not moved to a node without the memory", () =
   assert.deepEqual([left.state, left.target], ["relocate", 2]);
 });
 
-Deno.test("a command does not move a resource to a node without the memory", () => {
+Deno.test("a command does not move a resource to a node without enough memory", () => {
   const order = { order: "migrate", id: WEB, node: nodeId(2) } as const;
   const scene = { ...RUNS, commands: [order] };
   const refused = entryOf({ ...scene, gigabytes: { 1: 8, 2: 3 } });

@@ -33,7 +33,7 @@ Deno.test("a size comes from the definition, then from the machine's file, then 
   assert.deepEqual(given.resource(WEB), { memory: GIB, cores: 3 });
 });
 
-Deno.test("a value that is no size is an error in the file, and names what is right", () => {
+Deno.test("an invalid size is an error in the file, and the message shows a valid form", () => {
   for (const line of ["memory 4", "memory much", "cores 0", "cores many"]) {
     const { faults } = readResources(`exec: web\n\tcommand run\n\t${line}\n`);
     assert.equal(faults.length, 1, line);
@@ -41,7 +41,7 @@ Deno.test("a value that is no size is an error in the file, and names what is ri
   }
 });
 
-Deno.test("memory that others use excludes what the node's resources use, measured or not", () => {
+Deno.test("memory used by other programs excludes the node's resources, measured or not", () => {
   const host = {
     ...{ memory: 32 * GIB, cores: 8, usedMemory: 20 * GIB },
     resources: [{ id: WEB, memory: 4 * GIB, cores: 1 }],
@@ -53,7 +53,7 @@ Deno.test("memory that others use excludes what the node's resources use, measur
   assert.equal(sizesOf(sources).node(nodeId(1))?.othersMemory, (20 - 4 - 8) * GIB);
 });
 
-Deno.test("a measurement that arrives during a plan changes nothing in it", () => {
+Deno.test("a measurement that arrives during planning does not affect the plan", () => {
   let memory = GIB;
   const sizes = sizesOf(sourcesOf("exec: web\n\tcommand run\n", {
     measured: () => ({ memory, cores: 1 }),
@@ -74,7 +74,7 @@ Deno.test("decodeUsage() returns what encodeUsage() was given, and null for anyt
   assert.equal(decodeUsage(new Uint8Array([2, ...bytes.subarray(1)])), null);
 });
 
-Deno.test("formatNeeds() names what is known", () => {
+Deno.test("formatNeeds() lists the known values", () => {
   assert.equal(formatNeeds({ memory: 1.5 * GIB, cores: 1 }), "1.5 GiB of memory and 1 core");
   assert.equal(formatNeeds({ memory: 0, cores: 0.25 }), "0.3 cores");
 });

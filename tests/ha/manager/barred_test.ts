@@ -1,6 +1,6 @@
 /**
- * A resource failed where its rule wants it: it stays where it runs until the cause may have been
- * repaired.
+ * A resource failed on the node that its rule prefers: it stays where it runs until the cause may
+ * have been repaired.
  */
 import assert from "node:assert/strict";
 import { bootId, nodeId } from "../../../mod/base/id.ts";
@@ -19,7 +19,7 @@ function next(entry: Partial<ServiceEntry>, scene: Scene = {}): ServiceEntry | u
   return plan(situation).status.services.get(WEB);
 }
 
-Deno.test("what failed where a rule wants it is not stopped to fail there again", () => {
+Deno.test("a resource that failed on its preferred node is not stopped just to fail there again", () => {
   const stays = next({ tried: [two] });
   assert.deepEqual([stays?.state, stays?.tried, stays?.barred], ["started", [], [two]]);
   assert.equal(stays?.why?.code, "ha.barred");
@@ -27,7 +27,7 @@ Deno.test("what failed where a rule wants it is not stopped to fail there again"
   assert.deepEqual(next({ tried: [two] }, { rules: "" })?.barred, undefined, "nothing draws it");
 });
 
-Deno.test("it may go back once that node begins anew, leaves maintenance, or by an order", () => {
+Deno.test("it may move back once that node restarts or leaves maintenance, or on command", () => {
   const barred = [two];
   const goes = (scene: Scene) => {
     const { state, target, barred: left } = next({ barred }, scene) ?? {};

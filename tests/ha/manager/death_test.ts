@@ -136,7 +136,7 @@ const KNOWN = fc.record({
   readMs: fc.integer({ min: -5000, max: 5000 }),
 });
 
-Deno.test("proofOf() proves nothing of a node that is not down, nor within a lease of its last sign", () => {
+Deno.test("proofOf() proves nothing about a node that is not down, or within a lease of its last sign of life", () => {
   fc.assert(fc.property(KNOWN, (known) => {
     const proof = proofOf(evidence(known), TIMING);
     const lost = known.state === "down" || known.state === "unheard";
@@ -146,7 +146,7 @@ Deno.test("proofOf() proves nothing of a node that is not down, nor within a lea
   }));
 });
 
-Deno.test("proofFor() takes the disk's word only where recover_on says so", () => {
+Deno.test("proofFor() accepts storage proof only if recover_on allows it", () => {
   fc.assert(fc.property(KNOWN, (known) => {
     const proof = proofOf(evidence(known), TIMING);
     assert.equal(proofFor(evidence(known), TIMING, "death"), proof);

@@ -11,15 +11,15 @@ function after(tried: readonly number[], scene: Scene = {}): string {
   return `${next?.state}@${next?.node ?? "-"}`;
 }
 
-Deno.test("what failed on one node goes to another one that is there", () => {
+Deno.test("a resource that failed on one node moves to another available node", () => {
   assert.equal(after([2]), "started@1");
 });
 
-Deno.test("what failed on as many as may be tried stays in error", () => {
+Deno.test("a resource that failed on the maximum number of nodes stays in error", () => {
   assert.equal(after([1, 2]), "error@-");
 });
 
-Deno.test("what is tried anew by itself begins where it was not tried last", () => {
+Deno.test("an automatic retry starts on a node that was not tried last time", () => {
   const error = { state: "error", node: null, tried: [nodeId(1), nodeId(2)] } as const;
   const again = plan(sceneOf({ services: { "exec:web": error }, steady: [WEB] })).status.services;
   const web = again.get(WEB);
@@ -28,7 +28,7 @@ Deno.test("what is tried anew by itself begins where it was not tried last", () 
   assert.deepEqual([placed?.state, placed?.node, placed?.tried], ["started", 3, []]);
 });
 
-Deno.test("what is tried anew by itself comes to every node, however few are tried at a time", () => {
+Deno.test("automatic retries reach every node, however few are tried at a time", () => {
   const resources = "exec: web\n\tcommand run\n\tmax_relocate 0\n";
   let web: Partial<ServiceEntry> = { state: "stopped" };
   const turn = (scene: Scene = {}) => {
@@ -48,11 +48,11 @@ Deno.test("what is tried anew by itself comes to every node, however few are tri
   assert.deepEqual(new Set(visited.slice(3)), new Set([1, 2, 3]));
 });
 
-Deno.test("what is wrong everywhere is tried on no other node", () => {
+Deno.test("a failure that applies to every node is not retried on another one", () => {
   assert.equal(after([]), "error@-");
 });
 
-Deno.test("what somebody has started by hand where it failed starts nowhere else", () => {
+Deno.test("a resource that was started by hand where it failed is not started elsewhere", () => {
   const reports = { 2: { "exec:web": "running" as const } };
   assert.equal(after([2], { reports }), "error@-");
   assert.equal(after([2], { reports, steady: [WEB] }), "error@-");

@@ -1,6 +1,5 @@
 /**
- * A resource moves only after a final report of its node, which nothing that the node does later
- * can undo.
+ * A resource moves only after its node's final report, which the node cannot undo later.
  */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
@@ -27,7 +26,7 @@ function fail(desk: Desk, at: number): void {
   desk.feed(node, { kind: "exited", id: WEB, how: "exit status 1" });
 }
 
-Deno.test("a resource that failed does not move while a new life of its node may start it", () => {
+Deno.test("a failed resource does not move while a new incarnation of its node may start it", () => {
   const desk = running("max_restart 0", "max_relocate 2");
   fail(desk, 1);
   // The manager's proposal takes as long as the node needs to restart.
@@ -46,7 +45,7 @@ Deno.test("a resource that failed does not move while a new life of its node may
   assert.deepEqual(desk.broken, []);
 });
 
-Deno.test("a resource in error is given free only when its node says that it is gone", () => {
+Deno.test("a resource in error is released only when its node reports it as gone", () => {
   const desk = running("max_restart 0", "max_relocate 0");
   fail(desk, 1);
   const letter = desk.intercept(desk.node(0));
@@ -66,7 +65,7 @@ Deno.test("a resource in error is given free only when its node says that it is 
   assert.deepEqual(desk.broken, [], "it runs on nodeB still");
 });
 
-Deno.test("a resource that moves stays away until the old node obeys and says that it is gone", () => {
+Deno.test("a moving resource does not start until the old node obeys and reports it as gone", () => {
   const desk = running();
   const b = desk.node(1);
   b.holdStops = true;
@@ -80,7 +79,7 @@ Deno.test("a resource that moves stays away until the old node obeys and says th
   assert.deepEqual(desk.broken, []);
 });
 
-Deno.test("a stop that fails fences its node: everything is killed, and only then it starts elsewhere", () => {
+Deno.test("a failed stop fences the node: the resource starts elsewhere only after everything is killed", () => {
   const desk = running();
   const b = desk.node(1);
   b.holdStops = true;
@@ -95,7 +94,7 @@ Deno.test("a stop that fails fences its node: everything is killed, and only the
   assert.deepEqual(desk.broken, []);
 });
 
-Deno.test("a stop that fails fences no node that has no watchdog: it is tried again", () => {
+Deno.test("a failed stop on a node without a watchdog is retried instead of fencing the node", () => {
   const desk = running();
   const b = desk.restart(1);
   b.watchdog = null;
@@ -112,7 +111,7 @@ Deno.test("a stop that fails fences no node that has no watchdog: it is tried ag
   assert.deepEqual([...desk.node(2).running], []);
 });
 
-Deno.test("with on_stop_failure block a stop that fails is tried again, and nothing starts elsewhere", () => {
+Deno.test("with on_stop_failure block a failed stop is retried, and nothing starts elsewhere", () => {
   const desk = running();
   desk.define("on_stop_failure block");
   const b = desk.node(1);
@@ -128,7 +127,7 @@ Deno.test("with on_stop_failure block a stop that fails is tried again, and noth
   assert.ok(b.take().some((effect) => effect.kind === "stop"), "but again");
 });
 
-Deno.test("decisions that were lost are found again where the resource runs", () => {
+Deno.test("lost decisions are rebuilt from where the resource runs", () => {
   const desk = running();
   desk.node(1).holdStops = true;
   desk.write("ha/manager_status", null);
@@ -137,7 +136,7 @@ Deno.test("decisions that were lost are found again where the resource runs", ()
   assert.deepEqual([...desk.node(1).running], [WEB]);
 });
 
-Deno.test("with the decisions lost, what a silent node may be running is not started before it is long silent", () => {
+Deno.test("with the decisions lost, a resource that a silent node may run waits for a long silence", () => {
   const desk = running();
   desk.node(1).joined = false;
   desk.write("ha/manager_status", null);
@@ -150,7 +149,7 @@ Deno.test("with the decisions lost, what a silent node may be running is not sta
   assert.equal(count, 1, "but then it is");
 });
 
-Deno.test("with the decisions lost, a node that has not read that yet may still obey them", () => {
+Deno.test("with the decisions lost, a node that has not learnt of the loss may still obey them", () => {
   const desk = running();
   const manager = desk.node(0);
   // Only the manager reads what is written, until the other nodes are allowed to.
@@ -173,7 +172,7 @@ Deno.test("with the decisions lost, a node that has not read that yet may still 
   assert.equal(desk.nodes.filter((node) => node.running.has(WEB)).length, 1);
 });
 
-Deno.test("a resource that is taken out and put back starts only after it was stopped", () => {
+Deno.test("a resource that is removed and added again starts only after it has stopped", () => {
   const desk = running();
   const b = desk.node(1);
   b.holdStops = true;
@@ -190,7 +189,7 @@ Deno.test("a resource that is taken out and put back starts only after it was st
   assert.equal(desk.nodes.filter((node) => node.running.has(WEB)).length, 1);
 });
 
-Deno.test("a resource that is renamed in the file starts only after it was stopped", () => {
+Deno.test("a resource that is renamed in the file starts only after it has stopped", () => {
   const desk = running();
   const b = desk.node(1);
   const renamed = resourceId("exec:wbe");
@@ -210,7 +209,7 @@ Deno.test("a resource that is renamed in the file starts only after it was stopp
   assert.equal(places(), 1);
 });
 
-Deno.test("a renamed resource waits for its first name, also if the manager restarts meanwhile", () => {
+Deno.test("a renamed resource waits for its old name to stop, even if the manager restarts", () => {
   const desk = running();
   const b = desk.node(1);
   b.holdStops = true;
@@ -229,7 +228,7 @@ Deno.test("a renamed resource waits for its first name, also if the manager rest
 });
 
 for (const command of ["/bin/web", "/bin/web --fast"]) {
-  Deno.test(`a resource that is renamed twice waits for its first name: ${command}`, () => {
+  Deno.test(`a resource that is renamed twice waits for its first name to stop: ${command}`, () => {
     const desk = running();
     const b = desk.node(1);
     b.holdStops = true;
@@ -248,7 +247,7 @@ for (const command of ["/bin/web", "/bin/web --fast"]) {
   });
 }
 
-Deno.test("a node in maintenance is left by what it runs, and given nothing", () => {
+Deno.test("a node in maintenance is drained, and gets no new resources", () => {
   const desk = running();
   desk.write("ha/crm_commands", "maintenance nodeB on\nmaintenance nodeC on\n");
   desk.run(3000);

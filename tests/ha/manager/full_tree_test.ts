@@ -1,4 +1,4 @@
-/** The manager decides although the tree is full. */
+/** The manager makes decisions even if the tree is full. */
 import assert from "node:assert/strict";
 import { decodeText } from "../../../mod/base/codec/bytes.ts";
 import { resourceId } from "../../../mod/base/id.ts";
@@ -12,7 +12,7 @@ function statusIn({ transaction }: Letter): string {
   ).join("");
 }
 
-Deno.test("a decision that does not fit into the tree is made again, without reasons", () => {
+Deno.test("a decision that does not fit into the tree is proposed again without its reasons", () => {
   const desk = new Desk(3);
   const manager = desk.node(0);
   desk.run(2000);

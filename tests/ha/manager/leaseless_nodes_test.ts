@@ -1,4 +1,4 @@
-/** For how long a member has reported that it has no lease. */
+/** How long a member has been reporting that it has no lease. */
 import assert from "node:assert/strict";
 import { bootId, nodeId, resourceId } from "../../../mod/base/id.ts";
 import { instant } from "../../../mod/base/time.ts";
@@ -16,7 +16,7 @@ function health(guardMarginMs: number | null, state: MemberHealth["state"] = "on
   return { node: NODE, state, boot: bootId("0".repeat(16)), vitals, ...heard };
 }
 
-Deno.test("Guardless counts from the first word without a guard to the first with one", () => {
+Deno.test("LeaselessNodes counts from the first report without a guard to the first with one", () => {
   const leaseless = new LeaselessNodes();
   const at = (ms: number) => leaseless.for(NODE, instant(ms));
   assert.equal(at(100), 0, "it said nothing yet");
@@ -35,7 +35,7 @@ Deno.test("Guardless counts from the first word without a guard to the first wit
   }
 });
 
-Deno.test("a manager that holds no lease itself gives away what it cannot start", () => {
+Deno.test("a manager without a lease reassigns the resources that it cannot start", () => {
   const desk = new Desk(3);
   const manager = desk.node(0);
   const web = resourceId("exec:web");

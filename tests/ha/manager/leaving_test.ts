@@ -1,6 +1,6 @@
 /**
- * A machine that is not running leaves its owner only after a report of that node, because somebody
- * may run it by hand.
+ * A machine that is not running leaves its owner only after a report from that node, because an
+ * administrator may have started it by hand.
  */
 import assert from "node:assert/strict";
 import { nodeId, resourceId } from "../../../mod/base/id.ts";
@@ -39,7 +39,7 @@ const asked = { target: second };
 const absent: Scene = { reports: { 1: { [VM]: "stopped" } } };
 const byHand: Scene = { reports: { 1: { [VM]: "running" } } };
 
-Deno.test("a machine starts with its owner, unless rules or maintenance want it elsewhere", () => {
+Deno.test("a machine starts on its owner, unless rules or maintenance require another node", () => {
   assert.equal(becomes({}), "started@1");
   assert.equal(becomes({ rules: ONLY_B }), "stopped@1>2");
   assert.equal(becomes({ rules: RATHER_B }), "stopped@1>2");
@@ -51,7 +51,7 @@ Deno.test("a machine starts with its owner, unless rules or maintenance want it 
   assert.equal(becomes({ reports: { 1: null } }), "started@1");
 });
 
-Deno.test("it leaves once its owner says that it does not run there", () => {
+Deno.test("a machine moves once its owner reports that it is not running there", () => {
   assert.equal(becomes({ rules: ONLY_B }, asked), "stopped@1>2", "no word yet");
   assert.equal(becomes({ rules: ONLY_B, ...absent }, asked), "started@2 file");
   assert.equal(becomes({ rules: ONLY_B, ...absent }), "stopped@1>2", "a word of before");
@@ -63,7 +63,7 @@ Deno.test("it leaves once its owner says that it does not run there", () => {
   assert.equal(becomes({ rules: RATHER_B, unseenMs }, asked), "started@1");
 });
 
-Deno.test("one that is to stay stopped is sent to another node in the same way", () => {
+Deno.test("a machine that is to stay stopped is sent to another node in the same way", () => {
   const sent = (scene: Scene, entry: Partial<ServiceEntry> = {}) =>
     becomes(scene, entry, "stopped");
   assert.equal(sent({ commands: order }), "stopped@1>2");
@@ -76,7 +76,7 @@ Deno.test("one that is to stay stopped is sent to another node in the same way",
   assert.equal(sent(byHand, { node: second, target: second }), "stopped@1");
 });
 
-/** A node that owns the machine, and one on which a rule wants it. */
+/** A node that owns the machine, and one that a rule prefers. */
 function two(): { readonly desk: Desk; readonly owner: DeskNode } {
   const desk = new Desk(2);
   const owner = desk.node(0);
@@ -86,7 +86,7 @@ function two(): { readonly desk: Desk; readonly owner: DeskNode } {
   return { desk, owner };
 }
 
-Deno.test("the owner looks, and what somebody runs there by hand is taken over where it is", () => {
+Deno.test("the owner checks for a machine started by hand, which is then taken over in place", () => {
   const { desk, owner } = two();
   owner.running.add(VM);
   desk.write("ha/resources.cfg", "vm: 100\n");
@@ -97,7 +97,7 @@ Deno.test("the owner looks, and what somebody runs there by hand is taken over w
   assert.equal(desk.nodes.filter(({ running }) => running.has(VM)).length, 1);
 });
 
-Deno.test("a look that fails is no word", () => {
+Deno.test("a failed check does not count as a report that the machine is stopped", () => {
   const { desk, owner } = two();
   owner.holdLooks = true;
   desk.write("ha/resources.cfg", "vm: 100\n");

@@ -16,7 +16,7 @@ Deno.test("plan() starts a disk on the node whose copy is current, whatever the 
   for (const name of ["nodeA", "nodeB", "nodeC"]) assert.equal(placedWith([name]), name);
 });
 
-Deno.test("plan() tries an old copy if no node has a current one, so that the start says why", () => {
+Deno.test("plan() tries an old copy if no node has a current one, so that the start reports why it fails", () => {
   assert.notEqual(placedWith(["nodeD"]), null);
 });
 

@@ -22,7 +22,7 @@ function fileOf(text: string | null, kind: Change["kind"] = "file"): Change {
   return { path: OUT_FILE, kind, version: 7, data, writer: nodeId(1) };
 }
 
-Deno.test("HaFiles reads who is out, and whatever it cannot read may be anybody", () => {
+Deno.test("HaFiles reads the forcibly removed nodes, and an unreadable entry may be any node", () => {
   const files = new HaFiles();
   const read = (change: Change) => {
     files.apply({ changes: [change], index: 1, whole: false }, instant(1));
@@ -36,7 +36,7 @@ Deno.test("HaFiles reads who is out, and whatever it cannot read may be anybody"
   assert.deepEqual(read(fileOf(null, "gone")), ["", false]);
 });
 
-Deno.test("parseCommand() lets former members be vouched for, by name or number, and nothing else", () => {
+Deno.test("parseCommand() accepts only confirm-dead for former members, by name or number", () => {
   const spec = specOf(1);
   const read = (line: string) => parseCommand(line, spec, OUT);
   assert.deepEqual(read("confirm-dead nodeB"), { order: "confirm-dead", node: 2 });
@@ -56,7 +56,7 @@ Deno.test("parseCommand() lets former members be vouched for, by name or number,
   assert.equal(call("maintenance #2 on"), null);
 });
 
-Deno.test("plan() gives nothing to anybody while one that was put out is not vouched for", () => {
+Deno.test("plan() places nothing until every forcibly removed node is confirmed dead", () => {
   const scene = sceneOf({});
   const spec = { ...scene.spec, members: scene.spec.members.slice(0, 1) };
   const alone = { ...scene, spec, out: OUT };
@@ -76,7 +76,7 @@ Deno.test("plan() gives nothing to anybody while one that was put out is not vou
   assert.equal(plan({ ...alone, out: new Map() }).status.services.get(WEB)?.state, "started");
 });
 
-Deno.test("planNodes() keeps a former member with resources in fence until a person vouches for it", () => {
+Deno.test("planNodes() keeps a former member with resources in fence until it is confirmed dead", () => {
   const services = { "exec:web": { state: "started", node: nodeId(2) } } as const;
   const scene = sceneOf({ services });
   const spec = { ...scene.spec, members: scene.spec.members.slice(0, 1) };
@@ -97,7 +97,7 @@ Deno.test("planNodes() keeps a former member with resources in fence until a per
   assert.equal(second.get(nodeId(2))?.proof, "confirmed");
 });
 
-Deno.test("a node that went on alone adopts what runs, starts nothing, and takes over when told", () => {
+Deno.test("a node forced to continue alone adopts running resources, starts nothing, and takes over when told", () => {
   const desk = new Desk(1);
   const kept = resourceId("exec:kept");
   desk.write("ha/resources.cfg", "exec: kept\n\tcommand run\n");
@@ -114,7 +114,7 @@ Deno.test("a node that went on alone adopts what runs, starts nothing, and takes
   desk.run(3000);
   assert.deepEqual([...node.running].sort(), [kept, WEB]);
   assert.deepEqual(node.core.view().out, []);
-  // A line that cannot be read may name any node, whoever is confirmed dead.
+  // An unreadable line may name any node, regardless of which nodes are confirmed dead.
   desk.write(OUT_FILE, "what?\n2 nodeB\n");
   desk.write("ha/resources.cfg", "exec: late\n\tcommand run\n");
   desk.write("ha/crm_commands", "confirm-dead nodeB\n");

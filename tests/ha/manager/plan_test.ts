@@ -299,7 +299,7 @@ for (const [what, scene, expected] of TABLE) {
   Deno.test(`plan(): ${what} → ${expected}`, () => assert.equal(after(scene), expected));
 }
 
-Deno.test("plan(): failures are forgotten once it runs well for long, or by an order", () => {
+Deno.test("plan(): failures are forgotten after a long healthy run, or on command", () => {
   const tried = [nodeId(1)];
   const scene: Scene = { services: on2("started", { tried }), reports: run };
   const left = (more: Scene) =>
@@ -309,7 +309,7 @@ Deno.test("plan(): failures are forgotten once it runs well for long, or by an o
   assert.deepEqual(left({ commands: [{ order: "migrate", id: WEB, node: nodeId(3) }] }), []);
 });
 
-Deno.test("plan(): fence and dead are never decided in one", () => {
+Deno.test("plan(): fence and dead are never decided in the same plan", () => {
   const scene: Scene = { services: on2("started"), ...down, silence: 10 * WAIT };
   const first = plan(sceneOf(scene)).status;
   assert.equal(first.nodes.get(nodeId(2))?.state, "fence");
@@ -318,7 +318,7 @@ Deno.test("plan(): fence and dead are never decided in one", () => {
   assert.equal(second.services.get(WEB)?.node, 1);
 });
 
-Deno.test("plan(): a takeover names its proof; the move of a node that is back is none", () => {
+Deno.test("plan(): a takeover names its proof; a move from a node that is back is not a takeover", () => {
   const words = { words: "clean-stop", boot: BOOT, at: instant(0) } as const;
   const scene: Scene = { services: on2("fence"), ...fence, silence: LEASE, words: { 2: words } };
   const { takeovers, said } = plan(sceneOf(scene));
@@ -330,7 +330,7 @@ Deno.test("plan(): a takeover names its proof; the move of a node that is back i
   assert.deepEqual(plan(sceneOf(disk)).takeovers.map(({ proof }) => proof), ["storage"]);
 });
 
-Deno.test("plan(): only what may recover by the disk's word asks for it", () => {
+Deno.test("plan(): storage proof is requested only for resources that may recover on it", () => {
   const scene: Scene = { services: on2("fence"), ...fence };
   assert.deepEqual([...plan(sceneOf(scene)).eject], []);
   const resources = "exec: web\n\tcommand run\n\trecover_on storage\n";
@@ -339,7 +339,7 @@ Deno.test("plan(): only what may recover by the disk's word asks for it", () => 
   assert.deepEqual([...plan(sceneOf(alive)).eject], [], "it lives, though nobody talks to it");
 });
 
-Deno.test("plan(): the death of a silent node is awaited by all that cannot start before it", () => {
+Deno.test("plan(): a silent node's death is awaited for every resource that cannot start before it", () => {
   const awaited = (scene: Scene, removed = sceneOf({}).removed) => [
     ...plan({ ...sceneOf({ ...fence, ...scene }), removed }).awaited,
   ];
@@ -392,7 +392,7 @@ Deno.test("plan(): nodes come and go", () => {
   assert.equal(entry({ commands: both })?.maintenance, false, "the last one counts");
 });
 
-Deno.test("plan(): a member that was removed is kept while it may have something", () => {
+Deno.test("plan(): a removed member is kept while it may still have resources", () => {
   const scene = sceneOf({ services: on2("started") });
   const spec = { ...scene.spec, members: scene.spec.members.filter(({ id }) => id !== 2) };
   const { nodes, services } = plan({ ...scene, spec }).status;
@@ -401,7 +401,7 @@ Deno.test("plan(): a member that was removed is kept while it may have something
   assert.equal(plan({ ...sceneOf({ resources: GONE }), spec }).status.nodes.has(nodeId(2)), false);
 });
 
-Deno.test("plan(): what is recovered is spread", () => {
+Deno.test("plan(): recovered resources are spread across the nodes", () => {
   const ids = Array.from({ length: 6 }, (_, at) => `exec:r${at}`);
   const resources = ids.map((id) => `${id.replace(":", ": ")}\n\tcommand run\n`).join("");
   const services = Object.fromEntries(
@@ -413,7 +413,7 @@ Deno.test("plan(): what is recovered is spread", () => {
   assert.deepEqual([count(1), count(2), count(3)], [3, 0, 3]);
 });
 
-Deno.test("plan(): where nothing is to be decided the status stays as it is", () => {
+Deno.test("plan(): the status is unchanged if there is nothing to decide", () => {
   const scene = sceneOf({ services: on2("started"), reports: run });
   const next = plan(scene);
   assert.deepEqual(next.status, scene.status);
