@@ -1,6 +1,6 @@
 /**
- * Live migration, as the manager decides it and the agents perform it: which reports it relies on,
- * and for what.
+ * Live migration, as decided by the manager and performed by the agents: which reports each step
+ * relies on.
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
@@ -23,8 +23,8 @@ function news(more: Partial<MigrationNews> = {}): MigrationNews {
 }
 
 /**
- * The decision about a machine that runs on nodeB, whose folder has its definition: state, node,
- * target, migration number.
+ * The decision about a machine that runs on nodeB, whose directory contains its definition: state,
+ * node, target, migration number.
  */
 function decided(scene: Scene, entry: Partial<ServiceEntry>): string {
   const situation = sceneOf({
@@ -52,11 +52,16 @@ const PREFERS_C = {
 } as const;
 
 const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[] = [
-  ["an order", { ...RUNS, ...TO_C, news: IS_MACHINE }, {}, "relocate@2>3 #7"],
-  ["an order again, after it could not", { ...RUNS, ...TO_C, news: STAYED }, {}, "relocate@2>3 #7"],
-  ["an order, of a node that cannot", { ...RUNS, ...TO_C }, {}, "relocate@2>3"],
+  ["a migrate command", { ...RUNS, ...TO_C, news: IS_MACHINE }, {}, "relocate@2>3 #7"],
   [
-    "an order to do it by a stop and a start",
+    "a repeated command after a failed migration",
+    { ...RUNS, ...TO_C, news: STAYED },
+    {},
+    "relocate@2>3 #7",
+  ],
+  ["a command, but the node cannot migrate", { ...RUNS, ...TO_C }, {}, "relocate@2>3"],
+  [
+    "a command for a cold migration",
     {
       ...{ ...RUNS, news: IS_MACHINE },
       commands: [{ order: "migrate", id: VM, node: C, cold: true }],
@@ -64,21 +69,26 @@ const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[
     {},
     "relocate@2>3",
   ],
-  ["an order, while it does not run well", { ...TO_C, news: IS_MACHINE }, {}, "relocate@2>3"],
+  [
+    "a command while the machine is not reported as running",
+    { ...TO_C, news: IS_MACHINE },
+    {},
+    "relocate@2>3",
+  ],
   ["maintenance", { ...RUNS, ...IN_MAINTENANCE, news: IS_MACHINE }, {}, "relocate@2>1 #7"],
   [
-    "maintenance, after it could not",
+    "maintenance after a failed migration",
     {
       ...{ ...RUNS, ...IN_MAINTENANCE, news: STAYED },
     },
     {},
     "relocate@2>1",
   ],
-  ["under way", { ...RUNS, news: IS_MACHINE }, MOVES, "relocate@2>3 #5"],
-  ["under way, and nobody says anything", RUNS, MOVES, "relocate@2>3 #5"],
+  ["in progress", { ...RUNS, news: IS_MACHINE }, MOVES, "relocate@2>3 #5"],
+  ["in progress, with no news", RUNS, MOVES, "relocate@2>3 #5"],
   ["handed over, and received", { ...GONE, news: { 2: HANDED, 3: HAS } }, MOVES, "started@3 #5"],
   [
-    "handed over, its source known to run it still",
+    "handed over, but the source still reports it as running",
     {
       ...{ ...RUNS, news: { 2: HANDED, 3: HAS } },
     },
@@ -86,7 +96,7 @@ const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[
     "relocate@2>3 #5",
   ],
   [
-    "handed over, by an older decision",
+    "handed over, but reported under an older decision",
     {
       ...{ ...GONE, behind: [2], news: { 2: HANDED, 3: HAS } },
     },
@@ -94,20 +104,20 @@ const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[
     "relocate@2>3 #5",
   ],
   [
-    "gone, and nobody says that it was handed over",
+    "gone, with no handover reported",
     { ...GONE, news: { 3: HAS } },
     MOVES,
     "started@3",
   ],
   [
-    "gone, and handed over at another time",
+    "gone, and handed over in a different migration",
     {
       ...{ ...GONE, news: { 2: news({ handed: [{ id: VM, live: 4 }] }), 3: HAS } },
     },
     MOVES,
     "started@3",
   ],
-  ["handed over, and its target begins anew", { ...GONE, news: { 2: HANDED } }, MOVES, "started@3"],
+  ["handed over, and its target restarts", { ...GONE, news: { 2: HANDED } }, MOVES, "started@3"],
   [
     "handed over, and its target is down",
     {
@@ -117,7 +127,7 @@ const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[
     "started@1",
   ],
   [
-    "handed over, and its definition lies elsewhere by now",
+    "handed over, but its definition has moved elsewhere",
     {
       ...{ ...GONE, machines: { 100: "nodeA" }, news: { 2: HANDED, 3: HAS } },
     },
@@ -143,13 +153,13 @@ const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[
   ["its target goes down", { ...RUNS, health: { 3: "down" } }, MOVES, "started@2"],
   ["its source goes down", { health: { 2: "down" }, news: { 3: HAS } }, MOVES, "fence@2"],
   [
-    "not wanted any more",
+    "a stop is requested",
     { ...RUNS, resources: "vm: 100\n\tstate stopped\n" },
     MOVES,
     "request_stop@2",
   ],
   [
-    "under way, and its target is to take nothing more",
+    "in progress, and its target enters maintenance",
     {
       ...{ ...RUNS, nodes: { 3: { maintenance: true } } },
     },
@@ -157,7 +167,7 @@ const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[
     "started@2",
   ],
   [
-    "handed over, and its target is to take nothing more",
+    "handed over, and its target enters maintenance",
     {
       ...{ ...GONE, nodes: { 3: { maintenance: true } }, news: { 2: HANDED, 3: HAS } },
     },
@@ -173,7 +183,7 @@ const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[
     MOVES,
     "started@1",
   ],
-  ["it does not run yet at a target that takes nothing more", IN_MAINTENANCE, {
+  ["not yet running on a target in maintenance", IN_MAINTENANCE, {
     live: LIVE,
   }, "started@2 #5"],
   [
@@ -203,7 +213,7 @@ const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[
     "relocate@2>3 #7",
   ],
   [
-    "a rule that only prefers another node, after it could not",
+    "a rule that only prefers another node, after a failed migration",
     {
       ...{ ...RUNS, ...PREFERS_C, news: STAYED },
     },
@@ -214,7 +224,7 @@ const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[
   ["it does not run at its target yet", {}, { live: LIVE }, "started@2 #5"],
   ["its target goes down before it runs", { health: { 2: "down" } }, { live: LIVE }, "fence@2"],
   [
-    "its target stops in order before it runs",
+    "its target shuts down cleanly before it runs",
     {
       nodes: { 2: { shutdown: { how: "freeze", boot: BOOT } } },
     },
@@ -224,7 +234,7 @@ const TABLE: readonly (readonly [string, Scene, Partial<ServiceEntry>, string])[
 ];
 
 for (const [name, scene, entry, expected] of TABLE) {
-  Deno.test(`live migration is decided: ${name}`, () => {
+  Deno.test(`live migration decision: ${name}`, () => {
     assert.equal(decided(scene, entry), expected);
   });
 }
@@ -252,7 +262,7 @@ function where(desk: Desk): string[] {
   return desk.nodes.filter(({ running }) => running.has(VM)).map(({ name }) => name);
 }
 
-Deno.test("a machine goes on at its target, its definition with it, and nothing starts it anew", () => {
+Deno.test("a machine continues on the target without a restart, and its definition follows", () => {
   const desk = cluster();
   order(desk, "nodeB");
   desk.run(2000);
@@ -264,7 +274,7 @@ Deno.test("a machine goes on at its target, its definition with it, and nothing 
   assert.equal(sent?.to.boot, desk.node(1).boot, "the key is of the life that awaits it");
 });
 
-Deno.test("a hand-over that fails leaves it where it is, and maintenance moves it by a stop", () => {
+Deno.test("after a failed handover the machine stays, and maintenance relocates it instead", () => {
   const desk = cluster();
   desk.node(0).holdMoves = true;
   order(desk, "nodeB");
@@ -282,7 +292,7 @@ Deno.test("a hand-over that fails leaves it where it is, and maintenance moves i
   assert.notDeepEqual(where(desk), ["nodeA"]);
 });
 
-Deno.test("a rule asks again after a failure, each time after a longer pause", () => {
+Deno.test("a migration required by a rule is retried with increasing delays", () => {
   const desk = cluster();
   desk.node(0).holdMoves = true;
   desk.write("ha/rules.cfg", "node-affinity: n\n\tresources vm:100\n\tnodes nodeA:1,nodeB:2\n");
@@ -297,7 +307,7 @@ Deno.test("a rule asks again after a failure, each time after a longer pause", (
   assert.deepEqual([where(desk), desk.broken], [["nodeA"], []]);
 });
 
-Deno.test("a target that dies is not waited for: the source is called off and runs on", () => {
+Deno.test("if the target dies, the migration is cancelled and the source keeps running", () => {
   const desk = cluster();
   desk.node(0).holdMoves = true;
   order(desk, "nodeB");
@@ -310,7 +320,7 @@ Deno.test("a target that dies is not waited for: the source is called off and ru
   assert.deepEqual([where(desk), desk.broken], [["nodeA"], []]);
 });
 
-Deno.test("a source that dies is fenced, and what waits for its memory is not let run with it", () => {
+Deno.test("if the source dies, it is fenced and the waiting target is not resumed", () => {
   const desk = cluster();
   desk.leader = C;
   desk.run(2000);
@@ -325,10 +335,10 @@ Deno.test("a source that dies is fenced, and what waits for its memory is not le
   assert.equal(where(desk).length, 1, "it was started anew");
 });
 
-Deno.test("a target that missed what came between does not go on with memory of then", () => {
+Deno.test("a target that missed decisions does not resume from stale memory", () => {
   const desk = cluster();
   order(desk, "nodeB");
-  // Continue until nodeB waits for the memory; then it gets no decisions for a while.
+  // Run until nodeB is waiting for the memory; it then receives no decisions for a while.
   desk.node(0).holdMoves = true;
   desk.run(1000);
   desk.endMoves(desk.node(0), "it broke");
@@ -342,7 +352,7 @@ Deno.test("a target that missed what came between does not go on with memory of 
   assert.equal(ofKind(late, "resume").length, 0);
 });
 
-Deno.test("what was made for one migration is not used for the next", () => {
+Deno.test("a machine prepared for one migration is not reused for the next", () => {
   const desk = cluster();
   desk.node(0).holdMoves = true;
   order(desk, "nodeB");
@@ -365,7 +375,7 @@ Deno.test("what was made for one migration is not used for the next", () => {
   assert.equal(ofKind(late, "receive").length, 2);
 });
 
-Deno.test("a target that does not get ready is not waited for without end", () => {
+Deno.test("waiting for a target that never becomes ready times out", () => {
   const desk = cluster();
   desk.node(1).holdMoves = true;
   order(desk, "nodeB");
@@ -375,7 +385,7 @@ Deno.test("a target that does not get ready is not waited for without end", () =
   assert.deepEqual([where(desk), desk.broken], [["nodeA"], []]);
 });
 
-Deno.test("news survive the wire, are no report, and damaged ones are nothing", () => {
+Deno.test("migration news round-trips, is not mistaken for a report, and tolerates corruption", () => {
   const plain = { noNullPrototype: true };
   const id = fc.constantFrom("vm:100", "vm:101");
   const live = fc.nat();
@@ -400,7 +410,7 @@ Deno.test("news survive the wire, are no report, and damaged ones are nothing", 
   }));
 });
 
-Deno.test("whatever a monitor says of a migration, it is read as something that is known", () => {
+Deno.test("any migration reply from the monitor is parsed into well-formed values", () => {
   fc.assert(fc.property(fc.jsonValue(), (value) => {
     const { status, why, port } = migrationIn(value);
     assert.ok(typeof status === "string" && typeof why === "string");

@@ -30,7 +30,7 @@ function elsewhere(desk: Desk, id: ResourceId, node: DeskNode): boolean {
   return desk.nodes.some((each) => each !== node && each.running.has(id));
 }
 
-Deno.test("what has stopped starts elsewhere before the slowest has, and long before its node is dead", () => {
+Deno.test("a stopped resource starts elsewhere without waiting for slower ones or for fencing", () => {
   const { desk, node } = busy();
   node.holdStops = true;
   stop(desk, node);
@@ -55,7 +55,7 @@ Deno.test("what has stopped starts elsewhere before the slowest has, and long be
   assert.deepEqual(desk.broken, []);
 });
 
-Deno.test("a daemon that starts again in the midst of it starts nothing of what moves away", () => {
+Deno.test("a daemon that restarts during shutdown does not start resources that are moving away", () => {
   const { desk, node } = busy();
   node.holdStops = true;
   stop(desk, node);
@@ -66,7 +66,7 @@ Deno.test("a daemon that starts again in the midst of it starts nothing of what 
   assert.deepEqual(desk.broken, []);
 });
 
-Deno.test("a node that nobody relieves goes after a moment", () => {
+Deno.test("a node whose resources cannot move shuts down after a short wait", () => {
   const desk = new Desk(3);
   desk.run(2000);
   desk.write("ha/rules.cfg", "node-affinity: r\n\tresources exec:web\n\tnodes nodeA\n\tstrict 1\n");

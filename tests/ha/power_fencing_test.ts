@@ -16,7 +16,7 @@ function ended(status: number): OperationResult {
 /** Power outlets by name, whose agents answer at once. */
 class Strip {
   readonly on = new Map<string, boolean>();
-  /** All orders so far. */
+  /** All commands received so far. */
   readonly orders: string[] = [];
   /** Outlets that report success without doing anything. */
   readonly idle = new Set<string>();
@@ -62,7 +62,7 @@ function runsElsewhere({ desk, owner }: Play): boolean {
   return desk.nodes.some((node) => node !== owner && node.running.has(WEB));
 }
 
-/** Cuts the owner off; its resource ends when its power is switched off. */
+/** Isolates the owner; its resource stops when its power is switched off. */
 function cut({ desk, owner }: Play): void {
   owner.joined = false;
   const answer = desk.agent;
@@ -73,7 +73,7 @@ function cut({ desk, owner }: Play): void {
   };
 }
 
-Deno.test("a node that is seen to be off is dead at once, and is switched on again", () => {
+Deno.test("a node confirmed to be off is declared dead immediately, and powered on again", () => {
   const all = play({ a: {} });
   cut(all);
   all.desk.run(SHOT_MS);
@@ -82,7 +82,7 @@ Deno.test("a node that is seen to be off is dead at once, and is switched on aga
   assert.deepEqual(all.desk.broken, []);
 });
 
-Deno.test("that an agent says it did it proves nothing: its device is asked", () => {
+Deno.test("an agent's success is not proof: the device's status is queried", () => {
   const all = play({ a: {} });
   cut(all);
   all.strip.idle.add("a");
@@ -92,7 +92,7 @@ Deno.test("that an agent says it did it proves nothing: its device is asked", ()
   assert.ok(runsElsewhere(all), "waiting proves it as ever");
 });
 
-Deno.test("of two power supplies both have to be off, before one is on again", () => {
+Deno.test("with two power supplies, both must be off before either is switched back on", () => {
   const all = play({ a: {}, b: {} });
   cut(all);
   all.strip.idle.add("b");
@@ -101,7 +101,7 @@ Deno.test("of two power supplies both have to be off, before one is on again", (
   assert.deepEqual(all.strip.orders, ["off a", "off b"]);
 });
 
-Deno.test("a device that was never seen on may switch nothing, and proves nothing", () => {
+Deno.test("a device that never reported 'on' may control nothing, so it is not proof", () => {
   const all = play({ a: { on: false } });
   cut(all);
   all.desk.run(SHOT_MS);
@@ -115,7 +115,7 @@ for (
     ["does not answer", true, /exited with 1/],
   ] as const
 ) {
-  Deno.test(`of two power supplies the one that ${what} is named`, () => {
+  Deno.test(`with two power supplies, the error names the one that ${what}`, () => {
     const all = play({ a: {}, b: { on: isDead } });
     const answer = all.desk.agent;
     all.desk.agent = (call, by) =>
@@ -133,7 +133,7 @@ for (
   });
 }
 
-Deno.test("the next level is tried where one does not show that the node is off", () => {
+Deno.test("the next level is tried if a level does not confirm that the node is off", () => {
   const all = play({ a: {}, b: { level: 2 } });
   cut(all);
   all.strip.idle.add("a");
@@ -142,11 +142,11 @@ Deno.test("the next level is tried where one does not show that the node is off"
   assert.deepEqual(all.strip.orders, ["off a", "off b", "on a", "on b"]);
 });
 
-Deno.test("a manager that lost its majority switches nobody off", () => {
+Deno.test("a manager that has lost its majority does not power off any node", () => {
   const all = play({ a: {} });
   const { desk, manager, strip } = all;
   cut(all);
-  // `fence` is decided, and then the manager hears nobody any more.
+  // `fence` is decided, and then the manager loses contact with all other nodes.
   desk.run(deadMs, false);
   const letter = desk.intercept(manager);
   desk.commit(letter);
@@ -163,7 +163,7 @@ Deno.test("a manager that lost its majority switches nobody off", () => {
   assert.deepEqual(strip.orders, []);
 });
 
-Deno.test("who is in maintenance is not switched off: somebody may work on it", () => {
+Deno.test("a node in maintenance is not powered off, as someone may be working on it", () => {
   const all = play({ a: {} });
   // Its resources do not stop, so they wait for the proof.
   all.owner.holdStops = true;
@@ -174,7 +174,7 @@ Deno.test("who is in maintenance is not switched off: somebody may work on it", 
   assert.deepEqual(all.strip.orders, []);
 });
 
-Deno.test("whom a person calls dead is neither switched off again nor on", () => {
+Deno.test("a node that an administrator confirms dead is not powered off or on again", () => {
   const all = play({ a: {} });
   cut(all);
   all.strip.idle.add("a");
@@ -185,7 +185,7 @@ Deno.test("whom a person calls dead is neither switched off again nor on", () =>
   assert.deepEqual(all.strip.orders, ["off a"]);
 });
 
-Deno.test("a device whose node goes on in the life that it saw end is not believed again", () => {
+Deno.test("a device is no longer trusted if its node survives being powered off", () => {
   const all = play({ a: {} });
   const { desk, owner, manager, strip } = all;
   // The outlet belongs to another host.

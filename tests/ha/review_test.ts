@@ -24,7 +24,7 @@ function starting(): { desk: Desk; node: DeskNode } {
   return { desk, node };
 }
 
-Deno.test("of many resources each start that ends leads to no look at all of them", () => {
+Deno.test("with many resources, a completed start does not trigger an immediate full review", () => {
   const { desk, node } = starting();
   desk.endStarts(node);
   assert.ok(!kinds(node.take()).includes("start"), "the next ones wait for the review");
@@ -37,7 +37,7 @@ Deno.test("of many resources each start that ends leads to no look at all of the
   }
 });
 
-Deno.test("a lapse waits for no review", () => {
+Deno.test("a lease lapse is handled without waiting for a review", () => {
   const { desk, node } = starting();
   node.joined = false;
   desk.feed(node, { kind: "tick" });
@@ -47,7 +47,7 @@ Deno.test("a lapse waits for no review", () => {
   assert.equal(kinds(node.take()).find((kind) => kind !== "say"), "kill-all");
 });
 
-Deno.test("after a review that took long on this host the next one is as far away", () => {
+Deno.test("after a slow review, the next one is delayed by as long as it took", () => {
   const { desk, node } = starting();
   desk.now = Math.max(desk.now, node.core.deadline());
   const began = instant(desk.now);

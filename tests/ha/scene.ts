@@ -25,15 +25,15 @@ export const WEB = resourceId("exec:web");
 export const BOOT = bootId("00000000000000aa");
 const HEARD = 100_000;
 
-/** Differences from that default, by node id. */
+/** Overrides of these defaults, by node id. */
 export interface Scene {
   readonly nodes?: Readonly<Record<number, Partial<NodeEntry> | null>>;
-  /** Number of members, if there are not three. */
+  /** Number of members, if not three. */
   readonly members?: number;
   readonly services?: Readonly<Record<string, Partial<ServiceEntry>>>;
-  /** `ha/resources.cfg`; by default it wants `exec:web` started. */
+  /** `ha/resources.cfg`; by default it requests that `exec:web` be started. */
   readonly resources?: string;
-  /** By VMID, or `ct:VMID`: the node whose folder has the definition. */
+  /** By VMID, or `ct:VMID`: the node whose directory contains the definition. */
   readonly machines?: Readonly<Record<string, string>>;
   readonly scheduling?: Situation["scheduling"];
   readonly mode?: Situation["mode"];
@@ -42,14 +42,14 @@ export interface Scene {
   readonly commands?: readonly Command[];
   /** Members without a vote. */
   readonly learners?: readonly number[];
-  /** For how long each node has reported that it has no lease. */
+  /** How long each node has reported that it has no lease. */
   readonly leaseless?: Readonly<Record<number, Millis>>;
   /**
-   * For how long the manager has waited for nodes to look for resources that they do not report.
+   * How long the manager has waited for nodes to probe for resources that they do not report.
    */
   readonly unseenMs?: Millis;
   readonly health?: Readonly<Record<number, MemberState>>;
-  /** For how long the nodes have been silent, confirmed by a majority. */
+  /** How long the nodes have been silent, as confirmed by a majority. */
   readonly silence?: Millis;
   readonly vitals?: Readonly<Record<number, Partial<Vitals>>>;
   /** Each node's report about its resources; null if there is none. */
@@ -60,7 +60,7 @@ export interface Scene {
   /** Nodes whose report is based on an older status than this one. */
   readonly behind?: readonly number[];
   readonly departure?: Readonly<Record<number, Report["departure"]>>;
-  /** For how long former members are known to be removed. */
+  /** How long former members have been known to be removed. */
   readonly goneFor?: Millis;
   readonly words?: Readonly<Record<number, Words>>;
   readonly storageFenced?: readonly number[];

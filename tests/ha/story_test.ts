@@ -67,7 +67,7 @@ function ownerOf(desk: Desk): number {
   return desk.nodes.findIndex(({ running }) => running.has(WEB));
 }
 
-Deno.test("storyOf() says why it failed over, back to the silence of its node", () => {
+Deno.test("storyOf() traces a failover back to the node's silence", () => {
   const desk = formed();
   const from = ownerOf(desk);
   const { name } = desk.node(from);
@@ -87,7 +87,7 @@ Deno.test("storyOf() says why it failed over, back to the silence of its node", 
   assert.match(fence?.why ?? "", /is down; exec:web is waiting for proof/);
 });
 
-Deno.test("storyOf() names the order, the maintenance, the wish that something came of", () => {
+Deno.test("storyOf() names the command, maintenance or requested state that caused a change", () => {
   const desk = formed();
   const from = desk.node(ownerOf(desk)).name;
   const to = desk.nodes.find(({ name }) => name !== from)?.name ?? "";
@@ -113,7 +113,7 @@ Deno.test("storyOf() names the order, the maintenance, the wish that something c
   ]);
 });
 
-Deno.test("storyOf() tells of the whole stack only what came after the resource did", () => {
+Deno.test("storyOf() includes cluster-wide commands only from after the resource was added", () => {
   const desk = new Desk(3);
   desk.run(2000);
   desk.write(COMMANDS_FILE, "disarm\n");
@@ -130,7 +130,7 @@ Deno.test("storyOf() tells of the whole stack only what came after the resource 
   assert.deepEqual(orders(), ["disarm"]);
 });
 
-Deno.test("storyOf() tells what an order came to that was refused, and blames it for nothing later", () => {
+Deno.test("storyOf() shows that a command was refused, and attributes no later change to it", () => {
   const desk = formed();
   const from = desk.node(ownerOf(desk)).name;
   const [to, other] = desk.nodes.map(({ name }) => name).filter((name) => name !== from);
@@ -153,7 +153,7 @@ Deno.test("storyOf() tells what an order came to that was refused, and blames it
   assert.equal(tell(desk).at(-1)?.text, answer?.text, "what others are refused is not its story");
 });
 
-Deno.test("storyOf() finds who was vouched for by a number, as a former member is", () => {
+Deno.test("storyOf() resolves a node confirmed dead by number, as former members are", () => {
   const node = (state: string) =>
     `"2": {"state":"${state}","maintenance":false,"armed":true,"confirmed":true,"proof":"confirmed"}`;
   const web = (at: number, state: string) =>
@@ -184,7 +184,7 @@ Deno.test("storyOf() finds who was vouched for by a number, as a former member i
   }
 });
 
-Deno.test("storyOf() leaves out what is others', and the nodes that it was never on", () => {
+Deno.test("storyOf() omits other resources, and nodes that the resource never ran on", () => {
   const desk = formed();
   desk.write(COMMANDS_FILE, "migrate exec:other nodeB\nmaintenance nodeC on\n");
   desk.run(2000);
@@ -194,7 +194,7 @@ Deno.test("storyOf() leaves out what is others', and the nodes that it was never
   assert.deepEqual(tell(desk, resourceId("exec:we")), []);
 });
 
-Deno.test("StoryReader and storyOf() take whatever stands in the files", () => {
+Deno.test("StoryReader and storyOf() accept arbitrary file contents", () => {
   const bytes = fc.option(fc.oneof(
     fc.uint8Array({ maxLength: 40 }),
     fc.constantFrom(

@@ -1,7 +1,7 @@
 /**
  * The HA part with events in any order: nodes are cut off, restart and fail to stop, and the
  * manager's proposals are delayed and arrive at any time. Nothing may ever run twice, and in the
- * end everything must run where it is wanted.
+ * end everything must run where it should.
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
@@ -22,7 +22,7 @@ const happening = fc.oneof(
       do: fc.constant("run" as const),
       beats: fc.oneof(
         fc.integer({ min: 1, max: 3 }),
-        // About as long as it takes until a node is DOWN, and until it counts as dead.
+        // Roughly how long it takes for a node to be DOWN, and to count as dead.
         fc.integer({ min: 6, max: 8 }),
         fc.integer({ min: 19, max: 24 }),
       ),
@@ -55,7 +55,7 @@ const happening = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant("forget" as const) }) },
   { weight: 2, arbitrary: fc.record({ do: fc.constant("disarm" as const) }) },
   { weight: 3, arbitrary: fc.record({ do: fc.constant("arm" as const) }) },
-  // Somebody edits the tree by hand.
+  // A manual edit of the tree.
   {
     weight: 1,
     arbitrary: fc.record({
@@ -121,7 +121,8 @@ class Swarm {
         return desk.write("ha/crm_commands", `maintenance ${NAMES[at]} ${state}\n`);
       }
       case "confirm":
-        // An administrator checks first: without a lease, nothing stops what still runs there.
+        // An administrator checks first: without a lease, nothing stops the resources that are
+        // still running there.
         if (desk.node(at).keeper.until === NEVER && desk.node(at).running.size > 0) return;
         return desk.write("ha/crm_commands", `confirm-dead ${NAMES[at]}\n`);
       case "shutdown": {
@@ -140,7 +141,7 @@ class Swarm {
     }
   }
 
-  /** Repairs everything; returns what does not become stable. */
+  /** Repairs everything; returns anything that fails to stabilize. */
   heal(): string {
     const { desk } = this;
     for (const letter of this.#held.splice(0)) desk.commit(letter);
@@ -161,7 +162,7 @@ class Swarm {
     return running === 1 ? "" : `it runs on ${running} nodes`;
   }
 
-  /** Makes stops on a node hang; if they hang already, ends them. */
+  /** Makes stops on a node hang; if they are already hanging, completes them. */
   #stick(at: number): void {
     const stuck = this.desk.node(at);
     stuck.holdStops = !stuck.holdStops;
@@ -177,7 +178,7 @@ class Swarm {
   }
 }
 
-Deno.test("whatever happens to nodes and letters, a resource never runs twice, and in the end once", () => {
+Deno.test("under any node and message failures, a resource never runs twice and ends up running", () => {
   fc.assert(
     fc.property(fc.array(happening, { maxLength: 40, size: "max" }), (happenings) => {
       const swarm = new Swarm();

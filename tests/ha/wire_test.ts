@@ -35,7 +35,7 @@ const REPORT = {
   services: LOCAL_STATES.map((state) => ({ id: `exec:${state}`, state, why: `why ${state}` })),
 };
 
-Deno.test("a report survives the wire, and says of what it does not name that it is stopped", () => {
+Deno.test("a report round-trips, and resources that it omits count as stopped", () => {
   const report = decodeReport(encodeReport(REPORT));
   assert.deepEqual(report, { version: 1, ...REPORT });
   assert.ok(report);
@@ -43,7 +43,7 @@ Deno.test("a report survives the wire, and says of what it does not name that it
   assert.deepEqual(stateIn(report, resourceId("exec:none")), { state: "stopped", why: "" });
 });
 
-Deno.test("a node's failure is taken neither for its report nor for its news, and no other for it", () => {
+Deno.test("a failure message is never confused with a report or with migration news", () => {
   const failure = { boot: REPORT.boot, code: "node.disk-full" };
   const bytes = encodeFailure(failure);
   assert.deepEqual(decodeFailure(bytes), { version: 3, ...failure });
@@ -54,7 +54,7 @@ Deno.test("a node's failure is taken neither for its report nor for its news, an
   }
 });
 
-Deno.test("decodeReport() never throws on damaged bytes, and what it takes is well formed", () => {
+Deno.test("decodeReport() never throws on corrupt bytes, and returns only well-formed reports", () => {
   const sound = encodeReport(REPORT);
   const damage = fc.oneof(
     fc.tuple(fc.nat(sound.length - 1), fc.nat(255)).map(([place, byte]) => {
@@ -78,7 +78,7 @@ Deno.test("decodeReport() never throws on damaged bytes, and what it takes is we
   );
 });
 
-Deno.test("decodeReport() refuses another version and ids that are none", () => {
+Deno.test("decodeReport() rejects other versions and invalid ids", () => {
   const bytes = encodeReport(REPORT);
   bytes[0] = 2;
   assert.equal(decodeReport(bytes), null);
@@ -111,7 +111,7 @@ const STATUS: fc.Arbitrary<ManagerStatus> = fc.record({
   )).map((all) => new Map(all)),
 }, PLAIN);
 
-Deno.test("isSameStatus() is true of exactly what prints equal bytes", () => {
+Deno.test("isSameStatus() is true exactly when both statuses print the same bytes", () => {
   fc.assert(fc.property(STATUS, STATUS, (a, b) => {
     const again = parseStatus(printStatus(a));
     assert.ok(again !== null && isSameStatus(a, again));
@@ -133,7 +133,7 @@ Deno.test("isSameStatus() is true of exactly what prints equal bytes", () => {
   }));
 });
 
-Deno.test("printStatus() and parseStatus() are inverse, and equal decisions print equal bytes", () => {
+Deno.test("printStatus() and parseStatus() are inverses, and equal decisions print identically", () => {
   fc.assert(fc.property(STATUS, (status) => {
     const bytes = printStatus(status);
     assert.deepEqual(parseStatus(bytes), status);
@@ -146,7 +146,7 @@ Deno.test("printStatus() and parseStatus() are inverse, and equal decisions prin
   assert.deepEqual(parseStatus(printStatus(EMPTY_STATUS)), EMPTY_STATUS);
 });
 
-Deno.test("parseStatus() takes nothing that it would have to guess at", () => {
+Deno.test("parseStatus() rejects anything that it would have to guess", () => {
   const node = { state: "online", maintenance: false, armed: true, confirmed: false, proof: null };
   const service = { state: "started", node: 1, target: null, tried: [], why: "" };
   const whole = { form: 1, nodes: { "1": node }, services: { "exec:web": service } };
@@ -192,7 +192,7 @@ Deno.test("parseStatus() never throws", () => {
   );
 });
 
-Deno.test("parseCommand() reads orders and nothing else", () => {
+Deno.test("parseCommand() accepts only valid commands", () => {
   const spec = specOf(2);
   const read = (line: string) => parseCommand(line, spec);
   assert.deepEqual(read(" migrate exec:web  nodeB "), {
@@ -222,7 +222,7 @@ Deno.test("parseCommand() reads orders and nothing else", () => {
   }));
 });
 
-Deno.test("printStatus() of as many resources as may be fits into a file: reasons go first", () => {
+Deno.test("printStatus() fits the maximum number of resources in a file by dropping reasons", () => {
   const FILE_BYTES_MAX = 1024 * 1024;
   const node = {
     maintenance: false,
@@ -263,7 +263,7 @@ Deno.test("printStatus() of as many resources as may be fits into a file: reason
   assert.ok(decisionBytes(statusOf(many(6000, 63)).services.keys()) <= DECISIONS_BYTES_MAX);
 });
 
-Deno.test("readResources() takes no file whose decisions would not fit, and says so", () => {
+Deno.test("readResources() rejects a file whose decisions would not fit, and reports why", () => {
   const text = (count: number) =>
     Array.from({ length: count }, (_, at) => `exec: ${"r".repeat(60)}${at}\n\tcommand x\n`).join(
       "",

@@ -48,7 +48,7 @@ function exchange(from: HeartbeatCore, to: HeartbeatCore, now: number): Heartbea
   );
 }
 
-Deno.test("HeartbeatCore.meanwhile() beats on the grid and concludes nothing, as long as a lease", () => {
+Deno.test("HeartbeatCore.meanwhile() only sends beats, on schedule and for at most one lease", () => {
   const [one, two] = [core(1, cluster(2)), core(2, cluster(2))];
   for (let now = START; now <= START + 5 * beatMs; now += beatMs) {
     exchange(one, two, now);
@@ -71,7 +71,7 @@ Deno.test("HeartbeatCore.meanwhile() beats on the grid and concludes nothing, as
   assert.ok(facts.length > 0);
 });
 
-Deno.test("HeartbeatCore.step() begins: a view of itself, then a beat on every link", () => {
+Deno.test("HeartbeatCore.step() starts with a view of itself, then a beat on every link", () => {
   const one = core(1, cluster(2, 2));
   assert.equal(one.deadline(), START);
   assert.deepEqual(shown(tick(one, START)), [
@@ -85,7 +85,7 @@ Deno.test("HeartbeatCore.step() begins: a view of itself, then a beat on every l
   assert.deepEqual(tick(one, START + 1), [], "a tick before its time does nothing");
 });
 
-Deno.test("HeartbeatCore.step() of a cluster of one is quorate, and proves itself", () => {
+Deno.test("HeartbeatCore.step() makes a single-node cluster quorate and proven", () => {
   const one = core(1, cluster(1));
   assert.deepEqual(shown(tick(one, START)), [
     { fact: "heartbeat.view", view: { ...view(1, [1], [1, 1, 1]), installed: true } },
@@ -95,7 +95,7 @@ Deno.test("HeartbeatCore.step() of a cluster of one is quorate, and proves itsel
   ]);
 });
 
-Deno.test("HeartbeatCore.step() shakes hands: answered, accepted, proven, in this order", () => {
+Deno.test("HeartbeatCore.step() handshake goes answered, accepted, proven, in that order", () => {
   const [one, two] = [core(1, cluster(2)), core(2, cluster(2))];
   assert.deepEqual(exchange(one, two, START), [], "a stranger's first beat may be a recording");
   // This heartbeat answers node 1's, which proves that node 2 is alive, but not that node 2
@@ -120,7 +120,7 @@ Deno.test("HeartbeatCore.step() shakes hands: answered, accepted, proven, in thi
     "node1 is ONLINE",
     { fact: "heartbeat.view", view: { ...view(2, [1, 2], [2, 2, 2]), installed: false } },
     "view=2, votes=2/2, quorate=true",
-    // The time when node 2 *sent* what node 1 has heard.
+    // The time when node 2 *sent* the heartbeat that node 1 received.
     { fact: "heartbeat.proof", provenAt: START + 10 },
     { fact: "heartbeat.lease", provenAt: START + 10, majority: true },
   ]);
@@ -132,7 +132,7 @@ Deno.test("HeartbeatCore.step() shakes hands: answered, accepted, proven, in thi
   assert.ok(third.includes("node2 is ONLINE"));
 });
 
-Deno.test("HeartbeatCore.step() tells DOWN after more than five lost beats, and UP on return", () => {
+Deno.test("HeartbeatCore.step() reports DOWN after more than five lost beats, and UP on return", () => {
   for (let phase = 5; phase < beatMs; phase += 30) {
     for (const losses of [5, 7, 20]) {
       const world = new World(cluster(2));
@@ -161,7 +161,7 @@ Deno.test("HeartbeatCore.step() tells DOWN after more than five lost beats, and 
   }
 });
 
-Deno.test("HeartbeatCore.step() tells DOWN once deadMs is over, with its next beat at the latest", () => {
+Deno.test("HeartbeatCore.step() reports DOWN after deadMs, by its next beat at the latest", () => {
   const world = new World(cluster(3)).startAll();
   world.run(10 * beatMs);
   world.kill(3);
@@ -178,7 +178,7 @@ Deno.test("HeartbeatCore.step() tells DOWN once deadMs is over, with its next be
   }
 });
 
-Deno.test("HeartbeatCore.step() is late once: one beat, then on with the old grid", () => {
+Deno.test("HeartbeatCore.step() sends one beat after a late tick, then resumes its schedule", () => {
   const one = core(1, cluster(2));
   tick(one, START);
   const late = START + 7 * beatMs + 30;
@@ -187,7 +187,7 @@ Deno.test("HeartbeatCore.step() is late once: one beat, then on with the old gri
   assert.equal(one.deadline(), START + 8 * beatMs);
 });
 
-Deno.test("HeartbeatCore.step() says in a beat what it was told: vitals, position, view", () => {
+Deno.test("HeartbeatCore.step() includes the given vitals, position and view in a beat", () => {
   const one = core(1, cluster(2));
   const vitals = {
     ...{ load: 0.25, memory: 0.5, ioDelay: Infinity, armed: true, guardMarginMs: 5e12 },
@@ -220,12 +220,12 @@ Deno.test("HeartbeatCore.step() says in a beat what it was told: vitals, positio
       ...{ sign: false, aliveMs: 0 },
     }],
     ...{ term: 4, index: 99, crc32: 0xa4f2c1e8, load: 250, memory: 500, ioDelay: 0xffff },
-    // Values out of range are limited.
+    // Out-of-range values are clamped.
     ...{ armed: true, guardMarginMs: 0xffffffff, diskLocks: 3, resources: 0xffff },
   });
 });
 
-Deno.test("HeartbeatCore.step() of a host that was removed sends nothing and proves nothing", () => {
+Deno.test("HeartbeatCore.step() on a removed host sends nothing and proves nothing", () => {
   const one = core(1, cluster(3));
   tick(one, START);
   const spec = { ...cluster(3), members: [member(2), member(3)] };
@@ -241,7 +241,7 @@ Deno.test("HeartbeatCore.step() of a host that was removed sends nothing and pro
   assert.deepEqual(later.filter(({ kind }) => kind === "datagram"), []);
 });
 
-Deno.test("HeartbeatCore.step() sends one datagram per peer and link, each fit for Ethernet", () => {
+Deno.test("HeartbeatCore.step() sends one datagram per peer and link, within the Ethernet MTU", () => {
   const spec = { ...cluster(MEMBERS_MAX, LINKS_MAX) };
   const one = core(1, spec);
   const sent = tick(one, START).flatMap((each) => each.kind === "datagram" ? [each.bytes] : []);
@@ -250,7 +250,7 @@ Deno.test("HeartbeatCore.step() sends one datagram per peer and link, each fit f
   assert.equal(one.view().sent, sent.length);
 });
 
-Deno.test("HeartbeatCore.step() takes no request, and facts that are not for it change nothing", () => {
+Deno.test("HeartbeatCore.step() ignores requests and unrelated facts", () => {
   const one = core(1, cluster(2));
   tick(one, START);
   const request = { request: "config.barrier", tag: "t" } as const;
@@ -259,7 +259,7 @@ Deno.test("HeartbeatCore.step() takes no request, and facts that are not for it 
   assert.deepEqual(one.step({ kind: "fact", fact }, instant(START)), []);
 });
 
-Deno.test("equal events give equal effects", () => {
+Deno.test("identical events produce identical effects", () => {
   const run = () => {
     const [one, two] = [core(1, cluster(2)), core(2, cluster(2))];
     return [0, 1, 2, 3].flatMap((beat) => [

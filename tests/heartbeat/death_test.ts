@@ -1,6 +1,6 @@
 /**
  * Whether a silent node is dead: what counts as a sign of life, who confirms its silence, and what
- * an attacker without the key can achieve by recording, delaying and repeating packets.
+ * an attacker without the key can achieve by recording, delaying and replaying packets.
  */
 import assert from "node:assert/strict";
 import { instant } from "../../mod/base/time.ts";
@@ -11,7 +11,7 @@ const { beatMs, deadMs, leaseMs, fenceWaitMs } = TIMING;
 const RECOVERY_MS = deadMs + fenceWaitMs;
 const BECAUSE = { code: "storage.claimed", args: {} } as const;
 
-Deno.test("recordings of a dead node's former life are no sign of its life, not even to a newcomer", () => {
+Deno.test("replayed packets of a dead node are not a sign of life, even to a restarted peer", () => {
   const world = new World(cluster(3)).startAll();
   world.run(10 * deadMs);
   const former = world.recorded.filter(({ from, to }) => from === 3 && to === 2);
@@ -33,7 +33,7 @@ Deno.test("recordings of a dead node's former life are no sign of its life, not 
   assert.equal(world.node(2).health(3).state, "down");
 });
 
-Deno.test("recordings cannot keep a true life from being let in", () => {
+Deno.test("replayed packets cannot keep a genuine incarnation from being accepted", () => {
   const world = new World(cluster(2));
   const lives = 4;
   for (let nth = 1; nth <= lives; nth++) {
@@ -54,7 +54,7 @@ Deno.test("recordings cannot keep a true life from being let in", () => {
   }
 });
 
-Deno.test("a straggler of a life between two is not let in after the newer one", () => {
+Deno.test("delayed packets of an intermediate incarnation do not displace a newer one", () => {
   const world = settled(2);
   // The second run answers node 1, but its answers are held back.
   world.lose = ({ from }) => from === 2;
@@ -72,11 +72,11 @@ Deno.test("a straggler of a life between two is not let in after the newer one",
   assert.equal(world.node(1).health(2).state, "online");
 });
 
-Deno.test("an echo of a life that is not accepted proves nothing to it", () => {
+Deno.test("an echo proves nothing to an incarnation that has not been accepted", () => {
   const world = settled(3);
   world.kill(3);
   world.run(2 * deadMs);
-  // It hears everybody and is heard, but what it sends after hearing them is lost.
+  // It hears from all nodes and they hear from it, but everything that it sends after that is lost.
   const begins = world.now;
   world.lose = ({ from, sentAt }) => from === 3 && sentAt > begins + beatMs / 2;
   world.start(3, 2);
@@ -89,7 +89,7 @@ Deno.test("an echo of a life that is not accepted proves nothing to it", () => {
   assert.ok(world.node(1).silence(3) >= deadMs);
 });
 
-Deno.test("a life is the last one of who is silent only where a majority says so", () => {
+Deno.test("a silent node's last incarnation is known only if a majority agrees on it", () => {
   const world = settled(3);
   world.kill(3);
   world.run(2 * deadMs);
@@ -106,7 +106,7 @@ Deno.test("a life is the last one of who is silent only where a majority says so
   assert.equal(world.node(2).health(3).boot, null, "node 1 knows of no such life");
 });
 
-Deno.test("what others hear of a node counts as a sign of its life", () => {
+Deno.test("a beat received by another member counts as a sign of life", () => {
   const world = settled(3);
   world.cut([3, 1], [1, 3]);
   world.run(2 * RECOVERY_MS);
@@ -117,7 +117,7 @@ Deno.test("what others hear of a node counts as a sign of its life", () => {
   assert.ok(world.node(1).silence(3) < 3 * beatMs);
 });
 
-Deno.test("a pulse that another member reads counts, for it feeds the silent one's guard", () => {
+Deno.test("a pulse read by another member counts, because it renews the silent node's guard", () => {
   const world = settled(3);
   world.cut([3, 1], [3, 2], [1, 3], [2, 3]);
   // Node 1 has no disk. Nodes 2 and 3 have one, and confirm each other's pulses there.
@@ -132,7 +132,7 @@ Deno.test("a pulse that another member reads counts, for it feeds the silent one
   assert.ok(world.node(1).silence(3) >= RECOVERY_MS, "until its pulse ends");
 });
 
-Deno.test("last words are no sign of life, though a pulse carries them", () => {
+Deno.test("a shutdown marker is not a sign of life, even though a pulse carries it", () => {
   const world = settled(2);
   world.kill(2);
   world.run(2 * deadMs);
@@ -141,7 +141,7 @@ Deno.test("last words are no sign of life, though a pulse carries them", () => {
   assert.equal(world.node(1).health(2).state, "down");
 });
 
-Deno.test("the date of a node's death does not move, however long it is dead", () => {
+Deno.test("a node's time of death stays fixed, however long it has been dead", () => {
   const world = settled(3);
   world.kill(3);
   const diedAt = world.now;
@@ -159,7 +159,7 @@ Deno.test("the date of a node's death does not move, however long it is dead", (
   }
 });
 
-Deno.test("a member that begins anew vouches only for what it has seen since", () => {
+Deno.test("a restarted member vouches only for the time since its restart", () => {
   const world = settled(3);
   world.cut([1, 3], [3, 1]);
   world.run(RECOVERY_MS);
@@ -181,7 +181,7 @@ Deno.test("a member that begins anew vouches only for what it has seen since", (
   assert.ok(one.silence(3) >= RECOVERY_MS);
 });
 
-Deno.test("reports that are old, or were delayed, vouch for nothing: the silent one may be back", () => {
+Deno.test("old or delayed reports do not confirm a silence, as the node may be back", () => {
   const world = settled(3);
   const one = world.node(1);
   world.cut([3, 1], [1, 3], [3, 2], [2, 3]);
@@ -207,7 +207,7 @@ Deno.test("reports that are old, or were delayed, vouch for nothing: the silent 
   }
 });
 
-Deno.test("a beat that was overtaken takes nothing back of what a newer one said", () => {
+Deno.test("an out-of-order beat does not override a newer one", () => {
   const world = settled(2);
   const vitals = (armed: boolean) => ({
     ...{ load: 0, memory: 0, ioDelay: 0, armed, guardMarginMs: 0, diskLocks: 0, resources: 0 },
@@ -232,7 +232,7 @@ Deno.test("a beat that was overtaken takes nothing back of what a newer one said
   assert.equal(world.node(1).health(2).vitals?.armed, false);
 });
 
-Deno.test("a host that was suspended vouches by the witness only up to its last pulse", () => {
+Deno.test("a suspended host vouches through the witness only up to its last pulse", () => {
   const world = settled(2, 1, true);
   const one = world.node(1);
   world.kill(2);
@@ -257,7 +257,7 @@ Deno.test("a host that was suspended vouches by the witness only up to its last 
   assert.ok(sent.length <= 2, "what it slept through is not made up for");
 });
 
-Deno.test("dates in beats reach further than any wait: 49 days", () => {
+Deno.test("times in beats have a range of 49 days, longer than any wait", () => {
   for (const profile of ["standard", "fast"] as const) {
     const timing = timingOf(profile);
     assert.ok(timing.deadMs + timing.fenceWaitMs < 0xffffffff / 1000);

@@ -1,5 +1,5 @@
 /**
- * Which cluster configurations decide about the quorum while some nodes do not know the newest one.
+ * Which cluster configurations determine the quorum while some nodes do not know the newest one.
  */
 import assert from "node:assert/strict";
 import type { ClusterSpec } from "../../mod/base/cluster/cluster.ts";
@@ -19,20 +19,20 @@ const TURN = { forced: false, witnessHeld: false };
 
 /** How many configurations are in force after each sequence of changes. */
 const TABLE: readonly (readonly [string, readonly ClusterSpec[], number])[] = [
-  ["a third voter in the place of the witness", [PAIR, THREE], 2],
-  ["the witness in the place of a third voter", [THREE, PAIR], 2],
+  ["a third voter replaces the witness", [PAIR, THREE], 2],
+  ["the witness replaces a third voter", [THREE, PAIR], 2],
   ["a fourth voter", [THREE, cluster(4)], 2],
-  ["the fourth one goes", [cluster(4), THREE], 2],
-  ["a second one beside a lone one", [cluster(1), cluster(2)], 1],
+  ["the fourth voter leaves", [cluster(4), THREE], 2],
+  ["a second node joins a single node", [cluster(1), cluster(2)], 1],
   ["a witness for a pair", [cluster(2), PAIR], 1],
-  ["one of a pair with a witness goes", [PAIR, cluster(1)], 1],
-  ["one of a pair goes", [cluster(2), cluster(1)], 1],
-  ["another name", [THREE, { ...THREE, name: "other" }], 1],
-  ["two changes that nobody else knows of", [THREE, cluster(4), cluster(5)], 3],
+  ["one node leaves a pair with a witness", [PAIR, cluster(1)], 1],
+  ["one node leaves a pair", [cluster(2), cluster(1)], 1],
+  ["a rename", [THREE, { ...THREE, name: "other" }], 1],
+  ["two changes that no other node knows about", [THREE, cluster(4), cluster(5)], 3],
 ];
 
 for (const [name, specs, expected] of TABLE) {
-  Deno.test(`descriptions in force: ${name}`, () => {
+  Deno.test(`specs in force: ${name}`, () => {
     const [first] = specs as readonly [ClusterSpec];
     const descriptions = new Descriptions(A, first);
     specs.forEach((spec, at) => descriptions.set(spec, 10 * (at + 1), TURN));
@@ -44,7 +44,7 @@ for (const [name, specs, expected] of TABLE) {
   });
 }
 
-Deno.test("a life goes by nothing older than what it begins with, and a person's word ends it", () => {
+Deno.test("specs from before startup are ignored, and a forced change replaces all older ones", () => {
   const descriptions = new Descriptions(A, PAIR);
   descriptions.set(THREE, 20, TURN);
   assert.deepEqual(descriptions.inForce, [THREE]);
@@ -54,7 +54,7 @@ Deno.test("a life goes by nothing older than what it begins with, and a person's
   assert.deepEqual(descriptions.inForce, [cluster(1)]);
 });
 
-Deno.test("whose hand has the witness's vote, and who comes, go by the new one at once", () => {
+Deno.test("the holder of the witness's vote and a joining node use the new spec immediately", () => {
   const alone = new Descriptions(A, PAIR);
   alone.set(PAIR, 10, TURN);
   // The other node of the pair is dead or cut off, and cannot have this vote.
@@ -66,7 +66,7 @@ Deno.test("whose hand has the witness's vote, and who comes, go by the new one a
   assert.deepEqual(third.inForce, [THREE]);
 });
 
-Deno.test("enough of the old voters know of it: the others can do nothing by the old one", () => {
+Deno.test("the old spec is dropped once too few voters still use it to form a majority", () => {
   const descriptions = new Descriptions(A, cluster(5));
   descriptions.set(cluster(5), 10, TURN);
   descriptions.set(cluster(4), 20, TURN);
@@ -77,7 +77,7 @@ Deno.test("enough of the old voters know of it: the others can do nothing by the
   assert.equal(descriptions.inForce.length, 1, "the other two are no majority");
 });
 
-Deno.test("what stands in the log beside it counts as well, and no more once it is gone", () => {
+Deno.test("an uncommitted spec is also in force, until it is removed from the log", () => {
   const descriptions = new Descriptions(B, PAIR);
   descriptions.set(PAIR, 10, TURN);
   descriptions.setOpen([THREE]);
@@ -86,7 +86,7 @@ Deno.test("what stands in the log beside it counts as well, and no more once it 
   assert.deepEqual(descriptions.inForce, [PAIR]);
 });
 
-Deno.test("who has not committed the last change of votes is behind; another name is none", () => {
+Deno.test("a node is behind if it lacks the last vote change, but not if it lacks a rename", () => {
   const descriptions = new Descriptions(A, THREE);
   descriptions.set(THREE, 10, TURN);
   assert.ok(descriptions.isBehind(9), "what was changed before its life is not known");
@@ -156,7 +156,7 @@ function addressOf(side: Side): string {
   return ADDRESSES.get(side) ?? "?";
 }
 
-Deno.test("who was cut off with the witness before it knew, and who went on with a third, are not both quorate", () => {
+Deno.test("an isolated node with the witness and its peer with a new voter are not both quorate", () => {
   const sides = [1, 2, 3].map((id) => {
     const side = new Side(id);
     const [link = ""] = member(id).links;

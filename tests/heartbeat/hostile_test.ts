@@ -1,5 +1,5 @@
 /**
- * Anybody can send bytes over the network. Whatever arrives: nothing changes but counters, nothing
+ * Anyone can send bytes over the network. Whatever arrives: nothing changes but counters, nothing
  * throws, and nothing grows.
  */
 import assert from "node:assert/strict";
@@ -46,7 +46,7 @@ function settled(): { world: World; target: Node; captured: readonly Packet[] } 
   return { world, target: world.node(1), captured };
 }
 
-/** Everything that a node shows of its state, except for its counters. */
+/** All of a node's visible state, except for its counters. */
 function knowledge(node: Node): string {
   const { received, refused: _refused, ...rest } = node.core.view();
   return JSON.stringify({ received, ...rest });
@@ -106,7 +106,7 @@ Deno.test(`${PACKETS} hostile packets change nothing but counters, and nothing t
   assert.deepEqual(target.view.online, [1, 2, 3], "and the cluster goes on");
 });
 
-Deno.test("openPacket() believes no count: a list ends where the bytes end, or at its bound", () => {
+Deno.test("openPacket() does not trust counts: a list ends with the data or at its limit", () => {
   const header = { sender: nodeId(2), boot: incarnation(2), link: 0, seq: 1 };
   const key = packetKey(CLUSTER_KEY, header.sender, header.boot);
   const sound = encodePacket(key, header, sampleBeat(settled().world));
@@ -127,7 +127,7 @@ Deno.test("openPacket() believes no count: a list ends where the bytes end, or a
   assert.equal(decodeHeader(new Uint8Array(PACKET_BYTES_MAX + 1).fill(0x50)), "oversized");
 });
 
-Deno.test("packets are refused for the reason that holds", () => {
+Deno.test("packets are rejected with the correct reason", () => {
   const { world, target, captured } = settled();
   const own = world.recorded.find(({ from }) => from === 1);
   const fromTwo = captured.filter(({ from }) => from === 2);
@@ -166,7 +166,7 @@ Deno.test("packets are refused for the reason that holds", () => {
   }
 });
 
-Deno.test("a genuine beat of a huge seq is taken; what it leaves behind is bounded", () => {
+Deno.test("a genuine beat with a huge seq is accepted, and its effects are bounded", () => {
   const { world, target, captured } = settled();
   const newest = captured.findLast(({ from }) => from === 2);
   assert.ok(newest !== undefined);

@@ -17,7 +17,7 @@ function hear(lives: Incarnations, nth: number, seq: number, now: number): boole
   return true;
 }
 
-Deno.test("Lives.toEcho() answers a candidate only while the accepted life is silent", () => {
+Deno.test("Incarnations.toEcho() answers a candidate only while the accepted one is silent", () => {
   const lives = new Incarnations();
   assert.equal(lives.toEcho(instant(0), deadMs), null);
   hear(lives, 1, 1, 0);
@@ -31,14 +31,14 @@ Deno.test("Lives.toEcho() answers a candidate only while the accepted life is si
   assert.equal(lives.toEcho(instant(2 * deadMs), deadMs)?.boot, boot(1), "both are silent");
 });
 
-Deno.test("Lives.toEcho() lets candidates take turns", () => {
+Deno.test("Incarnations.toEcho() rotates among the candidates", () => {
   const lives = new Incarnations();
   for (const nth of [1, 2, 3]) hear(lives, nth, 1, 0);
   const turns = [0, 1, 2, 3, 4, 5].map(() => lives.toEcho(instant(1), deadMs)?.boot);
   assert.deepEqual(turns, [1, 2, 3, 1, 2, 3].map(boot));
 });
 
-Deno.test("Lives.hear() dates a beat to its first copy, and knows one that was overtaken", () => {
+Deno.test("Incarnations.recordPacket() dates a beat by its first copy, and detects reordering", () => {
   const lives = new Incarnations();
   lives.accept(boot(1), 0, 7);
   assert.equal(lives.recordPacket(boot(1), 0, 7, instant(10)), true);
@@ -49,7 +49,7 @@ Deno.test("Lives.hear() dates a beat to its first copy, and knows one that was o
   assert.deepEqual([incarnation?.linkAt.get(0), incarnation?.linkAt.get(1)], [30, 20]);
 });
 
-Deno.test("Lives.accept() keeps a window per life and link, across adoption", () => {
+Deno.test("Incarnations.accept() keeps a window per incarnation and link, across adoption", () => {
   const lives = new Incarnations();
   assert.deepEqual([0, 0, 1].map((link) => lives.accept(boot(1), link, 1)), [true, false, true]);
   assert.equal(lives.accept(boot(2), 0, 1), true);
@@ -58,7 +58,7 @@ Deno.test("Lives.accept() keeps a window per life and link, across adoption", ()
   assert.equal(lives.accept(boot(1), 0, 2), true);
 });
 
-Deno.test("Lives.adopt() retires the former life for good", () => {
+Deno.test("Incarnations.adopt() permanently retires the previous incarnation", () => {
   const lives = new Incarnations();
   for (let nth = 1; nth <= RETIRED_MAX + 2; nth++) {
     hear(lives, nth, 1, nth);
@@ -70,7 +70,7 @@ Deno.test("Lives.adopt() retires the former life for good", () => {
   assert.equal(lives.isRetired(boot(2)), true);
 });
 
-Deno.test("Lives.accept() bounds candidates: those who were silent for longest go", () => {
+Deno.test("Incarnations.accept() limits candidates by evicting the one silent for longest", () => {
   const lives = new Incarnations();
   hear(lives, 1, 1, 0);
   for (let nth = 2; nth <= 50; nth++) {
@@ -105,7 +105,7 @@ function beside(lives: Incarnations, { from, beats, everyMs }: {
   return lives.twin(instant(now), deadMs);
 }
 
-Deno.test("Lives.twin() sees two lives that beat beside each other for longer than a dead one could", () => {
+Deno.test("Incarnations.twin() detects two incarnations that overlap for too long", () => {
   const everyMs = deadMs / 6;
   assert.equal(
     beside(new Incarnations(), { from: 0, beats: 6, everyMs }),
@@ -121,7 +121,7 @@ Deno.test("Lives.twin() sees two lives that beat beside each other for longer th
   );
 });
 
-Deno.test("Lives.twin() is over when either is silent, and is none where one replaced the other", () => {
+Deno.test("Incarnations.twin() clears when either is silent, and ignores a plain restart", () => {
   const everyMs = deadMs / 6;
   const lives = new Incarnations();
   assert.equal(beside(lives, { from: 0, beats: 20, everyMs }), boot(2));
@@ -134,7 +134,7 @@ Deno.test("Lives.twin() is over when either is silent, and is none where one rep
   assert.equal(other.twin(instant(end + deadMs), deadMs), null, "it was a restart");
 });
 
-Deno.test("Lives.twin() takes no recording of a life that spoke to another life of ours", () => {
+Deno.test("Incarnations.twin() ignores replayed beats meant for our other incarnations", () => {
   const lives = new Incarnations();
   assert.equal(beside(lives, { from: 0, beats: 20, everyMs: deadMs / 6 }), boot(2));
   lives.strays(boot(2));

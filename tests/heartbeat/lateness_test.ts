@@ -1,4 +1,4 @@
-/** How late heartbeats are, which decides what `pentad heartbeat timing --proven` says. */
+/** How late heartbeats are, which determines the output of `pentad heartbeat timing --proven`. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { EPOCH, instant } from "../../mod/base/time.ts";
@@ -20,7 +20,7 @@ Deno.test("Lateness.worstAfter() is the largest measurement after any recent ins
   }));
 });
 
-Deno.test("both ends of a path know that heartbeats were lost in one direction", () => {
+Deno.test("both ends of a path detect heartbeats lost in one direction", () => {
   const world = settled(3);
   const worst = (id: number) => world.node(id).core.mostLateAfter(EPOCH);
   assert.ok((worst(1)?.ms ?? NaN) < TIMING.beatMs / 2);
@@ -35,7 +35,7 @@ Deno.test("both ends of a path know that heartbeats were lost in one direction",
   assert.ok((worst(2)?.ms ?? NaN) < TIMING.beatMs / 2);
 });
 
-Deno.test("a node that was off is not late", () => {
+Deno.test("a node that was powered off does not count as late", () => {
   const world = settled(2);
   world.kill(2);
   world.run(3 * TIMING.deadMs);

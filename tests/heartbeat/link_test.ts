@@ -6,7 +6,7 @@ import { SEED, TIMING } from "./world.ts";
 
 const { deadMs } = TIMING;
 
-Deno.test("Link.refresh() says up only while both directions work", () => {
+Deno.test("Link.refresh() reports up only while both directions work", () => {
   const table = [
     { heard: false, heardBack: false, up: false },
     { heard: true, heardBack: false, up: false },
@@ -26,7 +26,7 @@ Deno.test("Link.refresh() says up only while both directions work", () => {
   }
 });
 
-Deno.test("Link.refresh() tells each change once, and either direction's silence for deadMs", () => {
+Deno.test("Link.refresh() reports each change once, including deadMs of silence either way", () => {
   for (const silent of ["heard", "heardBack"] as const) {
     const link = new Link();
     link.recordArrival(1, instant(0));
@@ -44,7 +44,7 @@ Deno.test("Link.refresh() tells each change once, and either direction's silence
   }
 });
 
-Deno.test("Link.notHeardBack() ends what the peer said before", () => {
+Deno.test("Link.notHeardBack() cancels the peer's earlier acknowledgement", () => {
   const link = new Link();
   link.recordArrival(1, instant(0));
   link.heardBack(instant(0));
@@ -54,7 +54,7 @@ Deno.test("Link.notHeardBack() ends what the peer said before", () => {
   assert.deepEqual([link.up, link.hears(instant(1), deadMs)], [false, true]);
 });
 
-Deno.test("Link.lost counts what never came, not what came late or belongs to another life", () => {
+Deno.test("Link.lost counts missing beats, not late ones or those of another incarnation", () => {
   const table: readonly (readonly [seqs: readonly number[], lost: number])[] = [
     [[1, 2, 3], 0],
     [[5, 6], 0],
@@ -75,7 +75,7 @@ Deno.test("Link.lost counts what never came, not what came late or belongs to an
   assert.equal(link.lost, 898);
 });
 
-Deno.test("Link.lost is the number of gaps, in whatever order the rest came", () => {
+Deno.test("Link.lost is the number of gaps, regardless of arrival order", () => {
   const arrivals = fc.uniqueArray(fc.integer({ min: 2, max: 60 }), { minLength: 1 });
   fc.assert(
     fc.property(arrivals, (seqs) => {
@@ -87,7 +87,7 @@ Deno.test("Link.lost is the number of gaps, in whatever order the rest came", ()
   );
 });
 
-Deno.test("Link.sample() follows the round trip by an eighth", () => {
+Deno.test("Link.sample() smooths the round-trip time with a weight of 1/8", () => {
   const link = new Link();
   assert.equal(link.rttMs, null);
   link.sample(8);

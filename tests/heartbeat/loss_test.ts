@@ -1,4 +1,4 @@
-/** Links that lose heartbeats and yet count as up. */
+/** Links that lose heartbeats but still count as up. */
 import assert from "node:assert/strict";
 import { Prng } from "../../mod/base/prng.ts";
 import { overviewOf } from "../../mod/node/mod.ts";
@@ -16,7 +16,7 @@ function windowOf(beats: string): LossWindow {
 
 const GOOD = ".".repeat(LOSS_WINDOW);
 
-Deno.test("LossWindow judges a whole window, and no outage", () => {
+Deno.test("LossWindow evaluates only full windows, and ignores outages", () => {
   const table: readonly (readonly [what: string, beats: string, lossy: number | null])[] = [
     ["nothing", "", null],
     ["every second one, not yet a window", "x.".repeat(LOSS_WINDOW / 2 - 1), null],
@@ -36,7 +36,7 @@ Deno.test("LossWindow judges a whole window, and no outage", () => {
   for (const [what, beats, lossy] of table) assert.equal(windowOf(beats).lossy, lossy, what);
 });
 
-Deno.test("LossWindow counts a late heartbeat as one that arrived", () => {
+Deno.test("LossWindow counts a late heartbeat as received", () => {
   const window = new LossWindow();
   for (let beats = 0; beats < LOSS_WINDOW; beats++) {
     window.add(1);
@@ -46,7 +46,7 @@ Deno.test("LossWindow counts a late heartbeat as one that arrived", () => {
   assert.equal(window.lossy, null);
 });
 
-Deno.test("LossWindow keeps its verdict over a restart until it has seen enough again", () => {
+Deno.test("LossWindow keeps its verdict across a restart until it has enough new samples", () => {
   const window = windowOf("x.".repeat(LOSS_WINDOW));
   window.restart();
   for (let beats = 1; beats < LOSS_WINDOW; beats++) window.add(0);
@@ -59,7 +59,7 @@ function lossyAt(world: World, node: number): (number | null)[] {
   return world.node(node).core.view().peers.flatMap(({ links }) => links.map(({ lossy }) => lossy));
 }
 
-Deno.test("a link that loses 30 to 60 % in one direction is named by the one who misses them", () => {
+Deno.test("a link with 30 to 60 % loss in one direction is reported by the receiver", () => {
   for (const share of [0.3, 0.45, 0.6]) {
     const world = settled(2, 2);
     const prng = new Prng(SEED);
@@ -69,14 +69,14 @@ Deno.test("a link that loses 30 to 60 % in one direction is named by the one who
     assert.equal(whole, null);
     assert.ok(Math.abs((lossy ?? 0) - share) < 0.2, `${share}: ${lossy}`);
     assert.deepEqual(lossyAt(world, 2), [null, null]);
-    // It is silent now, which is another fault.
+    // The link is now silent, which is a different failure.
     world.cut([2, 1]);
     world.run(2 * TIMING.deadMs);
     assert.deepEqual(lossyAt(world, 1), [null, null]);
   }
 });
 
-Deno.test("the status names such a link while it loses heartbeats, and no other", () => {
+Deno.test("the status lists only the lossy link, and only while it loses heartbeats", () => {
   const shape = { nodes: 3, witness: false, profile: "fast" } as const;
   const events = { onFact: () => {}, onSaying: () => {}, onLife: () => {} };
   const cluster = new SimCluster(SEED, { shape, options: CALM, events });

@@ -1,8 +1,8 @@
-/** How often contact to a peer was lost, for people who look while all is well. */
+/** How often contact with a peer was lost, for users who check while everything is healthy. */
 import assert from "node:assert/strict";
 import { settled, TIMING } from "./world.ts";
 
-Deno.test("the view counts how often a peer was lost lately, and no restarts", () => {
+Deno.test("the view counts recent losses of contact with a peer, excluding restarts", () => {
   const world = settled(3);
   const losses = () => world.node(1).core.view().peers.map((peer) => peer.losses);
   for (let times = 0; times < 3; times++) {

@@ -12,7 +12,7 @@ function report(epoch: number, ...online: readonly number[]): Report {
   return { epoch, online };
 }
 
-Deno.test("Membership.view begins empty, without quorum", () => {
+Deno.test("ViewTracker.view starts empty, without quorum", () => {
   const { view } = new ViewTracker();
   assert.deepEqual(view, {
     ...{ epoch: 0, online: [], present: 0, expected: 0, needed: 1 },
@@ -20,7 +20,7 @@ Deno.test("Membership.view begins empty, without quorum", () => {
   });
 });
 
-Deno.test("Membership.refresh() begins a view with each change of who is online", () => {
+Deno.test("ViewTracker.refresh() starts a new view whenever the online set changes", () => {
   const membership = new ViewTracker();
   const spec = cluster(3);
   assert.ok(membership.refresh([spec], ids(1), [], false));
@@ -36,7 +36,7 @@ Deno.test("Membership.refresh() begins a view with each change of who is online"
   });
 });
 
-Deno.test("Membership.refresh() calls a view installed when all its members report the same", () => {
+Deno.test("ViewTracker.refresh() marks a view installed when all its members report it", () => {
   const membership = new ViewTracker();
   const spec = cluster(3);
   const online = ids(1, 2, 3);
@@ -51,7 +51,7 @@ Deno.test("Membership.refresh() calls a view installed when all its members repo
   }
 });
 
-Deno.test("Membership.refresh() tells votes that changed without anybody coming or going", () => {
+Deno.test("ViewTracker.refresh() reports vote changes even if no node joins or leaves", () => {
   const membership = new ViewTracker();
   membership.refresh([cluster(2, 1, true)], ids(1), [], false);
   const { epoch } = membership.view;
@@ -65,7 +65,7 @@ Deno.test("Membership.refresh() tells votes that changed without anybody coming 
   assert.equal(membership.view.epoch, epoch + 1);
 });
 
-Deno.test("Membership.refresh() never lets an epoch fall, nor grow past what a beat carries", () => {
+Deno.test("ViewTracker.refresh() never lowers the epoch or lets it overflow its field", () => {
   const step = fc.record({
     online: fc.subarray([1, 2, 3]),
     epoch: fc.oneof(fc.nat(50), fc.constantFrom(0xffffffff, 0xfffffffe)),
@@ -89,7 +89,7 @@ Deno.test("Membership.refresh() never lets an epoch fall, nor grow past what a b
   );
 });
 
-Deno.test("two members that hear of each other's epochs come to the same number", () => {
+Deno.test("two members that exchange epochs converge on the same number", () => {
   const [a, b] = [new ViewTracker(), new ViewTracker()];
   for (let i = 0; i < 7; i++) a.refresh([cluster(2)], i % 2 === 0 ? ids(1) : [], [], false);
   for (let i = 0; i < 3; i++) {

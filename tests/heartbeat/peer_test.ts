@@ -17,7 +17,7 @@ function hear(on: Peer, seq: number, now: number, link = 0): void {
   on.incarnations.recordPacket(BOOT, link, seq, instant(now));
 }
 
-/** A heartbeat that reports for how long other nodes have been silent. */
+/** A heartbeat that reports how long other nodes have been silent. */
 function beat(silences: Readonly<Record<number, number>>): Beat {
   return {
     ...{ cluster: CLUSTER, vote: 1, expected: 3, epoch: 1, online: [2] },
@@ -30,14 +30,14 @@ function beat(silences: Readonly<Record<number, number>>): Beat {
   };
 }
 
-Deno.test("Peer.echo() of one that was never heard says for how long we look out for it", () => {
+Deno.test("Peer.echo() for a peer never heard from reports how long we have been listening", () => {
   assert.deepEqual(peer(1, 100).echo(instant(350), deadMs, true), {
     ...{ node: 2, boot: "00000000", seq: 0, heldMs: HELD_MS_MAX, links: 0, accepted: false },
     ...{ sign: false, aliveMs: 250 },
   });
 });
 
-Deno.test("Peer.echo() names beat, links and age; a candidate's beats are no sign of life", () => {
+Deno.test("Peer.echo() reports beat, links and age; a candidate's beats are not a sign of life", () => {
   const two = peer(2);
   hear(two, 7, 100);
   hear(two, 7, 110, 1);
@@ -62,7 +62,7 @@ Deno.test("Peer.echo() names beat, links and age; a candidate's beats are no sig
   assert.equal(later.links, 1);
 });
 
-Deno.test("Peer.echo() cuts figures to what the fields can say", () => {
+Deno.test("Peer.echo() clamps values to the range of their fields", () => {
   const two = peer();
   hear(two, Number.MAX_SAFE_INTEGER, 0);
   two.adopt(BOOT, instant(0));
@@ -71,7 +71,7 @@ Deno.test("Peer.echo() cuts figures to what the fields can say", () => {
   assert.deepEqual([seq, heldMs, aliveMs], [SEQ_ECHO_MAX, HELD_MS_MAX, ALIVE_MS_MAX]);
 });
 
-Deno.test("Peer.echo() counts a pulse that we read, not what others told us", () => {
+Deno.test("Peer.echo() counts pulses that we read ourselves, not reports from others", () => {
   const two = peer();
   two.alive(instant(500));
   assert.deepEqual([two.lastHeard, two.echo(instant(600), deadMs, true).aliveMs], [500, 600]);
@@ -82,7 +82,7 @@ Deno.test("Peer.echo() counts a pulse that we read, not what others told us", ()
   assert.equal(two.lastHeard, 550, "a sign of life is never taken back");
 });
 
-Deno.test("Peer.report() dates a silence so that a delay makes it shorter, never longer", () => {
+Deno.test("Peer.storeReports() lets a delay shorten a silence, but never lengthen it", () => {
   const table = [
     // [sent, received, reported silence, silent since]
     [1000, 1000, 900, 100],
@@ -98,7 +98,7 @@ Deno.test("Peer.report() dates a silence so that a delay makes it shorter, never
   }
 });
 
-Deno.test("Peer.report() takes nothing that is dated before what it has, and no future", () => {
+Deno.test("Peer.storeReports() ignores outdated reports, and clamps future timestamps", () => {
   const two = peer();
   assert.deepEqual([two.toldOf(nodeId(3))?.quietSince, two.reportedAt], [undefined, EPOCH]);
   two.storeReports(beat({ 3: 500 }), instant(1000), instant(1000));
@@ -108,7 +108,7 @@ Deno.test("Peer.report() takes nothing that is dated before what it has, and no 
   assert.deepEqual([two.toldOf(nodeId(3))?.quietSince, two.reportedAt], [1300, 1300]);
 });
 
-Deno.test("Peer.update() keeps links whose address stayed, and the lives", () => {
+Deno.test("Peer.update() keeps the incarnations, and links whose address is unchanged", () => {
   const two = peer(2);
   hear(two, 1, 0);
   two.adopt(BOOT, instant(0));

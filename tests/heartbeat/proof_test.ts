@@ -9,9 +9,9 @@ import { cluster, member, SEED } from "./world.ts";
 const SELF = nodeId(1);
 const NOW = instant(1000);
 
-Deno.test("Proof.provenAt() is the send time that a majority, we included, has heard", () => {
+Deno.test("Proof.provenAt() is the send time acknowledged by a majority, including this node", () => {
   const table = [
-    // [nodes, send times of what each of the others heard, proven]
+    // [nodes, send times acknowledged by each of the others, proven]
     [1, [], NOW],
     [2, [], EPOCH],
     [2, [700], 700],
@@ -41,7 +41,7 @@ Deno.test("Proof.provenAt() counts the witness for a pair, and forgets it when i
   assert.equal(proof.provenAt(cluster(2, 1, true), SELF, NOW), EPOCH);
 });
 
-Deno.test("Proof.provenAt() proves nothing to a learner, nor to one that was removed", () => {
+Deno.test("Proof.provenAt() proves nothing for a learner or a removed node", () => {
   const proof = new Proof();
   for (const peer of [2, 3]) proof.recordAck(nodeId(peer), instant(900));
   const learner = { ...cluster(3), members: [member(1, 1, "learner"), member(2), member(3)] };
@@ -49,14 +49,14 @@ Deno.test("Proof.provenAt() proves nothing to a learner, nor to one that was rem
   assert.equal(proof.provenAt({ ...learner, members: [member(2)] }, SELF, NOW), EPOCH);
 });
 
-Deno.test("Proof.provenAt() does not count those who are no voters any more", () => {
+Deno.test("Proof.provenAt() does not count former voters", () => {
   const proof = new Proof();
   for (const peer of [2, 3]) proof.recordAck(nodeId(peer), instant(900));
   const spec = { ...cluster(5), members: [1, 4, 5].map((id) => member(id)) };
   assert.equal(proof.provenAt(spec, SELF, NOW), EPOCH);
 });
 
-Deno.test("Proof.heard() keeps the newest, in whatever order echoes come", () => {
+Deno.test("Proof.recordAck() keeps the newest time, regardless of the order of echoes", () => {
   fc.assert(
     fc.property(fc.array(fc.nat(1000), { minLength: 1 }), (ats) => {
       const proof = new Proof();
@@ -67,7 +67,7 @@ Deno.test("Proof.heard() keeps the newest, in whatever order echoes come", () =>
   );
 });
 
-Deno.test("Proof.provenAt() never says more than a majority of the configured votes has heard", () => {
+Deno.test("Proof.provenAt() never exceeds what a majority of configured votes has acknowledged", () => {
   const votes = fc.array(fc.record({ votes: fc.nat(4), at: fc.option(fc.nat(999)) }), {
     maxLength: 8,
   });
@@ -96,9 +96,9 @@ Deno.test("Proof.provenAt() never says more than a majority of the configured vo
   );
 });
 
-Deno.test("Proof.unmissedAt() is the send time that half of an even number has heard", () => {
+Deno.test("Proof.unmissedAt() is the send time acknowledged by half of an even number of votes", () => {
   const table = [
-    // [nodes, [send time of what each of the others heard, their configuration], unmissed]
+    // [nodes, [send time acknowledged by each of the others, their configuration], unmissed]
     [1, [], EPOCH],
     [2, [], 950],
     [3, [[900, 7], [900, 7]], EPOCH],
@@ -119,7 +119,7 @@ Deno.test("Proof.unmissedAt() is the send time that half of an even number has h
   }
 });
 
-Deno.test("Proof.unmissedAt() counts no witness, no stranger, and nothing for a learner", () => {
+Deno.test("Proof.unmissedAt() ignores the witness and non-members, and is unset for a learner", () => {
   const proof = new Proof();
   proof.recordSent(1, instant(950));
   for (const peer of [5, 6, 7]) {
@@ -135,7 +135,7 @@ Deno.test("Proof.unmissedAt() counts no witness, no stranger, and nothing for a 
   assert.equal(proof.unmissedAt(learner, SELF, 7), EPOCH);
 });
 
-Deno.test("Proof.sentAt() knows the newest beats, and nothing of others", () => {
+Deno.test("Proof.sentAt() remembers only the newest beats", () => {
   const proof = new Proof();
   for (let seq = 1; seq <= SENT_MAX + 5; seq++) proof.recordSent(seq, instant(seq * 10));
   assert.equal(proof.sentAt(5), null);

@@ -44,7 +44,7 @@ Deno.test("neededVotes() is more than half of the configured votes", () => {
   }
 });
 
-Deno.test("neededVotes() does not ask who is there, and two majorities share a member", () => {
+Deno.test("neededVotes() does not depend on who is online, and any two majorities overlap", () => {
   fc.assert(
     fc.property(SPEC, fc.array(fc.boolean(), { minLength: 12, maxLength: 12 }), (spec, sides) => {
       const left = spec.members.flatMap(({ id }, at) => sides[at] === true ? [id] : []);
@@ -63,13 +63,13 @@ Deno.test("neededVotes() does not ask who is there, and two majorities share a m
   );
 });
 
-Deno.test("votesOf() gives nothing to learners and strangers", () => {
+Deno.test("votesOf() gives no votes to learners and non-members", () => {
   const spec = { ...cluster(1), members: [{ ...member(1), votes: 2 }, member(2, 1, "learner")] };
   assert.deepEqual([1, 2, 3].map((id) => votesOf(spec, nodeId(id))), [2, 0, 0]);
   assert.equal(presentVotes(spec, [1, 2, 3].map(nodeId), true), 2);
 });
 
-Deno.test("majorityInstant() is the latest up to which so many votes are good", () => {
+Deno.test("majorityInstant() is the latest instant that the required number of votes covers", () => {
   const dated = fc.array(
     fc.record({ votes: fc.nat(3), at: fc.oneof(fc.constant(EPOCH), fc.nat(100).map(instant)) }),
     { maxLength: 10 },

@@ -19,7 +19,7 @@ Deno.test("ReplayWindow.accept() takes each number once, in any order within the
   }
 });
 
-Deno.test("ReplayWindow.accept() does as a memory of everything would, but for what is too old", () => {
+Deno.test("ReplayWindow.accept() matches an unbounded set, except for numbers that are too old", () => {
   const seqs = fc.array(
     fc.oneof(
       { weight: 9, arbitrary: fc.nat(4 * REPLAY_WINDOW) },

@@ -8,7 +8,7 @@ function watch(since: number, until: number, votes = 1): Watch {
   return { votes, since: instant(since), until: instant(until) };
 }
 
-Deno.test("silenceOf() is the stretch through which a majority looked out together", () => {
+Deno.test("silenceOf() is the period during which a majority was watching at the same time", () => {
   const table: readonly (readonly [watches: readonly Watch[], needed: number, silence: number])[] =
     [
       [[], 1, -Infinity],
@@ -29,7 +29,7 @@ Deno.test("silenceOf() is the stretch through which a majority looked out togeth
   }
 });
 
-Deno.test("silenceOf() does as trying every majority does", () => {
+Deno.test("silenceOf() matches a brute-force search over all majorities", () => {
   const watches = fc.array(
     fc.record({ votes: fc.nat(2), since: fc.nat(50), length: fc.nat(50) }),
     { maxLength: 6 },

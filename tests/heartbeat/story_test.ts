@@ -6,7 +6,7 @@ import { cluster, incarnation, member, settled, TIMING, World } from "./world.ts
 const { beatMs, deadMs } = TIMING;
 const BECAUSE = { code: "storage.claimed", args: {} } as const;
 
-Deno.test("all nodes of a healthy cluster agree on one view and prove themselves each beat", () => {
+Deno.test("all nodes of a healthy cluster agree on one view and are proven on every beat", () => {
   for (const count of [1, 2, 3, 5]) {
     const world = settled(count);
     const all = world.spec.members.map(({ id }) => id);
@@ -20,7 +20,7 @@ Deno.test("all nodes of a healthy cluster agree on one view and prove themselves
   }
 });
 
-Deno.test("a beat proves its sender from when it was sent, never from when its echo came", () => {
+Deno.test("a beat's proof dates from when it was sent, not from when its echo arrived", () => {
   const world = settled(3);
   world.cut([1, 2], [1, 3]);
   const cutAt = world.now;
@@ -30,7 +30,7 @@ Deno.test("a beat proves its sender from when it was sent, never from when its e
   assert.ok(world.node(1).provenAt >= cutAt - 2 * beatMs);
 });
 
-Deno.test("a link that works in one direction is down for both, and told as one-way", () => {
+Deno.test("a link that works in only one direction is down for both, and reported as one-way", () => {
   const world = settled(2);
   world.cut([1, 2]);
   const cutAt = world.now;
@@ -48,7 +48,7 @@ Deno.test("a link that works in one direction is down for both, and told as one-
   for (const node of [one, two]) assert.equal(node.view.quorate, false);
 });
 
-Deno.test("one of two links is lost: the member stays online, the link is told", () => {
+Deno.test("if one of two links fails, the member stays online and the link is reported", () => {
   const world = settled(2, 2);
   world.lose = ({ link, from }) => link === 1 && from === 1;
   world.run(2 * deadMs + 2 * beatMs);
@@ -65,7 +65,7 @@ Deno.test("one of two links is lost: the member stays online, the link is told",
   for (const { rttMs } of links ?? []) assert.ok(rttMs !== null && rttMs < 5, `${rttMs}`);
 });
 
-Deno.test("a round trip is not measured by an echo of long ago", () => {
+Deno.test("a very old echo is not used to measure the round trip", () => {
   const world = new World({ ...cluster(2), profile: "standard" }).startAll();
   world.run(10_000);
   world.cut([1, 2]);
@@ -76,7 +76,7 @@ Deno.test("a round trip is not measured by an echo of long ago", () => {
   assert.ok(rtt < 5, `${rtt}`);
 });
 
-Deno.test("a peer that was suspended comes back in the same life, its old beats prove nothing new", () => {
+Deno.test("a suspended peer returns as the same incarnation; its old beats prove nothing new", () => {
   const world = settled(3);
   const three = world.node(3);
   three.suspended = true;
@@ -92,7 +92,7 @@ Deno.test("a peer that was suspended comes back in the same life, its old beats 
   assert.ok(three.provenAt > sleptAt + 3 * deadMs);
 });
 
-Deno.test("the witness vote that left proves nothing, and is not listened to", () => {
+Deno.test("the witness proves nothing to a node that no longer holds its vote", () => {
   const world = settled(2, 1, true);
   const one = world.node(1);
   world.kill(2);
@@ -113,7 +113,7 @@ Deno.test("the witness vote that left proves nothing, and is not listened to", (
   assert.equal(one.view.quorate, false);
 });
 
-Deno.test("a member that was removed is a stranger: neither its beats nor its echoes count", () => {
+Deno.test("neither the beats nor the echoes of a removed member count", () => {
   const world = settled(3);
   const one = world.node(1);
   const spec = { ...world.spec, members: [member(1), member(2), member(4)] };
@@ -131,7 +131,7 @@ Deno.test("a member that was removed is a stranger: neither its beats nor its ec
   assert.deepEqual(one.core.view().peers.map(({ node }) => node), [2, 4]);
 });
 
-Deno.test("a removed host sees the others go", () => {
+Deno.test("a removed host sees the other members leave", () => {
   const world = settled(3);
   const one = world.node(1);
   const spec = { ...world.spec, members: [member(2), member(3)] };
@@ -142,7 +142,7 @@ Deno.test("a removed host sees the others go", () => {
   assert.deepEqual(world.node(2).view.online, [2, 3]);
 });
 
-Deno.test("a member that just joined is unknown, not isolated; one that never comes is down", () => {
+Deno.test("a new member is unknown rather than isolated, and down if it never appears", () => {
   const world = settled(2);
   const one = world.node(1);
   const spec = { ...world.spec, members: [...world.spec.members, member(3)] };
@@ -154,7 +154,7 @@ Deno.test("a member that just joined is unknown, not isolated; one that never co
   assert.equal(one.reasons(3).includes("heartbeat.isolated"), false);
 });
 
-Deno.test("a member with a new name and a second link stays who it is", () => {
+Deno.test("a member keeps its identity after a rename and the addition of a second link", () => {
   const world = settled(2);
   const renamed = { ...member(2, 2), name: "other" };
   const spec = { ...world.spec, members: [member(1, 2), renamed] };

@@ -43,7 +43,7 @@ function fakeUdp(...refused: string[]) {
   return { options, clock, refused, noted, receive };
 }
 
-Deno.test("UdpDriver gives each link its socket, both ways", () => {
+Deno.test("UdpDriver sends and receives on a separate socket for each link", () => {
   const { options, noted, receive } = fakeUdp();
   const events: HeartbeatEvent[] = [];
   const driver = new UdpDriver(options, (event) => events.push(event));
@@ -56,7 +56,7 @@ Deno.test("UdpDriver gives each link its socket, both ways", () => {
   assert.deepEqual(events, [{ kind: "datagram", link: 1, bytes }]);
 });
 
-Deno.test("UdpDriver begins with the links that there are, and takes the others when they come", () => {
+Deno.test("UdpDriver starts with the available links, and binds the others when they appear", () => {
   const { options, clock, refused, noted } = fakeUdp("b:2");
   const driver = new UdpDriver(options, () => {});
   const send = () =>
@@ -74,7 +74,7 @@ Deno.test("UdpDriver begins with the links that there are, and takes the others 
   assert.deepEqual(noted, ["b:2 → peer:2: 3", "a:1 closed", "b:2 closed"]);
 });
 
-Deno.test("UdpDriver refuses to begin without any link", () => {
+Deno.test("UdpDriver refuses to start without any link", () => {
   const { options, clock } = fakeUdp("a:1", "b:2");
   assert.throws(() => new UdpDriver(options, () => {}), /a:1 is taken/);
   assert.equal(clock.due, Infinity, "nothing is left that could fire");

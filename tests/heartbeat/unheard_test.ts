@@ -16,12 +16,11 @@ const NODES = 5;
 const HISTORIES = runsOf(200);
 
 /**
- * Which node hears which (one bit for each direction), for how long, and which node restarts
- * before.
+ * Which node hears which (one bit for each direction), for how long, and which node restarts first.
  */
 const PHASE = fc.record({
   ways: fc.integer({ min: 0, max: 2 ** (NODES * NODES) - 1 }),
-  /** Both directions of a connection are equal. */
+  /** Connections are symmetric. */
   even: fc.boolean(),
   ms: fc.constantFrom(beatMs / 2, 3 * beatMs, deadMs, leaseMs, deadMs + fenceWaitMs + 2 * beatMs),
   again: fc.option(fc.integer({ min: 1, max: NODES }), { freq: 6 }),
@@ -43,7 +42,7 @@ function tenures({ facts }: Node): (readonly [from: Instant, until: Instant])[] 
   return found;
 }
 
-/** Plays a history; returns how often a living node was proven dead. */
+/** Replays a history; returns how often a living node was proven dead. */
 function play(phases: readonly Phase[]): number {
   const world = new World(cluster(NODES)).startAll();
   const lives = world.spec.members.map(({ id }) => world.node(id));
@@ -79,7 +78,7 @@ function isDead(health: MemberHealth): boolean {
   return proofOf({ ...known, ...rest }, TIMING) !== null;
 }
 
-Deno.test("of five nodes none holds its guard when another one has the proof of its death", () => {
+Deno.test("no node out of five holds its guard while another has proof of its death", () => {
   let proven = 0;
   fc.assert(
     fc.property(fc.array(PHASE, { minLength: 2, maxLength: 6 }), (phases) => {

@@ -32,7 +32,7 @@ function learn(world: World, nodes: readonly number[], spec: ClusterSpec, index:
   }
 }
 
-Deno.test("who votes only now vouches for nothing of before: the silent one had its majority then", () => {
+Deno.test("a new voter cannot confirm a silence from before it had a vote", () => {
   const world = new World(withVoters(3)).startAll();
   learn(world, [1, 2, 3, 4, 5], withVoters(3), 10);
   world.run(10 * beatMs);

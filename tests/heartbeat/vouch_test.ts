@@ -1,8 +1,8 @@
 /**
- * The property that every proof of death depends on, with random histories. If a node reports for
- * how long a majority has heard nothing from another node, then nothing that any run of that node
- * sent in that time had been confirmed to it by then. "By then" is at most `deadMs` ago, the age of
- * the oldest report that counts.
+ * The property that every proof of death depends on, with random histories. If a node reports how
+ * long a majority has heard nothing from another node, then nothing that any run of that node sent
+ * in that time had been confirmed to it by then. "By then" is at most `deadMs` ago, the age of the
+ * oldest report that counts.
  *
  * So it is enough to wait until the silence is as long as a lease and a watchdog timeout.
  */
@@ -143,7 +143,7 @@ function perform(history: History, action: Action): void {
   }
 }
 
-Deno.test("what a majority vouches for is true: nothing newer was proven by then", () => {
+Deno.test("a silence confirmed by a majority is real: no newer beat had been proven by then", () => {
   let claims = 0;
   fc.assert(
     fc.property(
@@ -164,13 +164,13 @@ Deno.test("what a majority vouches for is true: nothing newer was proven by then
   assert.ok(claims > 30 * HISTORIES, `${claims} claims were tried`);
 });
 
-Deno.test("the property sees a claim that is false", () => {
+Deno.test("the property check detects a false claim", () => {
   const history = new History(3);
   const three = history.alive(3);
   assert.ok(three !== null);
   history.world.kill(3);
   history.run(2 * deadMs);
-  // As if node 3 had continued to run, and somebody had hidden its heartbeats from the others.
+  // As if node 3 had continued to run, with its heartbeats hidden from the others.
   const at = history.world.now - deadMs - beatMs;
   three.facts.push({ fact: "heartbeat.proof", provenAt: instant(at), at });
   assert.throws(() => history.run(beatMs), /says that node 3 was silent since/);

@@ -48,7 +48,7 @@ function keyOf({ sender, boot }: { sender: NodeId; boot: BootId }): Uint8Array {
   return packetKey(CLUSTER_KEY, sender, boot);
 }
 
-Deno.test("openPacket() gives back what encodePacket() was given", () => {
+Deno.test("openPacket() returns what was passed to encodePacket()", () => {
   fc.assert(
     fc.property(HEADER, BEAT, (header, beat) => {
       const bytes = encodePacket(keyOf(header), header, beat);
@@ -60,7 +60,7 @@ Deno.test("openPacket() gives back what encodePacket() was given", () => {
   );
 });
 
-Deno.test("encodePacket() fits one datagram with as many members as there may be", () => {
+Deno.test("encodePacket() fits in one datagram with the maximum number of members", () => {
   const [beat] = fc.sample(BEAT, { seed: SEED, numRuns: 1 });
   const [echo] = fc.sample(ECHO, { seed: SEED, numRuns: 1 });
   assert.ok(beat !== undefined && echo !== undefined);
@@ -76,7 +76,7 @@ Deno.test("encodePacket() fits one datagram with as many members as there may be
   assert.ok(length <= PACKET_BYTES_MAX);
 });
 
-Deno.test("decodeHeader() tells why bytes are none of ours, and where the clear part lies", () => {
+Deno.test("decodeHeader() reports why it rejects a packet, and the header layout is fixed", () => {
   const header = { sender: nodeId(0x0102), boot: bootId("a0a1a2a3a4a5a6a7"), link: 3, seq: 258 };
   const [beat] = fc.sample(BEAT, { seed: SEED, numRuns: 1 });
   assert.ok(beat !== undefined);

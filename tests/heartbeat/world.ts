@@ -13,7 +13,7 @@ import { HeartbeatCore } from "../../mod/heartbeat/core.ts";
 import type { HeartbeatEffect } from "../../mod/heartbeat/events.ts";
 import type { Fact, HeartbeatFact, MemberHealth, View } from "../../mod/streams.ts";
 
-/** The seed of all property tests in this folder, so that failures can be repeated. */
+/** The seed of all property tests in this directory, so that failures can be reproduced. */
 export const SEED = 20_260_101;
 export const CLUSTER = clusterId("c0ffee00112233445566778899aabbcc");
 export const CLUSTER_KEY = new Uint8Array(32).fill(7);
@@ -158,7 +158,7 @@ export class World {
     this.lose = () => false;
   }
 
-  /** Delivers packets at once. */
+  /** Delivers packets immediately. */
   inject(packets: readonly Packet[]): void {
     for (const packet of packets) this.#deliver(packet);
   }
@@ -174,7 +174,7 @@ export class World {
     this.fact(by, { fact: "storage.pulse", node, boot, seenAt, words, diskLocks: 0 });
   }
 
-  /** Lets time pass. */
+  /** Advances time. */
   run(ms: number): void {
     const end = this.now + ms;
     for (;;) {
@@ -195,7 +195,7 @@ export class World {
   }
 
   /**
-   * Continues the host: packets that waited in its sockets arrive now, before or after its own
+   * Resumes the host: packets that waited in its sockets arrive now, before or after its own
    * timers.
    */
   resume(id: number): void {

@@ -58,7 +58,7 @@ export class Helper {
     try {
       this.child.kill("SIGKILL");
     } catch {
-      // It has already ended.
+      // It has already exited.
     }
     await this.child.status;
     await this.child.stdin.close().catch(() => {});
@@ -112,7 +112,7 @@ export class AgentNode {
     return this.#write({ kind: "call-off", id });
   }
 
-  /** Stops a resource; `defined`: what its definition says by now. */
+  /** Stops a resource; `defined`: its current definition. */
   stop(id: ResourceId, graceMs: number | null = null, defined?: Action): Promise<AgentEnd> {
     return this.#ask({ kind: "stop", tag: ++this.#tag, id, graceMs, defined });
   }
@@ -143,7 +143,7 @@ export class AgentNode {
     this.#helper = null;
   }
 
-  /** Stops the daemon, as if it hung, or continues it. */
+  /** Suspends the daemon to simulate a hang, or resumes it. */
   signal(name: "SIGSTOP" | "SIGCONT"): void {
     this.#helper?.child.kill(name);
   }

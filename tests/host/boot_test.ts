@@ -59,33 +59,40 @@ const UNITS: readonly (readonly [string, RegExp | null])[] = [
   ["linked.service", null],
 ];
 
-Deno.test("what systemd starts at boot", { ignore: missing !== null }, async (t) => {
-  const given = Deno.makeTempDirSync({ prefix: "pentad-boot-test-" });
-  const host = await SystemdHost.make({ given });
-  const show = async (...units: readonly string[]) => {
-    const { code, out } = await host.run(...SYSTEMCTL.show(...units));
-    return { status: code, failure: null, output: out };
-  };
-  try {
-    await host.must("sh", "-c", SET_UP);
-    for (const [unit, fault] of UNITS) {
-      await t.step(`${unit}: ${fault === null ? "not by itself" : "by itself"}`, async () => {
-        const state = readUnit(await show(unit));
-        assert.ok(!("why" in state), JSON.stringify(state));
-        const why = unitFault(unit, state)?.why ??
-          await new Promise<string | null>((done) =>
-            askBoot(
-              (units, tell) => show(...units).then((seen) => tell(readUnits(seen))),
-              state,
-              done,
-            )
-          );
-        if (fault === null) assert.equal(why, null);
-        else assert.match(why ?? "", fault);
-      });
+Deno.test(
+  "units that systemd starts at boot are detected",
+  { ignore: missing !== null },
+  async (t) => {
+    const given = Deno.makeTempDirSync({ prefix: "pentad-boot-test-" });
+    const host = await SystemdHost.make({ given });
+    const show = async (...units: readonly string[]) => {
+      const { code, out } = await host.run(...SYSTEMCTL.show(...units));
+      return { status: code, failure: null, output: out };
+    };
+    try {
+      await host.must("sh", "-c", SET_UP);
+      for (const [unit, fault] of UNITS) {
+        await t.step(
+          `${unit}: ${fault === null ? "not started at boot" : "started at boot"}`,
+          async () => {
+            const state = readUnit(await show(unit));
+            assert.ok(!("why" in state), JSON.stringify(state));
+            const why = unitFault(unit, state)?.why ??
+              await new Promise<string | null>((done) =>
+                askBoot(
+                  (units, tell) => show(...units).then((seen) => tell(readUnits(seen))),
+                  state,
+                  done,
+                )
+              );
+            if (fault === null) assert.equal(why, null);
+            else assert.match(why ?? "", fault);
+          },
+        );
+      }
+    } finally {
+      await host.close();
+      Deno.removeSync(given, { recursive: true });
     }
-  } finally {
-    await host.close();
-    Deno.removeSync(given, { recursive: true });
-  }
-});
+  },
+);

@@ -14,7 +14,7 @@ function missing(): string | null {
 const why = missing();
 if (why !== null) console.log(`skipped  core dumps: ${why}`);
 
-/** Files that a program leaves in an empty folder when SIGQUIT ends it. */
+/** Files that a program leaves in an empty directory when SIGQUIT terminates it. */
 async function leftBy(program: string): Promise<string[]> {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-core-" });
   try {

@@ -1,7 +1,7 @@
 /**
  * A replicated disk of two nodes on this host: one loop device in place of DRBD's two, and programs in
- * place of DRBD's and pentad's own, which are stricter than theirs. A node gets the disk only if nobody
- * writes to it, and gives it back only if no process has it open.
+ * place of DRBD's and pentad's own, which are stricter than theirs. A node gets the disk only if no
+ * node is writing to it, and releases it only if no process has it open.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { must } from "./agent_world.ts";
 const SECTOR = 512;
 const BYTES = 8 * 1024 * 1024;
 
-/** `$1` is what is asked; $folder, $device, $self and $peer are set before. */
+/** `$1` is the request; $folder, $device, $self and $peer are set beforehand. */
 const DRBDADM = `
 echo "$self $1" >> "$folder/log"
 open() { ls -l /proc/[0-9]*/fd 2>/dev/null | grep -q -- "-> $device$"; }
@@ -47,7 +47,7 @@ export class DrbdWorld {
     this.dstate = "UpToDate/UpToDate";
   }
 
-  /** Makes the disk, with this content at its beginning. */
+  /** Creates the disk, starting with this content. */
   async open(content: Uint8Array): Promise<void> {
     const disk = new Uint8Array(BYTES);
     disk.set(content);
@@ -67,12 +67,12 @@ export class DrbdWorld {
     }
   }
 
-  /** The nodes whose copies are current, as the daemon says. */
+  /** The nodes whose copies are current, according to the daemon. */
   set current(names: readonly string[]) {
     this.#write("current", names.join(" "));
   }
 
-  /** What DRBD says about both copies. */
+  /** The state of both copies, as DRBD reports it. */
   set dstate(words: string) {
     this.#write("dstate", words);
   }

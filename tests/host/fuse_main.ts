@@ -4,8 +4,8 @@ import { MemoryFiles } from "../contract/memory_files.ts";
 
 const [target = ""] = Deno.args;
 const files = new MemoryFiles();
-// Let the kernel cache attributes for long: the mount of a dead server must not look alive because
-// of that.
+// Let the kernel cache attributes for a long time: the mount of a dead server must not look alive
+// because of that.
 files.validMs = 3_600_000;
 files.put("f", new Uint8Array(1000).fill(0x41));
 new LinuxFusePort({ device: "/dev/fuse" }).mount(

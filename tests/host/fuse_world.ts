@@ -1,4 +1,4 @@
-/** A folder to mount on, programs that use it, and the clean-up. @module */
+/** A mount point, programs that use it, and the clean-up. @module */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { MNT_DETACH, MNT_FORCE, unmount } from "../../mod/host/ffi/fuse_device.ts";
@@ -145,7 +145,7 @@ export class FuseServer {
     return this.#child.pid;
   }
 
-  /** Sends a signal; after SIGKILL, waits until the process has ended. */
+  /** Sends a signal; after SIGKILL, waits until the process has exited. */
   async kill(signal: Deno.Signal): Promise<void> {
     this.#child.kill(signal);
     if (signal !== "SIGKILL") return;

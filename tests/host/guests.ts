@@ -8,8 +8,8 @@ const HLT = 0xf4;
 const SAYS_SO = [0xba, 0xf8, 0x03, 0xb0, 0x52, 0xee];
 /** PM1 event and control registers of QEMU's machines (hw/acpi/core.c): status, enable, control. */
 const POWER_OFF = [
-  ...[0xba, 0x02, 0x06, 0xb8, 0x00, 0x01, 0xef], // out 602h, 100h: the power button tells
-  ...[HLT, ...SAYS_SO, 0xba, 0x00, 0x06, 0xed, 0xf6, 0xc4, 0x01, 0x74, 0xf0], // until it was pressed
+  ...[0xba, 0x02, 0x06, 0xb8, 0x00, 0x01, 0xef], // out 602h, 100h: enable power button events
+  ...[HLT, ...SAYS_SO, 0xba, 0x00, 0x06, 0xed, 0xf6, 0xc4, 0x01, 0x74, 0xf0], // wait until it is pressed
   ...[0xba, 0x04, 0x06, 0xb8, 0x00, 0x20, 0xef], // out 604h, 2000h: off
 ];
 const FOR_EVER = [HLT, 0xeb, 0xfd];
@@ -17,8 +17,9 @@ const FOR_EVER = [HLT, 0xeb, 0xfd];
 const PANIC = [0xb9, 20, 0, HLT, 0xe2, 0xfd, 0xba, 0x05, 0x05, 0xb0, 0x01, 0xee];
 
 /**
- * Writes its number to block 1, 2, 3, … of its disk (INT 13h, AH=43h), one at each tick, and then says
- * R. The last 16 bytes are the disk address packet, at 7C2Ah; the block's number in it is the counter.
+ * Writes its number to block 1, 2, 3, … of its disk (INT 13h, AH=43h), one at each tick, and then
+ * sends R. The last 16 bytes are the disk address packet, at 7C2Ah; the block's number in it is the
+ * counter.
  */
 const WRITES = [
   ...[0x31, 0xc0, 0x8e, 0xd8, STI],
@@ -35,7 +36,7 @@ export const GUESTS = {
   polite: [STI, ...POWER_OFF, ...FOR_EVER],
   /** Ignores its power button. */
   deaf: [STI, ...FOR_EVER],
-  /** Switches itself off at once. */
+  /** Powers off immediately. */
   leaves: [...POWER_OFF.slice(-7), ...FOR_EVER],
   /** Panics after a second. */
   panics: [STI, ...PANIC, ...FOR_EVER],
@@ -52,8 +53,7 @@ export function writeGuest(path: string, guest: keyof typeof GUESTS): void {
 }
 
 /**
- * What a test with real virtual machines needs and this host lacks, in words; null if nothing is
- * missing.
+ * Describes what this host lacks for tests with real virtual machines; null if nothing is missing.
  */
 export async function qemuMissing(): Promise<string | null> {
   if (Deno.uid() !== 0) return "not root";

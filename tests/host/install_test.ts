@@ -7,7 +7,7 @@ const DENO = `${Deno.execPath()} run -A --quiet --no-check ${MAIN}`;
 const skip = Deno.uid() !== 0;
 if (skip) console.log("skipped  upgrades on the root file system: not root");
 
-/** Folders of which the namespace has its own copy, so that this host is not changed. */
+/** Directories that the namespace has its own copy of, so that this host is not changed. */
 const OWN = [
   ...["/run", "/opt", "/usr/local/bin", "/etc/systemd", "/etc/pentad", "/var/lib/pentad"],
   ...["/usr/share/bash-completion", "/usr/local/share"],
@@ -48,7 +48,7 @@ async function onRoot(
 // 0: the new version starts, but is not healthy; 1: it does not start at all.
 for (const ends of [0, 1]) {
   Deno.test({
-    name: `an upgrade that does not come back is taken back; its restart ended with ${ends}`,
+    name: `a failed upgrade is rolled back when the restart exits with ${ends}`,
     ignore: skip,
     fn: async () => {
       const folder = Deno.makeTempDirSync({ prefix: "pentad-install-" });
@@ -89,7 +89,7 @@ for (const ends of [0, 1]) {
 }
 
 Deno.test({
-  name: "install says where systemd does not start what it put in place",
+  name: "install reports when systemd does not start the installed service",
   ignore: skip,
   fn: async () => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-install-" });
@@ -112,7 +112,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "install refuses a member whose version has other formats, and no other host",
+  name: "install refuses a version with different formats, but only on a cluster member",
   ignore: skip,
   fn: async () => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-install-" });
@@ -145,7 +145,7 @@ Deno.test({
   },
 });
 
-/** Creates a folder; returns false if it exists already. */
+/** Creates a directory; returns false if it already exists. */
 function make(path: string): boolean {
   try {
     Deno.mkdirSync(path);
@@ -157,7 +157,7 @@ function make(path: string): boolean {
 }
 
 Deno.test({
-  name: "an upgrade brings the new unit before it restarts, and only where one is installed",
+  name: "an upgrade updates the unit before restarting, but only if one is installed",
   ignore: skip,
   fn: async () => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-install-" });

@@ -9,7 +9,7 @@ if (MISSING !== null) console.log(`skipped: ${MISSING}`);
 const MODULE = new URL("../../mod/host/linux/net/interfaces.ts", import.meta.url).href;
 
 Deno.test({
-  name: "OwnInterfaces tells a link without a carrier, and an address that no interface has",
+  name: "OwnInterfaces reports a link without a carrier, and an address that is on no interface",
   ignore: MISSING !== null,
   fn: async () => {
     const network = await Namespaces.make(1);

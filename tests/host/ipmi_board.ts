@@ -5,7 +5,7 @@
 
 const SYSTEM_PATH = "/usr/sbin:/usr/bin:/sbin:/bin";
 
-/** What this host lacks for the simulation, in words; null if nothing is missing. */
+/** Describes what this host lacks for the simulation; null if nothing is missing. */
 export function boardMissing(): string | null {
   const missing = ["ipmi_sim", "ipmitool", "fence_ipmilan"].filter((program) =>
     !SYSTEM_PATH.split(":").some((folder) => isFile(`${folder}/${program}`))
@@ -30,7 +30,7 @@ export interface BoardPlace {
 
 const LOOPBACK: BoardPlace = { address: "127.0.0.1", prefix: [] };
 
-/** One board, on loopback unless it gets another place. */
+/** One board, on loopback unless another address is given. */
 export class IpmiBoard {
   readonly folder: string;
   /** What `fence_ipmilan` needs to connect to it. */

@@ -20,7 +20,7 @@ worker.terminate();
 console.log(JSON.stringify([went, own(), there, niceOf(new TextDecoder().decode(child.stdout))]));
 `;
 
-Deno.test("goFirst() is for this thread alone", { ignore: Deno.uid() !== 0 }, async () => {
+Deno.test("goFirst() affects only the calling thread", { ignore: Deno.uid() !== 0 }, async () => {
   const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: ["eval", "--no-check", PROGRAM],
   }).output();

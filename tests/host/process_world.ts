@@ -71,14 +71,14 @@ export class LinuxProcessWorld implements ProcessWorld {
     return answer;
   }
 
-  /** Every living process that has this node's mark in its environment. */
+  /** Every live process that has this node's mark in its environment. */
   marked(): ProcessName[] {
     return readAllStats().filter(({ pid }) =>
       pid !== Deno.pid && valueOf(readEnvironment(pid), "PENTAD_NODE=") === this.token
     );
   }
 
-  /** Ends everything that is left of this node; fails if its port left a resource running. */
+  /** Kills everything that is left of this node; fails if its port left a resource running. */
   async close(): Promise<void> {
     clearInterval(this.#awake);
     if (this.#port !== null) {
@@ -98,7 +98,7 @@ export async function gone(process: ProcessName): Promise<void> {
   while (isAlive(process)) await pause(10);
 }
 
-/** Process id and start time of a living process. */
+/** Process id and start time of a live process. */
 export function nameOf(pid: number): ProcessName {
   const stat = readStat(pid);
   assert.ok(stat !== null, `process ${pid} lives`);
@@ -167,7 +167,7 @@ export class StandIn {
     try {
       this.child.kill("SIGKILL");
     } catch {
-      // It has already ended.
+      // It has already exited.
     }
     await this.child.status;
     await this.#input.close().catch(() => {});

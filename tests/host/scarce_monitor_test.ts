@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 const MAIN = new URL("./scarce_monitor_main.ts", import.meta.url).pathname;
 
-Deno.test("what no descriptor is left to check is no failure, and is checked once there is one", async () => {
+Deno.test("a check that runs out of descriptors is not a failure, and works once one is free", async () => {
   const { stdout, stderr } = await new Deno.Command("/bin/sh", {
     args: [
       "-c",

@@ -38,9 +38,9 @@ export interface Port {
 export class ScsiTarget {
   state: LunState = FRESH;
   readonly ports: readonly Port[];
-  /** Simulates LIO without the folder for its list of registrations. */
+  /** Simulates LIO without the directory for its list of registrations. */
   unwritten = false;
-  /** While set, it reports success without registering anybody. */
+  /** While set, it reports success without registering anything. */
   broken = false;
   /** Answer to REPORT CAPABILITIES; by default that of LIO. */
   capabilities = "0008010080ea0100";

@@ -19,7 +19,7 @@ import { Channel } from "../../mod/config/transport/channel.ts";
 import type { Request } from "../../mod/streams.ts";
 import { answers, asked, codes, Gate, HELLO, refusal, SPEC, T0 } from "./gate.ts";
 
-Deno.test("JoinCore.step() welcomes a machine once its learner is committed, and again if it asks again", () => {
+Deno.test("JoinCore.step() welcomes a machine once its learner is committed, and on a retry", () => {
   const gate = new Gate();
   const [tag] = asked(gate.hello(HELLO));
   assert.ok(tag !== undefined);
@@ -42,7 +42,7 @@ Deno.test("JoinCore.step() lets nobody in twice on one ticket", () => {
   assert.equal(refusal(effects), "join.bad-ticket");
 });
 
-Deno.test("JoinCore.step() refuses expired tickets, names and addresses in use, other versions, nonsense", () => {
+Deno.test("JoinCore.step() refuses expired tickets, used names and addresses, other versions, garbage", () => {
   const expired = new Gate(10);
   assert.equal(refusal(expired.hello(HELLO, instant(1010))), "join.bad-ticket");
   assert.equal(expired.core.keyOf(expired.ticket, instant(1010)), null);
@@ -73,7 +73,7 @@ Deno.test("JoinCore.step() refuses expired tickets, names and addresses in use, 
   assert.deepEqual(reported(), [], "a host that asks again and again fills no record");
 });
 
-Deno.test("JoinCore.step() gives a ticket back when the cluster refused, but not when nobody can tell", () => {
+Deno.test("JoinCore.step() frees a ticket after a refusal, but not if the outcome is unknown", () => {
   const other: Hello = { ...HELLO, name: "nodeC" };
   for (
     const [code, reusable] of [["config.no-quorum", true], [
@@ -90,7 +90,7 @@ Deno.test("JoinCore.step() gives a ticket back when the cluster refused, but not
   }
 });
 
-Deno.test("JoinCore.step() asks once for a machine that says its hello twice, and answers where it is", () => {
+Deno.test("JoinCore.step() proposes once for a duplicate hello, and replies on the new session", () => {
   const gate = new Gate();
   const [tag] = asked(gate.hello(HELLO));
   assert.ok(tag !== undefined);
@@ -101,7 +101,7 @@ Deno.test("JoinCore.step() asks once for a machine that says its hello twice, an
   assert.equal(decodeAnswer(effect.bytes)?.kind, "welcome");
 });
 
-Deno.test("JoinCore.step() frees no ticket whose machine is a member, whatever a later hello is told", () => {
+Deno.test("JoinCore.step() never frees the ticket of a member, even after a reported refusal", () => {
   const gate = new Gate();
   const [tag] = asked(gate.hello(HELLO));
   assert.ok(tag !== undefined);
@@ -114,7 +114,7 @@ Deno.test("JoinCore.step() frees no ticket whose machine is a member, whatever a
   assert.equal(answers(gate.hello(HELLO))[0]?.kind, "welcome");
 });
 
-Deno.test("JoinCore.step() forgets a session that closed, and welcomes the machine when it comes again", () => {
+Deno.test("JoinCore.step() forgets a closed session, and welcomes the machine when it returns", () => {
   const gate = new Gate();
   const [tag] = asked(gate.hello(HELLO));
   assert.ok(tag !== undefined);
@@ -124,7 +124,7 @@ Deno.test("JoinCore.step() forgets a session that closed, and welcomes the machi
   assert.equal(answers(gate.hello(HELLO))[0]?.kind, "welcome");
 });
 
-Deno.test("JoinCore.step() ties a ticket to a machine that went away while its change is on its way", () => {
+Deno.test("JoinCore.step() reserves a ticket for a disconnected machine with a pending change", () => {
   const other: Hello = { ...HELLO, name: "nodeC", links: ["127.0.0.3:1"], peer: "127.0.0.3:2" };
   for (const ok of [true, false]) {
     const gate = new Gate();
@@ -209,7 +209,7 @@ Deno.test("JoinCore.step() refuses a host whose ticket expired before it was rev
   assert.deepEqual(gate.outcome(tag, { ok: true, index: 3, crc32: 0 }), [], "it gets no key");
 });
 
-Deno.test("JoinCore.step() gives every asker a ticket; of too many the one that ends soonest goes", () => {
+Deno.test("JoinCore.step() always issues a ticket, evicting the one that expires first if full", () => {
   const gate = new Gate(1000);
   let told = 0;
   for (let at = 1; at <= 100; at++) {
@@ -315,7 +315,7 @@ Deno.test("tickets and join messages never throw on damaged text and bytes", () 
   }));
 });
 
-Deno.test("decodeAnswer() takes an unknown code for a refusal, whatever objects inherit", () => {
+Deno.test("decodeAnswer() treats unknown codes as a refusal, even inherited property names", () => {
   for (const code of ["toString", "constructor", "__proto__", "join.of-tomorrow", ""]) {
     const answer = { kind: "refused", problem: { code, why: "because" } } as unknown as Answer;
     const problem = { code: "join.refused", why: "because" };

@@ -33,7 +33,7 @@ const USE = noteAfter(OFFER);
 const DONE = noteAfter(USE);
 const T0 = instant(0);
 
-Deno.test("ringFor() says what to seal and to open with, from every state that a node may be in", () => {
+Deno.test("ringFor() selects the keys for sealing and opening in every possible state", () => {
   const ring = (clusterKey: Uint8Array, otherKey: Uint8Array | null = null) => ({
     clusterKey,
     otherKey,
@@ -61,7 +61,7 @@ Deno.test("ringFor() says what to seal and to open with, from every state that a
   }
 });
 
-Deno.test("two nodes at most one stage apart always open what the other seals", () => {
+Deno.test("two nodes at most one stage apart can always open each other's messages", () => {
   const stages = [null, OFFER, USE, DONE];
   const states = stages.map((note): KeyRing =>
     note === null
@@ -80,7 +80,7 @@ Deno.test("two nodes at most one stage apart always open what the other seals", 
   }
 });
 
-Deno.test("a note survives its text, and damaged ones are none and never throw", () => {
+Deno.test("a note round-trips through its text, and damaged notes are rejected without throwing", () => {
   for (const note of [OFFER, USE, DONE]) assert.deepEqual(readNote(printNote(note)), note);
   assert.ok(!printNote(DONE).toString().includes(OFFER.sealed), "nothing is left of the key");
   for (const bad of ["", "{", "null", "[]", '{"form":2}', '{"form":1,"stage":"offer","id":"x"}']) {
@@ -123,7 +123,7 @@ function kinds(effects: readonly JoinEffect[]): string[] {
   return effects.map((effect) => effect.kind === "tell" ? effect.fact.fact : effect.kind);
 }
 
-Deno.test("Renewal stores first, then uses, then says so; and what failed is tried again", () => {
+Deno.test("Renewal stores, then uses, then reports a key, and retries failed steps", () => {
   const node = new Node();
   assert.deepEqual(kinds(node.applied(OFFER)), ["store-keys"]);
   assert.ok(sameRing(node.renewal.ring, { clusterKey: OLD }), "not before it is durable");
@@ -147,7 +147,7 @@ Deno.test("Renewal stores first, then uses, then says so; and what failed is tri
   assert.deepEqual(kinds(node.applied(USE)), ["store-keys"]);
 });
 
-Deno.test("Renewal says once that the key was renewed without this node, and keeps what it has", () => {
+Deno.test("Renewal reports once that the key was renewed without this node, and keeps its own", () => {
   const node = new Node();
   assert.deepEqual(kinds(node.applied(DONE)), ["say"]);
   assert.deepEqual(kinds(node.applied(DONE)), []);

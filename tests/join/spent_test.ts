@@ -1,6 +1,6 @@
 /**
- * A used ticket gives no access to somebody who reads it later, or to a machine that was removed
- * again.
+ * A used ticket gives no access to anyone who reads it later, or to a machine that has since been
+ * removed.
  */
 import assert from "node:assert/strict";
 import { KEY_FILE, noteAfter, offerOf, printNote } from "../../mod/join/mod.ts";

@@ -37,12 +37,12 @@ function key(seed: number, type: PublicKey["type"] = "ssh-ed25519"): PublicKey {
 
 const keys = fc.integer({ min: 0, max: 255 }).map((seed) => key(seed));
 
-Deno.test("a fingerprint is what ssh-keygen prints", () => {
+Deno.test("a fingerprint matches the output of ssh-keygen", () => {
   // Output of ssh-keygen -lf from OpenSSH 9.2 for this key.
   assert.equal(fingerprintOf(key(7)), "SHA256:gNSIRW+2Iyiuvsdp/bgjy38bvWHw6wQm3tuoXrl3WjQ");
 });
 
-Deno.test("a key whose blob names another type, or is cut, is none", () => {
+Deno.test("a key whose blob is truncated or names another type is rejected", () => {
   const { blob } = key(1);
   assert.notEqual(publicKey("ssh-ed25519", blob), null);
   for (const [type, text] of [["ssh-rsa", blob], ["ssh-ed25519", blob.slice(0, 8)]]) {
@@ -53,7 +53,7 @@ Deno.test("a key whose blob names another type, or is cut, is none", () => {
   }
 });
 
-Deno.test("a key is known by each of its host's names, and by no other", () => {
+Deno.test("a key is found under each of its host's names, and under no other", () => {
   const text = `# nodeA\r\n${knownHostsLine(["nodeA", "192.0.2.1"], key(1))}\r\n`;
   for (const name of ["nodeA", "192.0.2.1"]) {
     assert.ok(isKnownKey(text, name, key(1)));
@@ -62,7 +62,7 @@ Deno.test("a key is known by each of its host's names, and by no other", () => {
   for (const name of ["node", "nodeB", "#", ""]) assert.ok(!isKnownKey(text, name, key(1)));
 });
 
-Deno.test("a scan gives each key once, the best first, whatever is between", () => {
+Deno.test("a scan returns each key once, best first, ignoring other lines", () => {
   const [best, other] = [key(1), key(2, "ecdsa-sha2-nistp256")];
   const text = [
     "# host:22 SSH-2.0-OpenSSH_9.2p1",
@@ -75,7 +75,7 @@ Deno.test("a scan gives each key once, the best first, whatever is between", () 
   fc.assert(fc.property(fc.string(), (any) => Array.isArray(readHostKeys(any))));
 });
 
-Deno.test("known_hosts: a host has its keys once, others keep theirs", () => {
+Deno.test("known_hosts: a host's keys are listed once, and other hosts' keys are kept", () => {
   const others = `# a comment\n|1|hash|hash ssh-rsa AAAA\nother ${key(9).type} ${key(9).blob}\n`;
   fc.assert(fc.property(fc.array(keys, { maxLength: 4 }), (list) => {
     const distinct = [...new Map(list.map((each) => [each.blob, each])).values()];
@@ -116,7 +116,7 @@ Deno.test("authorized_keys: one line a node after any joins and leaves, people's
   }));
 });
 
-Deno.test("withOnlyNodes() takes away whoever is no member, under whatever name, and no line of people", () => {
+Deno.test("withOnlyNodes() removes all non-members under any name, but keeps users' lines", () => {
   const people = "# pentad:nodeZ\nssh-ed25519 AAAA me@desk\n";
   let text = people;
   for (const [at, name] of ["nodeA", "nodeB", "old-name"].entries()) {
@@ -159,7 +159,7 @@ const MEMBER = description({
   guests: ["100"],
 });
 
-Deno.test("what stands against a join", () => {
+Deno.test("obstacles to a join are reported", () => {
   const cases: readonly [Partial<Description>, Partial<Description>, RegExp | null][] = [
     [{}, {}, null],
     [{}, { cluster: null }, /is not a member/],
@@ -186,7 +186,7 @@ Deno.test("what stands against a join", () => {
   }
 });
 
-Deno.test("a machine that is no member has nothing of a member's forgotten", () => {
+Deno.test("undoing a join on a non-member never removes a member's entries", () => {
   const cases: readonly [Partial<Description>, RegExp | null][] = [
     [{}, null],
     [{ cluster: { id: "c1", name: "prod" }, node: "nodeA" }, null],
@@ -205,7 +205,7 @@ Deno.test("a machine that is no member has nothing of a member's forgotten", () 
   }
 });
 
-Deno.test("a renamed node's keys bear its new name, and go with it; nobody else's are touched", () => {
+Deno.test("a renamed node's keys take its new name and leave with it; other keys are untouched", () => {
   const person = `ssh-ed25519 ${key(9).blob} nodeB`;
   const both = withNodeKey(withNodeKey(`${person}\n`, "nodeA", key(1)) ?? "", "nodeB", key(2)) ??
     "";
@@ -226,14 +226,14 @@ Deno.test("a renamed node's keys bear its new name, and go with it; nobody else'
   assert.equal(withNames(moved, "nodeC", ["nodeC"]), null);
 });
 
-Deno.test("a host is known by the same names when it comes and when it goes", () => {
+Deno.test("a host has the same names when it joins and when it leaves", () => {
   const addresses = ["192.0.2.2:5405", "[fd00::1]:5406", "fd00::2", "[fd00::3]", "host.example:22"];
   assert.deepEqual(namesOf("nodeB", [...addresses, "192.0.2.2:5406"]), [
     ...["nodeB", "192.0.2.2", "fd00::1", "fd00::2", "fd00::3", "host.example"],
   ]);
 });
 
-Deno.test("a description of another form is none", () => {
+Deno.test("a malformed description is rejected", () => {
   assert.deepEqual(readDescription(JSON.parse(JSON.stringify(MEMBER))), MEMBER);
   for (const field of Object.keys(MEMBER)) {
     for (const bad of [undefined, 7.5, {}, [{}], [7]]) {

@@ -10,7 +10,7 @@ import type { LabNode } from "./lab_node.ts";
 
 const LOOK_MS = 250;
 
-/** See the module's documentation. The caller must end it. */
+/** See the module's documentation. The caller must stop it. */
 export class Attendance {
   readonly #nodes: readonly LabNode[];
   readonly #away = new Set<LabNode>();
@@ -24,7 +24,7 @@ export class Attendance {
     this.#watching = Promise.all(nodes.map((node) => this.#watch(node)));
   }
 
-  /** Waits until a node's host has shut down by itself, and powers it on, as its firmware would. */
+  /** Waits until a node's host has shut itself down, and powers it on, as its firmware would. */
   async comesBack(at: number, seconds: number, signal?: AbortSignal): Promise<void> {
     const node = this.#nodes[at];
     assert.ok(node !== undefined);

@@ -19,7 +19,7 @@ export interface Incarnation {
   readonly to: number;
 }
 
-/** See the module's documentation. The caller must end it. */
+/** See the module's documentation. The caller must stop it. */
 export class Beacons {
   readonly #lab: Lab;
   readonly #lives = new Map<string, { host: string; from: number; to: number; said: string }>();

@@ -13,7 +13,7 @@ const hasDrbd = await Deno.stat("/sbin/drbdadm").then(() => true, () => false);
 const missing = labMissing() ?? (hasDrbd ? null : "there is no drbdadm (drbd-utils)");
 const lab = trioTests("a replicated disk", missing);
 
-/** How long it takes at most until somebody writes again. */
+/** Maximum time until a node writes again. */
 const BACK_SECONDS = 2 * LATE_SECONDS + (TIMING.deadMs + TIMING.fenceWaitMs) / 1000;
 const WRITER = new URL("./programs/blocks.sh", import.meta.url).pathname;
 const FREEZE = new URL("./programs/freeze_main.ts", import.meta.url).pathname;
@@ -33,7 +33,7 @@ const ACTIVATE = "modprobe -a loop dm_mod; losetup /dev/loop5 /disk/vg.img; " +
 const LOSE_DRBD = "ip rule add ipproto tcp dport 5420-5429 blackhole && " +
   "ip rule add ipproto tcp sport 5420-5429 blackhole";
 
-/** A DRBD resource that somebody has set up without pentad. */
+/** A DRBD resource that was set up without pentad. */
 const FOREIGN = `resource old {
   device /dev/drbd0; disk /dev/loop3; meta-disk internal;
   on h1 { address 10.77.1.1:7788; }
@@ -44,7 +44,7 @@ const FOREIGN_UP = "modprobe -a loop drbd && truncate -s 16M /disk/old.img && " 
   "losetup /dev/loop3 /disk/old.img && cp /lab/old.res /etc/drbd.d/ && " +
   "drbdadm create-md --force old && drbdadm up old";
 
-/** A command that ends when DRBD on the node that writes says this of the other copy. */
+/** A command that exits once DRBD on the writer reports this state for the other copy. */
 function untilCopy(state: string): string {
   return `until grep -Eq 'ds:UpToDate/(${state})' /proc/drbd; do sleep 0.01; done`;
 }
@@ -84,7 +84,7 @@ const FAILURES: readonly (readonly [string, Failure])[] = [
     await other.host.cut();
     await owner.host.must(untilCopy("DUnknown|Outdated"));
     await other.boot();
-    // From here until a majority has recorded it, only the node that wrote may go on.
+    // From here until a majority has recorded it, only the previous writer may continue.
     await owner.host.must(untilCopy("UpToDate"));
     await owner.host.cut();
     await owner.boot();
@@ -101,62 +101,66 @@ const FAILURES: readonly (readonly [string, Failure])[] = [
   }],
 ];
 
-lab("whatever fails, every acknowledged write is there, and only one node writes", async (trio) => {
-  for (const { host } of trio.nodes) {
-    await host.must(`${PREPARE}; sed -i '1a ${PREPARE}' /disk/boot.sh; sync`);
-  }
-  const command = await commandOn(trio.nodes[0], trio);
-  // The first attempt is refused, and must leave the other node's device as it was.
-  const [a, b] = trio.nodes;
-  await b.host.must("mkswap /dev/loop0");
-  await assert.rejects(command("disk add data --from /dev/loop0"), /is not empty .*TYPE="swap"/);
-  await b.host.must("wipefs --all /dev/loop0");
-  await until("the device is empty again", LATE_SECONDS, async () => {
-    return (await a.host.run("[ ! -e /etc/drbd.d/data.res ] && ! blkid -p /dev/loop0")).code === 0;
-  });
-  assert.equal(await command("disk add data --from /dev/loop0"), DEVICE);
-  await current(trio, "both");
-  const ledger = new Ledger(trio.lab, DEVICE);
-  await ledger.install();
-  await command(`ha add exec:ledger --command '${ledger.command}'`);
-  const both = "--resources disk:data,exec:ledger";
-  await command(`ha rules add resource-affinity ledger ${both} --affinity positive`);
-  await command(`ha rules add ordering disk-first ${both} --strict 1`);
-
-  for (let round = 1; round <= ROUNDS; round++) {
-    const { host } = await ledger.goesOn(BACK_SECONDS);
-    const owner = trio.nodes.find(({ name }) => name === host) ?? trio.nodes[0];
-    const random = FAILURES[Math.floor(Math.random() * FAILURES.length)] ?? POWER_CUT;
-    const [what, fail] = round === 1 ? POWER_CUT : random;
-    await new Promise((done) => setTimeout(done, Math.random() * 2 * TIMING.beatMs));
-    await fail(trio, owner);
-    // A host starts again after its watchdog has reset it, and one of the lab only if somebody boots it.
-    const on = trio.nodes.filter((node) => node.host.pid() !== null);
-    const meanwhile = async () => {
-      for (const node of on) if (node.host.pid() === null) await node.boot();
-    };
-    await ledger.goesOn(BACK_SECONDS, { meanwhile });
-    ledger.assertWhole();
-    console.log(`${round}: ${what}: no write for ${longestGap(ledger.entries())} ms`);
-    await trio.whole();
+lab(
+  "under any failure, every acknowledged write survives and only one node writes",
+  async (trio) => {
+    for (const { host } of trio.nodes) {
+      await host.must(`${PREPARE}; sed -i '1a ${PREPARE}' /disk/boot.sh; sync`);
+    }
+    const command = await commandOn(trio.nodes[0], trio);
+    // The first attempt is refused, and must leave the other node's device as it was.
+    const [a, b] = trio.nodes;
+    await b.host.must("mkswap /dev/loop0");
+    await assert.rejects(command("disk add data --from /dev/loop0"), /is not empty .*TYPE="swap"/);
+    await b.host.must("wipefs --all /dev/loop0");
+    await until("the device is empty again", LATE_SECONDS, async () => {
+      return (await a.host.run("[ ! -e /etc/drbd.d/data.res ] && ! blkid -p /dev/loop0")).code ===
+        0;
+    });
+    assert.equal(await command("disk add data --from /dev/loop0"), DEVICE);
     await current(trio, "both");
-  }
-  await command("ha remove exec:ledger");
-  await removeDisk(command);
-  const sums = await Promise.all(
-    trio.nodes.map(({ host }) =>
-      host.must("dd if=/dev/loop0 bs=1M count=16 iflag=direct status=none | sha256sum")
-    ),
-  );
-  assert.equal(sums[0], sums[1], "both copies are equal again");
-});
+    const ledger = new Ledger(trio.lab, DEVICE);
+    await ledger.install();
+    await command(`ha add exec:ledger --command '${ledger.command}'`);
+    const both = "--resources disk:data,exec:ledger";
+    await command(`ha rules add resource-affinity ledger ${both} --affinity positive`);
+    await command(`ha rules add ordering disk-first ${both} --strict 1`);
+
+    for (let round = 1; round <= ROUNDS; round++) {
+      const { host } = await ledger.goesOn(BACK_SECONDS);
+      const owner = trio.nodes.find(({ name }) => name === host) ?? trio.nodes[0];
+      const random = FAILURES[Math.floor(Math.random() * FAILURES.length)] ?? POWER_CUT;
+      const [what, fail] = round === 1 ? POWER_CUT : random;
+      await new Promise((done) => setTimeout(done, Math.random() * 2 * TIMING.beatMs));
+      await fail(trio, owner);
+      // A real host restarts after a watchdog reset, but a lab host must be booted explicitly.
+      const on = trio.nodes.filter((node) => node.host.pid() !== null);
+      const meanwhile = async () => {
+        for (const node of on) if (node.host.pid() === null) await node.boot();
+      };
+      await ledger.goesOn(BACK_SECONDS, { meanwhile });
+      ledger.assertWhole();
+      console.log(`${round}: ${what}: no write for ${longestGap(ledger.entries())} ms`);
+      await trio.whole();
+      await current(trio, "both");
+    }
+    await command("ha remove exec:ledger");
+    await removeDisk(command);
+    const sums = await Promise.all(
+      trio.nodes.map(({ host }) =>
+        host.must("dd if=/dev/loop0 bs=1M count=16 iflag=direct status=none | sha256sum")
+      ),
+    );
+    assert.equal(sums[0], sums[1], "both copies are equal again");
+  },
+);
 
 lab(
-  "each node makes its volume; the disk grows, is compared, and gets another device",
+  "each node creates its volume; the disk grows, is verified, and gets another device",
   async (trio) => {
     await Deno.copyFile(WRITER, `${trio.lab.share}/blocks.sh`);
     const [a, b] = trio.nodes;
-    // One node has LVM, and the other one makes a file.
+    // One node has LVM, and the other one creates a file.
     await a.host.must(`${GROUP} && sed -i '1a ${ACTIVATE}' /disk/boot.sh && sync`);
     const command = await commandOn(a, trio);
     const device = await command("disk add shop --size 24M");
@@ -167,7 +171,8 @@ lab(
     // A boot test reads a snapshot of the logical volume, while DRBD uses it.
     await a.host.must(`${(await trio.lab.program(FREEZE)).join(" ")} shop 20`);
     assert.equal((await a.host.must("lvs --noheadings -o lv_name")).trim(), "pentad-shop");
-    // At night, a disk that was never compared is compared by itself, and would heal what follows.
+    // At night, a disk that has never been verified is verified automatically, which would repair
+    // the damage below.
     assert.match(await command("disk verify shop"), /the two copies are identical/);
 
     await b.host.must(`dd if=/dev/urandom of=${FILE} bs=4096 seek=1000 count=3 conv=notrunc,fsync`);
@@ -226,10 +231,10 @@ lab(
   },
 );
 
-lab("a disk that DRBD has already is taken over while it is mounted", async (trio) => {
+lab("an existing DRBD disk is adopted while it is mounted", async (trio) => {
   await Deno.writeTextFile(`${trio.lab.share}/old.res`, FOREIGN);
   await Promise.all(trio.nodes.map(({ host }) => host.must(FOREIGN_UP)));
-  // Whichever node the scores favour, the one that writes must keep the disk.
+  // Whichever node the scores favour, the writer must keep the disk.
   const busy = await trio.serving();
   await busy.host.must(
     "timeout 60 drbdadm wait-connect old && drbdadm new-current-uuid --clear-bitmap old && " +
@@ -246,7 +251,7 @@ lab("a disk that DRBD has already is taken over while it is mounted", async (tri
 });
 
 // This test comes last, because it leaves a cluster of three.
-lab("a copy moves to a third node, for which its former node cannot pass", async (trio) => {
+lab("a copy moves to a third node, which its former node cannot impersonate", async (trio) => {
   await Deno.copyFile(WRITER, `${trio.lab.share}/blocks.sh`);
   // An earlier test leaves a volume group, which would be preferred to a file.
   const add = "disk add roam --size 4M --from /var/lib/pentad-disks";
@@ -340,7 +345,7 @@ async function writer(
   return found ?? trio.nodes[0];
 }
 
-/** Waits until `pentad disk list` says this of the copies. */
+/** Waits until `pentad disk list` reports this state for the copies. */
 async function current(trio: Trio, wanted: string, name = "data"): Promise<void> {
   const node = trio.nodes.find(({ host }) => host.pid() !== null) ?? trio.nodes[0];
   const path = `/v1/config/ha/disks/${name}`;

@@ -44,14 +44,16 @@ function changed(log: readonly Entry[], { from, entries = [] }: Line): readonly 
 }
 
 Deno.test({
-  name: "the log holds after a power cut what was acknowledged, and nothing that was removed",
+  name: "after a power cut the log contains all acknowledged entries, and no removed ones",
   ignore: missing !== null,
   ...{ sanitizeOps: false, sanitizeResources: false },
   fn: async () => {
     const lab = await Lab.make({ hosts: 1, memory: "512M" });
     const host = lab.host(1);
     const random = new Prng(1);
-    /** What the log may contain: without the change that was under way at the cut, and with it. */
+    /**
+     * What the log may contain: without the change that was in progress at the cut, and with it.
+     */
     let possible: (readonly Entry[])[] = [[]];
     try {
       const program = (await lab.program(PROGRAM, [WORKER])).join(" ");

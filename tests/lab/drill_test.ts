@@ -1,6 +1,6 @@
 /**
- * `pentad drill kill` on hosts with kernels of their own: the node's kernel ends, the other node goes
- * on, and the next boot does not repeat the drill.
+ * `pentad drill kill` on hosts with their own kernels: the node's kernel is reset, the other node
+ * continues, and the next boot does not repeat the drill.
  */
 import assert from "node:assert/strict";
 import { type Drill, DRILL_FILE, parseDrill, printDrill } from "../../mod/base/cluster/drill.ts";
@@ -11,7 +11,9 @@ import { LabNode } from "./lab_node.ts";
 
 /** A starting node loads its keeper: half a minute on a slow machine. */
 const BEGIN_SECONDS = 120;
-/** The hosts have no systemd. These lines of their boot script make the daemon believe in one. */
+/**
+ * The hosts have no systemd. These lines of their boot script make the daemon think that they do.
+ */
 const SYSTEMD = [
   "mkdir -p /run/systemd/system /run/bin",
   "printf '#!/bin/sh\\n' > /run/bin/systemctl && chmod +x /run/bin/systemctl",
@@ -30,7 +32,7 @@ async function install(lab: Lab, node: LabNode): Promise<void> {
 }
 
 Deno.test({
-  name: "a drill resets the kernel of a node with a watchdog, once",
+  name: "a drill resets the kernel of a node with a watchdog exactly once",
   ignore: missing !== null,
   ...{ sanitizeOps: false, sanitizeResources: false },
   fn: async () => {

@@ -1,6 +1,6 @@
 /**
  * Two nodes with local disks, a witness server, and a management board for each node: the real
- * `fence_ipmilan` proves a death long before the lease and the watchdog of the dead node run out.
+ * `fence_ipmilan` proves a node dead long before its lease and watchdog expire.
  *
  * Each board has its own power supply, and starts or kills the process of its lab host.
  */
@@ -29,7 +29,7 @@ Deno.test.afterAll(async () => {
   for (const board of boards) await board.close();
 });
 
-/** Gives each node a board, and the cluster the fence device for it. */
+/** Gives each node a board, and adds a fence device for it to the cluster. */
 async function giveBoards({ lab: { network }, nodes }: Trio): Promise<void> {
   if (boards.length > 0) return;
   const place = { address: network.outside(0), prefix: network.prefix };
@@ -45,7 +45,7 @@ esac
     );
     boards.push(board);
     const given = board.parameters.map((each) => each.split("=") as [string, string]);
-    // By default, the agent waits two seconds after each order.
+    // By default, the agent waits two seconds after each command.
     const parameters = { ...Object.fromEntries(given), power_wait: "0" };
     const device = { name, node: name, agent: "fence_ipmilan", timeout: AGENT_SECONDS, parameters };
     await nodes[0].ask("POST", "/v1/fence-devices", device, BEGIN_SECONDS);
@@ -62,7 +62,7 @@ async function knows(node: LabNode, name: string): Promise<void> {
   });
 }
 
-/** Plays a failure of the node that serves, until its board has switched it on again. */
+/** Simulates a failure of the active node, and waits until its board has powered it on again. */
 async function takeover(trio: Trio, fail: (owner: LabNode) => Promise<void>): Promise<void> {
   await trio.whole();
   const owner = await trio.serving();
@@ -76,19 +76,20 @@ async function takeover(trio: Trio, fail: (owner: LabNode) => Promise<void>): Pr
   const ms = (now?.from ?? 0) - (before?.to ?? 0);
   const phases = await phasesOf(heir);
   console.log(`${owner.name} failed: the service was out for ${ms} ms (${phases})`);
-  // An agent takes three seconds on a lab host. With `fast`, lease and watchdog have run out by then.
+  // An agent takes three seconds on a lab host. With `fast`, the lease and the watchdog have
+  // expired by then.
   if (PROFILE === "standard") assert.match(phases, /proof=fence-agent/);
   await until("its board switches it on", LATE_SECONDS, () => owner.host.pid() !== null);
   await owner.host.ready();
   owner.hangUp();
 }
 
-lab("one that serves loses power, and its board says so", async (trio) => {
+lab("the active node loses power, and its board confirms it", async (trio) => {
   await giveBoards(trio);
   for (let round = 1; round <= ROUNDS; round++) await takeover(trio, ({ host }) => host.cut());
 });
 
-lab("one that serves hears nobody, and its board switches it off", async (trio) => {
+lab("the active node is isolated, and its board powers it off", async (trio) => {
   await giveBoards(trio);
   const { network } = trio.lab;
   for (let round = 1; round <= ROUNDS; round++) {

@@ -17,11 +17,11 @@ const CUT_SECONDS = numberOf("PENTAD_LAB_CUT_SECONDS", 30);
 const ROUNDS = numberOf("PENTAD_LAB_ROUNDS", 1);
 /** The target hangs for longer than its initiators wait: see login.sh. */
 const HANG_SECONDS = numberOf("PENTAD_LAB_HANG_SECONDS", 20);
-/** How late a lab host may be with anything when this machine is loaded. */
+/** The maximum delay of a lab host when this machine is under load. */
 const LATE_MS = 40_000;
 /** Area of the disk for a writer that is not a resource. */
 const STRAY = 2;
-/** By then, its watchdog has reset a node that hears nobody. */
+/** By then, its watchdog has reset an isolated node. */
 const RESET_MS = TIMING.leaseMs + TIMING.watchdogMs + LATE_MS;
 
 const missing = labMissing();
@@ -51,7 +51,7 @@ function lab(what: string, body: (pair: Pair) => Promise<void>): void {
   });
 }
 
-lab("a target that hangs holds up nothing else", async (pair) => {
+lab("a hung target blocks nothing else", async (pair) => {
   const before = tenures(pair);
   await pair.lab.host(3).freeze();
   try {
@@ -80,7 +80,7 @@ lab("a target that hangs holds up nothing else", async (pair) => {
 });
 
 lab(
-  "a target that forgets all registrations gets them again, and nobody is fenced",
+  "registrations that a target forgets are restored, and no node is fenced",
   async (pair) => {
     const before = tenures(pair);
     const array = pair.lab.host(3);
@@ -132,10 +132,10 @@ lab(
 
 for (let round = 1; round <= ROUNDS; round++) {
   const which = ROUNDS > 1 ? ` (${round} of ${ROUNDS})` : "";
-  lab(`both are cut: one goes on, the other ends what it runs${which}`, async (pair) => {
+  lab(`both are cut: one node continues, the other kills its resources${which}`, async (pair) => {
     const { owner, other } = await pair.gathered();
-    // Which node loses its disk, and how long after the network: at once, during the tie-break, or
-    // long after it.
+    // Which node loses its disk, and how long after the network: immediately, during the tie-break,
+    // or long after it.
     const loser = Math.random() < 0.5 ? owner : other;
     const winner = loser === owner ? other : owner;
     const pauseMs = Math.floor(Math.random() * 2 * TIMING.leaseMs);
@@ -173,7 +173,7 @@ for (let round = 1; round <= ROUNDS; round++) {
   });
 }
 
-lab("after a power cut storage proof is soon, and death is waited for", async (pair) => {
+lab("after a power cut, storage proof comes quickly but proof of death must wait", async (pair) => {
   const { owner, other } = await pair.gathered();
   const before = tenures(pair);
   const from = Date.now();
@@ -191,7 +191,7 @@ lab("after a power cut storage proof is soon, and death is waited for", async (p
   assert.ok(late >= TIMING.deadMs + TIMING.fenceWaitMs - TIMING.beatMs);
 });
 
-lab("a host that was frozen past everything writes nothing more, and is reset", async (pair) => {
+lab("a host frozen past all timeouts writes nothing more, and is reset", async (pair) => {
   const { owner } = await pair.gathered();
   const from = await frozen(pair, TIMING.watchdogMs);
   await owner.host.gone(RESET_MS / 1000);
@@ -203,7 +203,7 @@ lab("a host that was frozen past everything writes nothing more, and is reset", 
 });
 
 lab(
-  "where a watchdog was frozen too, the disk refuses late writes, and all is killed",
+  "if the watchdog was frozen too, the disk refuses late writes and everything is killed",
   async (pair) => {
     const { owner } = await pair.gathered();
     const toothless = `${pair.lab.share}/${owner.name}.softdog`;
@@ -228,7 +228,7 @@ lab(
       };
       await until("the stray writer has its answer", 60, () => first() !== undefined);
       assert.equal(first()?.word, "conflict");
-      // The node may soon be back and start again what only it may run.
+      // The node may be back soon, and restart the resources that only it may run.
       await until("all is killed there", 60, async () => {
         return (await owner.events()).split("\n").some((line) => {
           return line.includes("lease expired") && Date.parse(line.split(" ", 1)[0] ?? "") >= from;

@@ -1,4 +1,4 @@
-/** Reasons that the tests of a resource's log do not cover: when each is given. */
+/** When each reason is given, for those that the resource log tests do not cover. */
 import assert from "node:assert/strict";
 import { bootId, nodeId, resourceId } from "../../../mod/base/id.ts";
 import { instant } from "../../../mod/base/time.ts";
@@ -13,7 +13,7 @@ function codes(scene: Scene): string[] {
   return [...said.map(({ because }) => because.code), ...decided];
 }
 
-Deno.test("who fenced itself is dead by its word, and who can write no more by its disk", () => {
+Deno.test("self-fencing and storage proof are each given as the reason for a fenced node", () => {
   const fence = {
     nodes: { 2: { state: "fence" as const } },
     services: { [WEB]: { state: "fence" as const, node: nodeId(2) } },
@@ -28,7 +28,7 @@ Deno.test("who fenced itself is dead by its word, and who can write no more by i
   assert.ok(!codes({ ...fence, words: other }).includes("ha.self-fenced"));
 });
 
-Deno.test("who comes after another by a rule says for whom it waits", () => {
+Deno.test("a resource held back by an ordering rule reports that it is waiting", () => {
   const [db, web] = [section("exec db command=run"), section("exec web command=run")];
   const rules = section("ordering first resources=exec:db,exec:web");
   const scene = {
@@ -42,7 +42,7 @@ Deno.test("who comes after another by a rule says for whom it waits", () => {
   assert.ok(!codes(runs).includes("ha.waits-for"));
 });
 
-Deno.test("a kill that leaves something is told, tried again, and nothing is owned meanwhile", () => {
+Deno.test("an incomplete kill is reported and retried, and nothing is owned in the meantime", () => {
   const desk = new Desk(1);
   desk.run(2000);
   const [node] = desk.nodes;

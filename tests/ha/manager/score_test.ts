@@ -15,7 +15,7 @@ function candidate(at: number, given: Partial<Candidate> = {}): Candidate {
   return { node: nodeId(at + 1), name, vitals: vitalsOf({}), resources: 0, placed: 0, ...given };
 }
 
-Deno.test("scores() takes each term off a hundred, in whole percent", () => {
+Deno.test("scores() subtracts each term from 100, in whole percent", () => {
   const vitals = vitalsOf({ load: 0.304, memory: 0.42, ioDelay: 0.05 });
   const [row] = scores([candidate(0, { vitals, placed: 2 })]);
   assert.ok(row);
@@ -23,7 +23,7 @@ Deno.test("scores() takes each term off a hundred, in whole percent", () => {
   assert.deepEqual([load, memory, ioDelay, placed, score], [30, 42, 5, 2, 100 - 30 - 42 - 5 - 2]);
 });
 
-Deno.test("scores() counts a load above one processor each as all of it, and no vitals as none", () => {
+Deno.test("scores() caps the load at 100 %, and treats missing vitals as no load", () => {
   const rows = scores([
     candidate(0, { vitals: vitalsOf({ load: 7 }) }),
     candidate(1, { vitals: null }),
@@ -31,7 +31,7 @@ Deno.test("scores() counts a load above one processor each as all of it, and no 
   assert.deepEqual(rows.map(({ name, score }) => `${name} ${score}`), ["nodeB 100", "nodeA 0"]);
 });
 
-Deno.test("scores() puts the highest first; ties go to fewer resources, then to the name", () => {
+Deno.test("scores() sorts highest first, and breaks ties by resource count, then by name", () => {
   const names = (rows: readonly Candidate[]) => scores(rows).map(({ name }) => name).join();
   const busy = vitalsOf({ memory: 0.5 });
   assert.equal(
@@ -45,7 +45,7 @@ Deno.test("scores() puts the highest first; ties go to fewer resources, then to 
   assert.equal(names([candidate(2), candidate(1), candidate(0)]), "nodeA,nodeB,nodeC");
 });
 
-Deno.test("scores() does not depend on the order in which the nodes are named", () => {
+Deno.test("scores() does not depend on the order of the nodes", () => {
   const fraction = fc.double({ min: 0, max: 2, noNaN: true });
   const vitals = fc.option(
     fc.record({ load: fraction, memory: fraction, ioDelay: fraction }).map(vitalsOf),
@@ -65,7 +65,7 @@ Deno.test("scores() does not depend on the order in which the nodes are named", 
   }));
 });
 
-Deno.test("choose() says the whole table and counts what it placed", () => {
+Deno.test("choose() reports all scores, and accounts for its earlier placements", () => {
   const scene = sceneOf({ vitals: { 1: { load: 0.8 }, 2: { memory: 0.1 }, 3: { ioDelay: 0.02 } } });
   const draft = new Draft(NO_RULES, new Map(scene.status.nodes), new Map());
   const id = resourceId("exec:web");
@@ -86,7 +86,7 @@ Deno.test("choose() says the whole table and counts what it placed", () => {
   );
 });
 
-Deno.test("choose() prefers who was asked for, if it may have it", () => {
+Deno.test("choose() picks the preferred node if it is eligible", () => {
   const scene = sceneOf({ nodes: { 2: { maintenance: true } }, departure: { 3: "begun" } });
   const draft = new Draft(NO_RULES, new Map(scene.status.nodes), new Map());
   const ask = { id: resourceId("exec:web"), except: [] };

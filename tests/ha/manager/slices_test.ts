@@ -1,6 +1,6 @@
 /**
- * With many resources, planning pauses in between: events during a pause do not change the plan,
- * and are not lost.
+ * With many resources, planning pauses periodically: events during a pause neither change the plan
+ * nor get lost.
  */
 import assert from "node:assert/strict";
 import { nodeId } from "../../../mod/base/id.ts";
@@ -31,7 +31,7 @@ function textOf({ nodes, services }: ManagerStatus): string {
   return new TextDecoder().decode(printStatus({ nodes, services }));
 }
 
-Deno.test("a plan that pauses decides what one in a single turn does, whatever happens meanwhile", () => {
+Deno.test("a paused plan gives the same result as an uninterrupted one, despite new events", () => {
   const rest = sceneOf({ resources: DEFINED });
   let isOver = false;
   const now = sceneOf({ resources: DEFINED, health: { 1: "down", 2: "down", 3: "down" } });
@@ -52,7 +52,7 @@ Deno.test("a plan that pauses decides what one in a single turn does, whatever h
   assert.ok(slices > 2);
 });
 
-Deno.test("an order that comes while a plan pauses is carried out", () => {
+Deno.test("a command that arrives while planning is paused is carried out", () => {
   const { desk, node } = planning();
   desk.write("ha/crm_commands", "maintenance nodeA on\n");
   desk.run(5000);
@@ -60,7 +60,7 @@ Deno.test("an order that comes while a plan pauses is carried out", () => {
   assert.equal(self?.maintenance, true);
 });
 
-Deno.test("what is defined while a plan pauses is the next plan's", () => {
+Deno.test("a resource defined while planning is paused is handled by the next plan", () => {
   const { desk, node } = planning();
   desk.write("ha/resources.cfg", `${DEFINED}\nexec: late\n\tcommand /bin/r\n`);
   desk.run(10_000);
@@ -69,7 +69,7 @@ Deno.test("what is defined while a plan pauses is the next plan's", () => {
   assert.ok(resources.every((each) => each.node === nodeId(1)));
 });
 
-Deno.test("a record that is removed while a plan pauses does not get the decision refused", () => {
+Deno.test("removing a record while planning is paused does not invalidate the decision", () => {
   const { desk, node } = planning();
   desk.write("ha/resources.good", null);
   desk.apply(node);
@@ -81,7 +81,7 @@ Deno.test("a record that is removed while a plan pauses does not get the decisio
   assert.ok(desk.has("ha/resources.good"));
 });
 
-Deno.test("a node that loses its quorum drops the plan", () => {
+Deno.test("a node that loses quorum discards the plan", () => {
   const { desk, node } = planning();
   const because = { code: "heartbeat.view", args: {} } as const;
   const votes = { present: 1, expected: 3, needed: 2, quorate: false };

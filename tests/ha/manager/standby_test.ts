@@ -1,4 +1,4 @@
-/** Containers start only on nodes that have said they can run them. */
+/** Containers start only on nodes that have reported that they can run them. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import { DOUBTFUL, UNABLE } from "../../../mod/ha/agents/agent_driver.ts";
@@ -20,7 +20,7 @@ function shown(desk: Desk) {
   return resource;
 }
 
-Deno.test("a container starts where its image is, and the others say what they lack", () => {
+Deno.test("a container starts on the node with its image; the others report what is missing", () => {
   const desk = new Desk(3);
   desk.node(0).lacks = desk.node(2).lacks = FETCHING;
   desk.run(2000);
@@ -41,7 +41,7 @@ Deno.test("a container starts where its image is, and the others say what they l
   assert.deepEqual([where(desk), desk.broken], [["nodeC"], []]);
 });
 
-Deno.test("a container whose image is nowhere waits, and says why", () => {
+Deno.test("a container whose image is on no node waits, and reports why", () => {
   const desk = new Desk(2);
   for (const node of desk.nodes) node.lacks = FETCHING;
   desk.run(2000);
@@ -54,7 +54,7 @@ Deno.test("a container whose image is nowhere waits, and says why", () => {
   assert.deepEqual(where(desk), ["nodeB"]);
 });
 
-Deno.test("a directory that may come with a disk excludes no node", () => {
+Deno.test("a missing directory that a disk may provide does not exclude a node", () => {
   const desk = new Desk(2);
   for (const node of desk.nodes) node.lacks = `${DOUBTFUL}"/srv/shop" does not exist here`;
   desk.run(2000);
@@ -64,7 +64,7 @@ Deno.test("a directory that may come with a disk excludes no node", () => {
   assert.match(shown(desk).standby ?? "", /may be unable to run it: "\/srv\/shop" does not exist/);
 });
 
-Deno.test("a node that says nothing, as an older version, gets no container", () => {
+Deno.test("a node that reports nothing, like an older version, is not assigned a container", () => {
   const desk = new Desk(3);
   desk.run(2000);
   desk.write("ha/resources.cfg", SECTION);
@@ -72,7 +72,8 @@ Deno.test("a node that says nothing, as an older version, gets no container", ()
   const [home = ""] = where(desk);
   const [first, second] = desk.nodes.filter(({ name }) => name !== home);
   assert.ok(first && second);
-  // An older daemon takes its place: it knows no containers, and so looks for none.
+  // An older daemon replaces it: that version does not support containers, so it does not probe for
+  // them.
   const old = desk.restart(desk.nodes.indexOf(first));
   old.holdLooks = true;
   desk.run(2000);

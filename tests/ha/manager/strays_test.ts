@@ -1,5 +1,5 @@
 /**
- * Resources that somebody else started: pentad finds them before it starts them elsewhere, and
+ * Resources started outside pentad: pentad finds them before it starts them elsewhere, and
  * stops them where they must not run.
  */
 import assert from "node:assert/strict";
@@ -14,7 +14,7 @@ function where(desk: Desk): string[] {
   return desk.nodes.filter(({ running }) => running.has(WEB)).map(({ name }) => name);
 }
 
-Deno.test("a unit that runs already is taken over where it is", () => {
+Deno.test("a unit that is already running is adopted in place", () => {
   const desk = new Desk(3);
   desk.run(2000);
   desk.node(2).running.add(WEB);
@@ -24,7 +24,7 @@ Deno.test("a unit that runs already is taken over where it is", () => {
   assert.equal(desk.node(0).core.view().resources[0]?.state, "started");
 });
 
-Deno.test("a unit that was begun by hand while it was stopped is not begun once more", () => {
+Deno.test("a stopped unit that was started manually is not started a second time", () => {
   const desk = new Desk(3);
   desk.run(2000);
   desk.write("ha/resources.cfg", SECTION.replace("started", "stopped"));
@@ -37,7 +37,7 @@ Deno.test("a unit that was begun by hand while it was stopped is not begun once 
   assert.deepEqual([where(desk), desk.broken], [["nodeB"], []]);
 });
 
-Deno.test("a unit that somebody begins on another node is ended there", () => {
+Deno.test("a unit that is started manually on another node is stopped there", () => {
   const desk = new Desk(3);
   desk.run(2000);
   desk.write("ha/resources.cfg", SECTION);
@@ -49,7 +49,7 @@ Deno.test("a unit that somebody begins on another node is ended there", () => {
   assert.deepEqual(where(desk), [home]);
 });
 
-Deno.test("two units that are the same are each left on its node", () => {
+Deno.test("two resources that use the same unit each stay on their own node", () => {
   const desk = new Desk(2);
   desk.run(2000);
   const one = (name: string) => `systemd: ${name}\n\tstate started\n\tunit web.service\n`;
@@ -61,7 +61,7 @@ Deno.test("two units that are the same are each left on its node", () => {
   assert.deepEqual([desk.nodes.map(({ running }) => running.size), looks], [[1, 1], []]);
 });
 
-Deno.test("what a person began while it was in error is found, however many there are", () => {
+Deno.test("all resources that were started manually in the error state are detected", () => {
   const desk = new Desk(2);
   desk.run(2000);
   for (const node of desk.nodes) node.holdStarts = true;
@@ -82,7 +82,7 @@ Deno.test("what a person began while it was in error is found, however many ther
   assert.deepEqual([desk.node(0).running.size, desk.broken], [0, []]);
 });
 
-Deno.test("a unit that is being ended where a person began it starts nowhere else meanwhile", () => {
+Deno.test("a unit does not start elsewhere while a manually started instance is stopping", () => {
   const desk = new Desk(3);
   desk.run(2000);
   desk.write("ha/resources.cfg", SECTION);
@@ -101,7 +101,7 @@ Deno.test("a unit that is being ended where a person began it starts nowhere els
 });
 
 for (const way of ["holdLooks", "blind"] as const) {
-  Deno.test(`what may be running where a look ${way === "blind" ? "fails" : "hangs"} starts nowhere`, () => {
+  Deno.test(`a resource whose probe on one node ${way === "blind" ? "fails" : "hangs"} is not started`, () => {
     const desk = new Desk(3);
     desk.run(2000);
     const c = desk.node(2);
@@ -125,7 +125,7 @@ for (const way of ["holdLooks", "blind"] as const) {
   });
 }
 
-Deno.test("looks that take long and fail keep no other from its turn", () => {
+Deno.test("slow, failing probes do not starve other probes", () => {
   const desk = new Desk(1);
   const node = desk.node(0);
   node.holdLooks = true;
@@ -144,7 +144,7 @@ Deno.test("looks that take long and fail keep no other from its turn", () => {
   assert.equal(seen.size, names.length);
 });
 
-Deno.test("what may be running on a silent node starts once that node must have ended it", () => {
+Deno.test("a resource that may be running on a silent node starts only after the fence wait", () => {
   const desk = new Desk(3);
   desk.run(2000);
   const c = desk.node(2);
@@ -158,7 +158,7 @@ Deno.test("what may be running on a silent node starts once that node must have 
   assert.equal(where(desk).length, 1);
 });
 
-Deno.test("what does not run is told of many together, for each report names them all", () => {
+Deno.test("negative probe results are batched, because each report lists them all", () => {
   const desk = new Desk(2);
   desk.run(2000);
   desk.node(0).holdLooks = true;
@@ -171,7 +171,7 @@ Deno.test("what does not run is told of many together, for each report names the
   assert.ok(told.filter(({ kind }) => kind === "frame").length < names.length / 2);
 });
 
-Deno.test("a daemon that begins anew while its node looks is waited for", () => {
+Deno.test("the manager waits for a daemon that restarts during a probe", () => {
   const desk = new Desk(3);
   desk.run(2000);
   desk.node(2).running.add(WEB);
@@ -183,7 +183,7 @@ Deno.test("a daemon that begins anew while its node looks is waited for", () => 
   assert.deepEqual([where(desk), desk.broken], [["nodeC"], []]);
 });
 
-Deno.test("what the manager is to leave alone runs on when its decisions are removed", () => {
+Deno.test("unmanaged resources keep running when the manager's decisions are deleted", () => {
   const texts = {
     ignored: SECTION.replace("started", "ignored"),
     odd: "systemd: web\n\tstate odd\n",
@@ -206,12 +206,12 @@ Deno.test("what the manager is to leave alone runs on when its decisions are rem
   }
 });
 
-Deno.test("what another cluster manager ran is taken over once that one has ended on all nodes", () => {
+Deno.test("another cluster manager's resources are adopted once it has stopped on all nodes", () => {
   const address = resourceId("ip:front");
   const desk = new Desk(3);
   desk.run(2000);
   desk.node(2).running.add(address);
-  // It still runs there, and would give the address to its node.
+  // The other manager is still running there, and would assign the address to that node.
   desk.node(1).blind = true;
   desk.write("ha/resources.cfg", "ip: front\n\taddress 192.0.2.7\n\tadopt keepalived\n");
   desk.run(LOOK_WAIT_MS + 10_000);

@@ -45,7 +45,7 @@ class Place {
 
 const STATUS = printStatus(EMPTY_STATUS);
 
-Deno.test("lockOf(): of two who saw the same lock one takes it, with an epoch of its own", () => {
+Deno.test("lockOf(): only one of two contenders acquires the lock, and gets a new epoch", () => {
   const place = new Place();
   const [one, two] = [lockOf(place.clerk, place.files), lockOf(place.clerk, place.files)];
   assert.equal(place.apply(one, 2), true);
@@ -55,7 +55,7 @@ Deno.test("lockOf(): of two who saw the same lock one takes it, with an epoch of
   assert.deepEqual(place.files.lock, { epoch: 3, holder: 3 });
 });
 
-Deno.test("unlockOf(): gives back its own lock and no other", () => {
+Deno.test("unlockOf(): releases only its own lock", () => {
   const place = new Place();
   place.apply(lockOf(place.clerk, place.files));
   const old = unlockOf(place.clerk, place.files.lock?.epoch ?? 0);
@@ -66,7 +66,7 @@ Deno.test("unlockOf(): gives back its own lock and no other", () => {
   assert.equal(place.files.lock, null);
 });
 
-Deno.test("decisionOf(): refused once the lock changed hands, though the status is as it was", () => {
+Deno.test("decisionOf(): is refused after the lock has changed hands, even with an unchanged status", () => {
   const place = new Place();
   place.apply(lockOf(place.clerk, place.files));
   assert.equal(place.apply(place.decide()), true);
@@ -75,7 +75,7 @@ Deno.test("decisionOf(): refused once the lock changed hands, though the status 
   assert.equal(place.apply(late), false);
 });
 
-Deno.test("decisionOf(): refused once the status is another one, though the lock is as it was", () => {
+Deno.test("decisionOf(): is refused after the status has changed, even with an unchanged lock", () => {
   const place = new Place();
   place.apply(lockOf(place.clerk, place.files));
   place.apply(place.decide());
@@ -84,7 +84,7 @@ Deno.test("decisionOf(): refused once the status is another one, though the lock
   assert.equal(place.apply(second), false);
 });
 
-Deno.test("decisionOf(): takes away the orders that it saw, and no other", () => {
+Deno.test("decisionOf(): removes only the commands that it has seen", () => {
   const place = new Place();
   place.apply(lockOf(place.clerk, place.files));
   place.apply(orderOf(place.clerk, place.files, "maintenance nodeA on"));
@@ -97,7 +97,7 @@ Deno.test("decisionOf(): takes away the orders that it saw, and no other", () =>
   assert.equal(place.text(STATUS_FILE), null, "nothing was decided");
 });
 
-Deno.test("orderOf(): of two that saw the same list one is refused, so that none is lost", () => {
+Deno.test("orderOf(): one of two concurrent appends is refused, so no command is lost", () => {
   const place = new Place();
   const [one, two] = ["on", "off"].map((state) =>
     orderOf(place.clerk, place.files, `maintenance nodeA ${state}`)
@@ -107,7 +107,7 @@ Deno.test("orderOf(): of two that saw the same list one is refused, so that none
   assert.equal(place.apply(two), false);
 });
 
-Deno.test("HaFiles: what a whole tree does not name is not there", () => {
+Deno.test("HaFiles: entries missing from a full snapshot are treated as deleted", () => {
   const place = new Place();
   place.apply(lockOf(place.clerk, place.files));
   place.apply(place.decide());
@@ -125,7 +125,7 @@ function never(): never {
   throw new Error("There is a lock");
 }
 
-Deno.test("decisionOf(): a definition moves with the decision, and holds it up where it was moved meanwhile", () => {
+Deno.test("decisionOf(): moves the definition too, and is refused if it has already been moved", () => {
   const at = (node: number) =>
     sceneOf({ services: { "vm:100": { state: "started", node: nodeId(node) } } });
   const { spec, status: before } = at(1);

@@ -14,7 +14,7 @@ import { specOf, TIMING } from "../desk.ts";
 const LEASE = 1000;
 const at = instant;
 
-Deno.test("Guard: a tenure lasts a lease from when the proven beat was sent, not from when that came", () => {
+Deno.test("Guard: the lease counts from when the proven beat was sent, not from the echo", () => {
   const lease = new Guard();
   assert.equal(lease.prove(at(100), LEASE, at(900)), "began");
   assert.equal(lease.until, 1100);
@@ -28,13 +28,13 @@ Deno.test("Guard: a tenure lasts a lease from when the proven beat was sent, not
   assert.equal(lease.deadline(), NEVER);
 });
 
-Deno.test("Guard: a proof that comes after its own lease begins nothing", () => {
+Deno.test("Guard: a proof whose lease has already expired does not start a tenure", () => {
   const lease = new Guard();
   assert.equal(lease.prove(at(100), LEASE, at(1100)), "none");
   assert.equal(lease.held, false);
 });
 
-Deno.test("Guard: a new tenure needs a beat sent after the lapse, and everything gone", () => {
+Deno.test("Guard: a new tenure requires a beat sent after the lapse, and a completed cleanup", () => {
   const lease = new Guard();
   lease.prove(at(100), LEASE, at(100));
   assert.equal(lease.check(at(1100)), "lapsed");
@@ -48,7 +48,7 @@ Deno.test("Guard: a new tenure needs a beat sent after the lapse, and everything
   assert.equal(lease.prove(at(1301), LEASE, at(1350)), "began");
 });
 
-Deno.test("Guard: a judgement that is lost without a tenure must be cleaned up all the same", () => {
+Deno.test("Guard: a lapse outside a tenure still requires a cleanup", () => {
   const lease = new Guard();
   assert.equal(lease.lapse(at(50)), "none");
   assert.equal(lease.dirty, true);
@@ -57,7 +57,7 @@ Deno.test("Guard: a judgement that is lost without a tenure must be cleaned up a
   assert.equal(lease.prove(at(100), LEASE, at(101)), "began");
 });
 
-Deno.test("Guard: whatever comes, it is held only within a lease of a proven beat", () => {
+Deno.test("Guard: under any events, it is held only within the lease of a proven beat", () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant("prove" as const), ago: fc.nat(3 * LEASE), ms: fc.nat(800) }),
     fc.record({
@@ -95,7 +95,7 @@ function arming() {
   return { context, arming: new Arming(context) };
 }
 
-Deno.test("Arming: petted at its period while the guard is held, and never after", () => {
+Deno.test("Arming: the watchdog is petted periodically while the guard is held, never after", () => {
   const { context, arming: it } = arming();
   it.open();
   it.open();
@@ -113,7 +113,7 @@ Deno.test("Arming: petted at its period while the guard is held, and never after
   assert.deepEqual(kinds(), ["watchdog-pet"]);
 });
 
-Deno.test("Arming: it is disarmed also while it opens, and can be opened again at once", () => {
+Deno.test("Arming: the watchdog can be disarmed while opening, and reopened immediately", () => {
   const { context, arming: it } = arming();
   it.open();
   it.close();
@@ -127,7 +127,7 @@ Deno.test("Arming: it is disarmed also while it opens, and can be opened again a
   ]);
 });
 
-Deno.test("Arming: a watchdog that is free only later is armed then, while resources run", () => {
+Deno.test("Arming: a watchdog that becomes available later is armed while resources run", () => {
   const { context, arming: it } = arming();
   const kinds = () => context.take().map(({ kind }) => kind);
   it.open();
@@ -149,7 +149,7 @@ Deno.test("Arming: a watchdog that is free only later is armed then, while resou
   assert.deepEqual(kinds(), ["watchdog-pet"]);
 });
 
-Deno.test("Arming: a late watchdog that opens after the end is not kept", () => {
+Deno.test("Arming: a late watchdog that opens after close() is disarmed", () => {
   const { context, arming: it } = arming();
   it.open();
   it.onOpened(null);
@@ -164,7 +164,7 @@ Deno.test("Arming: a late watchdog that opens after the end is not kept", () => 
   ]);
 });
 
-Deno.test("WatchdogDriver: what opens after it was given up is disarmed, though no core is left", () => {
+Deno.test("WatchdogDriver: a watchdog that opens after being abandoned is disarmed without a core", () => {
   const waiting: ((watchdog: Watchdog | null) => void)[] = [];
   const events: HaEvent[] = [];
   let disarmed = 0;
@@ -181,7 +181,8 @@ Deno.test("WatchdogDriver: what opens after it was given up is disarmed, though 
   disarm();
   waiting.shift()?.(device);
   assert.deepEqual([disarmed, events], [1, []]);
-  // If it is wanted again before it has opened, it is opened once, and stays armed.
+  // If the watchdog is requested again before it has opened, it is opened only once and stays
+  // armed.
   open();
   disarm();
   open();
@@ -192,7 +193,7 @@ Deno.test("WatchdogDriver: what opens after it was given up is disarmed, though 
   assert.equal(disarmed, 2);
 });
 
-Deno.test("Arming: no device is known as such, and asked for again in the next tenure", () => {
+Deno.test("Arming: a missing device is reported, and retried in the next tenure", () => {
   const { context, arming: it } = arming();
   it.open();
   it.onOpened(null);
@@ -202,7 +203,7 @@ Deno.test("Arming: no device is known as such, and asked for again in the next t
   assert.deepEqual(context.take().map(({ kind }) => kind), ["watchdog-open", "watchdog-open"]);
 });
 
-Deno.test("WatchdogDriver: what opens with a timeout that is no longer wanted is opened again", () => {
+Deno.test("WatchdogDriver: a watchdog that opens with an outdated timeout is reopened", () => {
   const log: string[] = [];
   const openings: (() => void)[] = [];
   const driver = new WatchdogDriver({

@@ -46,7 +46,7 @@ function viewOf(text: string, strict = true, more = ""): OrderView {
   };
 }
 
-Deno.test("blockerOf(): a resource starts once the one before it runs", () => {
+Deno.test("blockerOf(): a resource starts once its predecessor is running", () => {
   const blocked = (text: string, strict: boolean) =>
     blockerOf(viewOf(text, strict), C)?.because.args.other ?? null;
   assert.equal(blocked("a=started/running b=started/running c=stopped", true), null);
@@ -62,7 +62,7 @@ Deno.test("blockerOf(): a resource starts once the one before it runs", () => {
   assert.equal(blocked("a=started/running b=fence c=stopped", false), null);
 });
 
-Deno.test("endsFor(): what runs stops with what it needs, and with nothing else", () => {
+Deno.test("endsFor(): a running resource stops only when a resource it depends on stops", () => {
   const ends = (b: string, strict = true) =>
     endsFor(viewOf(`a=started/running b=${b} c=started/running`, strict), C) !== null;
   for (const b of ["request_stop/running", "relocate/running", "freeze/running"]) {
@@ -72,13 +72,13 @@ Deno.test("endsFor(): what runs stops with what it needs, and with nothing else"
   for (const said of ["starting", "stopping", "stopped", "failed", "stuck"]) {
     assert.ok(ends(`started/${said}`), said);
   }
-  // Its node may only be unreachable, and a resource that was not running before changes nothing.
+  // Its node may just be unreachable, and a resource that was not running before changes nothing.
   for (const b of ["started/running", "started/unknown", "fence", "stopped", "error", "none"]) {
     assert.ok(!ends(b), b);
   }
 });
 
-Deno.test("restsFor(): nothing waits on a node for what is not to run", () => {
+Deno.test("restsFor(): a resource does not wait on a node for one that is not going to run", () => {
   const view = (b: string, more = "") => viewOf(`a=started/running b=${b} c=started`, true, more);
   assert.equal(restsFor(view("started/starting"), C, false), null);
   assert.notEqual(restsFor(view("error"), C, false), null);
@@ -88,13 +88,13 @@ Deno.test("restsFor(): nothing waits on a node for what is not to run", () => {
   assert.equal(restsFor(view("error", "\tstate ignored\n"), C, false), null);
 });
 
-Deno.test("laterOnes(): behind one that is down the next one counts", () => {
+Deno.test("laterOnes(): looks past a stopped successor to the next one", () => {
   const of = (text: string) => [...laterOnes(viewOf(text), A)].map(({ id }) => id);
   assert.deepEqual(of("a=started/running b=started/running c=started/running"), [B]);
   assert.deepEqual(of("a=started/running b=stopped c=started/running"), [B, C]);
 });
 
-Deno.test("a node waits for a stop that goes on, and not for ever for one that does not begin", () => {
+Deno.test("a node waits for a stop in progress, but not forever for one that never begins", () => {
   const start = { spec: specOf(2), now: instant(0) };
   const context = new HaContext(nodeId(2), bootId("00000000000000aa"), start);
   const order = new LocalOrder(context);
@@ -125,7 +125,7 @@ Deno.test("a node waits for a stop that goes on, and not for ever for one that d
   assert.ok(!waits("a=request_stop/running b=started/failed c=stopped", 0));
 });
 
-Deno.test("a node starts what nobody tells it to wait for, after all", () => {
+Deno.test("a node eventually starts a resource if it gets no decision to keep waiting", () => {
   const start = { spec: specOf(2), now: instant(0) };
   const context = new HaContext(nodeId(2), bootId("00000000000000aa"), start);
   const order = new LocalOrder(context);
@@ -171,7 +171,7 @@ function two(): { readonly desk: Desk; readonly first: DeskNode; readonly second
   return { desk, first, second };
 }
 
-Deno.test("after a power cut each node starts what it has once what that needs runs elsewhere", () => {
+Deno.test("after a power cut, each node starts its resource once its dependency runs elsewhere", () => {
   const { desk, first, second } = two();
   for (const node of [first, second]) node.running.clear();
   const [late, early] = [first, second].map((node) => desk.restart(desk.nodes.indexOf(node)));
@@ -185,7 +185,7 @@ Deno.test("after a power cut each node starts what it has once what that needs r
   assert.ok(early.running.has(B));
 });
 
-Deno.test("a failed resource is cleared away only once what needs it is down", () => {
+Deno.test("a failed resource is cleaned up only after its dependents have stopped", () => {
   const { desk, first, second } = two();
   second.holdStops = true;
   first.take();

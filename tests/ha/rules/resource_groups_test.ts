@@ -51,7 +51,7 @@ const SHOP = "resource-affinity: group-shop\n\tresources exec:a,exec:b,exec:c\n"
   "\taffinity positive\n\nordering: group-shop-order\n\tresources exec:a,exec:b,exec:c\n" +
   "\tstrict 1\n";
 
-Deno.test("a group is two rules that every version understands", () => {
+Deno.test("a group is stored as two rules that every version understands", () => {
   assert.equal(group("shop", "a,b,c"), SHOP);
   const book = new RuleBook(readRules(SHOP));
   const [a, b, c] = ["exec:a", "exec:b", "exec:c"].map(resourceId);
@@ -75,7 +75,7 @@ const REFUSED: readonly (readonly [string, GroupEdit, RegExp])[] = [
   ["nobody", add("x", ""), /^ha.bad-group: .* at least two members; list them/],
   ["one member", add("x", "d"), /^ha.bad-group: .* at least two members/],
   ["a name that is taken", add("shop", "d,e"), /^ha.exists: /],
-  ["an odd name", add("x y", "d,e"), /^ha.bad-group: "x y" is not/],
+  ["an invalid name", add("x y", "d,e"), /^ha.bad-group: "x y" is not/],
   ["a name too long for its rules", add("x".repeat(53), "d,e"), /at most 52 characters/],
   ["itself", add("x", "d,group:x"), /cannot contain itself/],
   ["another group", add("x", "d,group:shop"), /is a group.* pentad ha rules add ordering/],
@@ -84,20 +84,20 @@ const REFUSED: readonly (readonly [string, GroupEdit, RegExp])[] = [
     add("x", "d,b"),
     /"exec:b" is already in group:shop; .* pentad ha set group:shop --remove-members exec:b/,
   ],
-  ["what does not exist", add("x", "d,z"), /no resource is called "exec:z"; add it first/],
-  ["what is no ID", { edit: "add", name: "x", members: ["d"] }, /"d" is not of the form kind:name/],
-  ["one twice", add("x", "d,e,d"), /"exec:d" is listed twice/],
+  ["an unknown resource", add("x", "d,z"), /no resource is called "exec:z"; add it first/],
+  ["an invalid ID", { edit: "add", name: "x", members: ["d"] }, /"d" is not of the form kind:name/],
+  ["a duplicate member", add("x", "d,e,d"), /"exec:d" is listed twice/],
   [
     "an unknown group",
     { edit: "dissolve", name: "x" },
     /^ha.no-such-resource: .*, only group:shop/,
   ],
   [
-    "who is not in it",
+    "removing a non-member",
     leave("d"),
     /"exec:d" is not a member of group:shop, whose members are exec:a,/,
   ],
-  ["who leaves one alone", leave("a,b"), /needs at least two members; .* --keep-members/],
+  ["leaving only one member", leave("a,b"), /needs at least two members; .* --keep-members/],
 ];
 for (const [what, edit, expected] of REFUSED) {
   Deno.test(`a change to a group is refused: ${what}`, () => {
@@ -139,7 +139,7 @@ Deno.test("rules that name a group follow it when its members change", () => {
   assert.deepEqual(groupsIn(readRules(text).rules).map(({ name }) => name), ["web"]);
 });
 
-Deno.test("a removed resource leaves its group only if nothing there needs it", () => {
+Deno.test("a removed resource leaves its group only if no other member depends on it", () => {
   const left = (id: string, text = SHOP) => {
     const next = after(text, { edit: "leave", id: `exec:${id}` });
     return resourcesOf(next, "group-shop-order");
@@ -150,12 +150,12 @@ Deno.test("a removed resource leaves its group only if nothing there needs it", 
   assert.equal(left("b", group("shop", "a,b")), "none", "a group of one is none");
 });
 
-/** What `ha rules check` says about a file that somebody has edited. */
+/** The output of `ha rules check` for a manually edited file. */
 function told(text: string): string[] {
   return checkRules(text, WORLD).map(({ line, why }) => `${line}: ${why}`);
 }
 
-Deno.test("what somebody breaks by hand is reported with its line and a way to repair it", () => {
+Deno.test("errors from manual edits are reported with their line and a remedy", () => {
   assert.deepEqual(told(SHOP), []);
   const cut = SHOP.slice(0, SHOP.indexOf("\nordering"));
   assert.match(
@@ -191,7 +191,7 @@ Deno.test("what somebody breaks by hand is reported with its line and a way to r
   assert.equal(strangersIn(cut, WORLD).length, 1, "also in the status");
 });
 
-Deno.test("rules with other names are no groups, and neither are those of Proxmox VE 8", () => {
+Deno.test("rules with other names, and those of Proxmox VE 8, are not treated as groups", () => {
   const text = SHOP.replaceAll("group-shop", "shop") +
     "node-affinity: ha-group-old\n\tresources exec:a\n\tnodes nodeA\n" +
     "node-affinity: group-x\n\tresources exec:d\n\tnodes nodeA\n" +
@@ -203,7 +203,7 @@ Deno.test("rules with other names are no groups, and neither are those of Proxmo
 
 const members = fc.shuffledSubarray(IDS, { minLength: 2 });
 
-Deno.test("however a group changes, its rules agree, and a rule that names it names it still", () => {
+Deno.test("after any change, a group's rules agree and references to it remain valid", () => {
   const change = fc.oneof(
     fc.record({ edit: fc.constant("set" as const), name: fc.constant("g"), members }),
     fc.record({
@@ -230,7 +230,7 @@ Deno.test("however a group changes, its rules agree, and a rule that names it na
   }));
 });
 
-Deno.test("membersNamed() and withNewMembers() fit together", () => {
+Deno.test("membersNamed() and withNewMembers() are consistent", () => {
   const all = fc.record({
     old: members,
     next: members,

@@ -39,9 +39,9 @@ Deno.test("editRules() keeps comments and order", () => {
 });
 
 const REFUSED: readonly (readonly [string, RuleEdit, RegExp, string?])[] = [
-  ["a name that is there", near("apart", "exec:a,exec:b"), /^ha.rule-exists: "apart"/],
-  ["one that is not", { edit: "remove", id: "x" }, /^ha.no-such-rule: there is no rule "x"/],
-  ["nonsense", near("x", "exec:a"), /^ha.bad-rule: rule "x": the rule needs at least two/],
+  ["a duplicate name", near("apart", "exec:a,exec:b"), /^ha.rule-exists: "apart"/],
+  ["an unknown rule", { edit: "remove", id: "x" }, /^ha.no-such-rule: there is no rule "x"/],
+  ["an invalid rule", near("x", "exec:a"), /^ha.bad-rule: rule "x": the rule needs at least two/],
   [
     "an unknown resource",
     near("x", "exec:a,exec:z"),
@@ -51,23 +51,27 @@ const REFUSED: readonly (readonly [string, RuleEdit, RegExp, string?])[] = [
     ...{ edit: "add", kind: "node-affinity", id: "x" },
     properties: { resources: "exec:a", nodes: "nodeZ" },
   }, /^ha.bad-rule: .* no node "nodeZ", only nodeA, nodeB/],
-  ["a conflict, with the pair", near("x", "exec:a,exec:b"), /^ha.rule-conflict: "x" and "apart": /],
-  ["a conflict by a change", {
+  [
+    "a conflict, and names both rules",
+    near("x", "exec:a,exec:b"),
+    /^ha.rule-conflict: "x" and "apart": /,
+  ],
+  ["a conflict caused by a change", {
     ...{ edit: "set", id: "apart", properties: { resources: "exec:a,exec:b,exec:c" } },
   }, /^ha.rule-conflict: "apart": 3 resources must run on separate nodes/],
   [
-    "a conflict that others have by it",
+    "a rule that makes other rules conflict",
     near("x", "exec:b,exec:c"),
     /^ha.rule-conflict: "x" and "\w+" and "\w+": the rules require exec:a and exec:b to run on the same node, but/,
     `${FILE}resource-affinity: near\n\tresources exec:a,exec:c\n\taffinity positive\n`,
   ],
-  ["a file that is broken", { edit: "remove", id: "x" }, /^ha.bad-file: .*line 1: /, "what\n"],
+  ["a broken file", { edit: "remove", id: "x" }, /^ha.bad-file: .*line 1: /, "what\n"],
 ];
 for (const [what, edit, expected, text] of REFUSED) {
   Deno.test(`editRules() refuses ${what}`, () => assert.match(edited(edit, text), expected));
 }
 
-Deno.test("editRules() writes no rule that would not hold: odd characters, or a key nobody knows", () => {
+Deno.test("editRules() never writes an invalid rule, given unusual characters or an unknown key", () => {
   const comment = "copied\u2028text";
   const properties = { resources: "exec:a,exec:b,exec:c", comment };
   const text = edited({ edit: "add", kind: "ordering", id: "note", properties });
@@ -78,7 +82,7 @@ Deno.test("editRules() writes no rule that would not hold: odd characters, or a 
   assert.match(edited(strict, odd), /^ha.bad-rule: rule "o": "unless" is unknown/);
 });
 
-Deno.test("editRules() mends one rule though others contradict each other", () => {
+Deno.test("editRules() can repair one rule while others conflict", () => {
   const text = FILE + "resource-affinity: near\n\tresources exec:a,exec:b\n\taffinity positive\n" +
     "node-affinity: on\n\tresources exec:c\n\tnodes nodeA\n";
   assert.match(edited({ edit: "set", id: "on", properties: { nodes: "nodeB" } }, text), /nodeB/);
@@ -94,7 +98,7 @@ Deno.test("editRules() mends one rule though others contradict each other", () =
   );
 });
 
-Deno.test("editRules() never writes what it would not read", () => {
+Deno.test("editRules() never writes a file that it cannot read back", () => {
   const ids = fc.subarray(WORLD.resources, { minLength: 1 }).map((all) => all.join());
   const some = fc.record({
     resources: ids,

@@ -226,19 +226,19 @@ for (const [what, { rules, of, at = "", scene = {}, becomes }] of Object.entries
   });
 }
 
-Deno.test("plan() says what an order is refused for", () => {
+Deno.test("plan() reports why a command is refused", () => {
   const scene = { resources: resources("a"), rules: section(strict), ...running("a@2") };
   const { said } = plan(sceneOf({ ...scene, ...move("a", 3) }));
   assert.deepEqual(said.map(({ because }) => because.code), ["ha.order-refused"]);
 });
 
-Deno.test("plan() says of every order that is about nothing that it is dropped", () => {
+Deno.test("plan() reports every inapplicable command as ignored", () => {
   const services = {
     "exec:a": { state: "error", node: nodeId(1) },
     "exec:d": { state: "relocate", node: nodeId(1), target: nodeId(2) },
   } as const;
   const scene = sceneOf({ resources: resources("a b d"), services, health: { 3: "down" } });
-  // An order for something that is already under way is not refused.
+  // A command for something that is already in progress is not refused.
   const wishes = [move("a", 2), move("b", 2), move("c", 2), move("d", 2), move("d", 1)];
   const orders = wishes.flatMap(({ commands = [] }) => commands);
   const dead = [1, 2, 3].map((node) => ({ order: "confirm-dead", node: nodeId(node) } as const));
@@ -344,7 +344,7 @@ function placesIn(status: ManagerStatus, id: ResourceId): readonly NodeId[] {
   return [entry.node, entry.target].flatMap((each) => each ?? []);
 }
 
-Deno.test("plan() never sends anything where a strict rule forbids, and loses nothing", () => {
+Deno.test("plan() never places a resource against a strict rule, and never loses one", () => {
   fc.assert(
     fc.property(world, (drawn) => {
       const scene = sceneOf(sceneIn(drawn));
@@ -394,7 +394,7 @@ function settled(drawn: World): ManagerStatus | null {
   return null;
 }
 
-Deno.test("plan() comes to rest under any rules, and then they hold wherever they can", () => {
+Deno.test("plan() converges under any rules, and satisfies them wherever possible", () => {
   fc.assert(
     fc.property(world, (drawn) => {
       const status = settled(drawn);

@@ -72,7 +72,7 @@ for (const [line, expected] of FAULTS) {
   });
 }
 
-Deno.test("readRules() wants each name once, and not more rules than it may read", () => {
+Deno.test("readRules() rejects duplicate names and too many rules", () => {
   const twice = rulesOf(
     "ordering r resources=exec:a,exec:b",
     "resource-affinity r resources=exec:a,exec:b affinity=positive",
@@ -97,15 +97,15 @@ const CONFLICTS: readonly (readonly [string, readonly string[], string])[] = [
     ...[`node-affinity n ${AB} nodes=nodeA,nodeB strict=1`, `resource-affinity r ${AB} ${APART}`],
     `ordering o ${AB}`,
   ], ""],
-  ["two rules say on which nodes", [
+  ["two node rules for one resource", [
     `node-affinity one ${A} nodes=nodeA`,
     `node-affinity two ${AB} nodes=nodeB`,
   ], "two>one"],
-  ["…but one of them is a leaning", [
+  ["…but one of them is only a preference", [
     `node-affinity one ${A} nodes=nodeA`,
     `node-affinity two ${AB} nodes=nodeB weight=5`,
   ], ""],
-  ["…but one of them is off", [
+  ["…but one of them is disabled", [
     `node-affinity one ${A} nodes=nodeA disable=1`,
     `node-affinity two ${AB} nodes=nodeB`,
   ], ""],
@@ -113,12 +113,12 @@ const CONFLICTS: readonly (readonly [string, readonly string[], string])[] = [
     `resource-affinity near ${AB} ${NEAR}`,
     `resource-affinity apart ${ABC} ${APART}`,
   ], "apart>near"],
-  ["together by way of others, and apart", [
+  ["transitively together, and apart", [
     `resource-affinity apart ${AC} ${APART}`,
     `resource-affinity one ${AB} ${NEAR}`,
     `resource-affinity two ${BC} ${NEAR}`,
   ], "one>apart"],
-  ["…but apart is a leaning", [
+  ["…but apart is only a preference", [
     `resource-affinity near ${AB} ${NEAR}`,
     `resource-affinity apart ${AB} ${APART} weight=10`,
   ], ""],
@@ -142,10 +142,10 @@ const CONFLICTS: readonly (readonly [string, readonly string[], string])[] = [
     `node-affinity n3 resources=exec:c nodes=nodeA strict=1`,
     `resource-affinity apart ${ABC} ${APART}`,
   ], ""],
-  ["apart, more than there are nodes", [
+  ["apart, with more resources than nodes", [
     `resource-affinity apart resources=exec:a,exec:b,exec:c,exec:d ${APART}`,
   ], "apart>"],
-  ["orders that bite their tail", [
+  ["circular ordering rules", [
     `ordering one ${AB}`,
     `ordering two ${BC}`,
     `ordering three resources=exec:c,exec:a`,
@@ -161,7 +161,7 @@ for (const [what, lines, expected] of CONFLICTS) {
 
 /** Rules in order → those in force. */
 const IN_FORCE: readonly (readonly [string, readonly string[], string])[] = [
-  ["two rules about nodes, one of them about both resources", [
+  ["two node rules, one of them for both resources", [
     `node-affinity one ${A} nodes=nodeA`,
     `node-affinity two ${AB} nodes=nodeA,nodeB`,
     `node-affinity three resources=exec:b nodes=nodeB`,
@@ -189,7 +189,7 @@ for (const [what, lines, expected] of IN_FORCE) {
   });
 }
 
-Deno.test("withoutConflicts() leaves out no rule that agrees with those in force", () => {
+Deno.test("withoutConflicts() never drops a rule that is compatible with those in force", () => {
   const pick = (from: readonly string[], minLength: number) =>
     fc.uniqueArray(fc.constantFrom(...from), { minLength }).map((each) => each.join());
   const names = ["exec:a", "exec:b", "exec:c", "exec:d"];
@@ -217,7 +217,7 @@ Deno.test("withoutConflicts() leaves out no rule that agrees with those in force
   );
 });
 
-Deno.test("RuleBook leaves out what contradicts an earlier rule, and says so with its line", () => {
+Deno.test("RuleBook drops a rule that contradicts an earlier one, and reports its line", () => {
   const text = rulesOf(
     `resource-affinity near ${AB} ${NEAR}`,
     `resource-affinity apart ${AB} ${APART}`,
@@ -230,7 +230,7 @@ Deno.test("RuleBook leaves out what contradicts an earlier rule, and says so wit
   assert.match(fault?.why ?? "", /rule "apart" is not in force, because it contradicts "near"/);
 });
 
-Deno.test("RuleBook joins positive rules that overlap, and counts how deep an order is", () => {
+Deno.test("RuleBook merges overlapping positive rules, and computes ordering depth", () => {
   const book = new RuleBook(readRules(rulesOf(
     `resource-affinity one ${AB} ${NEAR}`,
     `resource-affinity two ${BC} ${NEAR}`,
@@ -242,7 +242,7 @@ Deno.test("RuleBook joins positive rules that overlap, and counts how deep an or
   assert.deepEqual(depths, [0, 1, 2, 3, 0]);
 });
 
-Deno.test("readRules(): away from some nodes is on the others, and never the contrary", () => {
+Deno.test("readRules(): negative node affinity selects the other nodes, never the listed ones", () => {
   const nodes = ["nodeA", "nodeB", "nodeC"];
   const book = (...lines: string[]) => new RuleBook(readRules(rulesOf(...lines)), { nodes });
   const away = `node-affinity away ${A} nodes=nodeA affinity=negative`;
@@ -261,7 +261,7 @@ Deno.test("readRules(): away from some nodes is on the others, and never the con
   assert.equal(none.unknown, false);
 });
 
-Deno.test("readRules(): a key that is not understood may reverse a rule, so it is not half obeyed", () => {
+Deno.test("readRules(): a rule with an unknown key, which may invert it, is not partly applied", () => {
   const text = `node-affinity: r\n\tresources exec:a\n\tnodes nodeA\n\tunless weekend\n`;
   const held = readRules(text, "");
   assert.deepEqual(held.rules, []);
@@ -274,7 +274,7 @@ Deno.test("readRules(): a key that is not understood may reverse a rule, so it i
   assert.equal(readRules(text, null).rules.length, 1);
 });
 
-Deno.test("readRules() names a misspelt key or value, not what seems to be missing without it", () => {
+Deno.test("readRules() reports a misspelt key or value, not the resulting missing one", () => {
   const rule = "resource-affinity: r\n\tresources exec:a,exec:b\n";
   for (
     const [line, why] of [
@@ -288,7 +288,7 @@ Deno.test("readRules() names a misspelt key or value, not what seems to be missi
   }
 });
 
-Deno.test("sections of rules go through reading and printing unharmed, and never throw", () => {
+Deno.test("rule sections round-trip through parsing and printing, and never throw", () => {
   const text =
     "# head\n\nnode-affinity: r\n\t# why\n\tresources exec:a\n\tnodes nodeA\n\tnew-key x\n";
   assert.equal(printSections(parseSections(text)), text);

@@ -1,4 +1,4 @@
-/** Queries about the past, with real database files. */
+/** History queries, with real database files. */
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
 import type { HistoryPageRequest } from "../../../mod/api/mod.ts";
@@ -43,7 +43,7 @@ function story(world: PastWorld) {
 
 const PAGE: HistoryPageRequest = { limit: 2, path: null, after: null };
 
-Deno.test("historyList() pages from the newest to the oldest, of one path too", async () => {
+Deno.test("historyList() pages from newest to oldest, also for a single path", async () => {
   await withPast((world) => {
     const { made, changed, refused, moved, other } = story(world);
     world.view((view) => {
@@ -86,7 +86,7 @@ Deno.test("transactionDetail() shows operations, a diff, the author, and why it 
   });
 });
 
-Deno.test("a transaction that is none, not yet, or not any more, is told apart", async () => {
+Deno.test("internal, future and expired transactions give distinct errors", async () => {
   const limits = { ...HISTORY_LIMITS, bytes: 1 };
   await withPast((world) => {
     const { made, other } = story(world);
@@ -112,7 +112,7 @@ Deno.test("a transaction that is none, not yet, or not any more, is told apart",
   }, limits);
 });
 
-Deno.test("points are transactions, times and now; each between two is the state after the older", async () => {
+Deno.test("a point is a transaction, a time or now; a time resolves to the last state before it", async () => {
   await withPast((world) => {
     const { made, changed, other } = story(world);
     world.view((view) => {
@@ -132,7 +132,7 @@ Deno.test("points are transactions, times and now; each between two is the state
   });
 });
 
-Deno.test("treeDiff() compares two states, both ways, and only below a path", async () => {
+Deno.test("treeDiff() compares two states in either direction, optionally below a path", async () => {
   await withPast((world) => {
     const { made, other } = story(world);
     world.view((view) => {
@@ -148,7 +148,7 @@ Deno.test("treeDiff() compares two states, both ways, and only below a path", as
   });
 });
 
-Deno.test("exportPieces() is JSON lines: directories first, PVE's modes, an end", async () => {
+Deno.test("exportPieces() emits JSON lines: directories first, PVE's modes, and an end marker", async () => {
   await withPast((world) => {
     world.apply([{ op: "mkdir", path: "priv" }, ...write("priv/key", "secret", true)]);
     world.apply([{ op: "mkdir", path: "a" }, ...write("a/b", "x".repeat(300_000), true)]);
@@ -199,7 +199,7 @@ Deno.test("the key that a renewal offers is in no export, difference or shown tr
   });
 });
 
-Deno.test("planUndo() takes back what nobody touched since, and finds its own first try", async () => {
+Deno.test("planUndo() reverts files that are unchanged since, and recognizes its earlier attempt", async () => {
   await withPast((world) => {
     const { made, changed, refused, moved, other } = story(world);
     const request = "00000000000000ff";
@@ -231,7 +231,7 @@ Deno.test("planUndo() takes back what nobody touched since, and finds its own fi
   });
 });
 
-Deno.test("planUndo() takes back a change of a secret, and does not show it", async () => {
+Deno.test("planUndo() reverts a change to a secret without revealing it", async () => {
   await withPast((world) => {
     world.apply([{ op: "mkdir", path: "priv" }, ...write(FENCE_FILE, "old password", true)]);
     const changed = world.apply([
@@ -247,7 +247,7 @@ Deno.test("planUndo() takes back a change of a secret, and does not show it", as
   });
 });
 
-Deno.test("a view is of one moment, whatever is committed meanwhile", async () => {
+Deno.test("a view is a consistent snapshot despite concurrent commits", async () => {
   await withPast((world) => {
     const { other } = story(world);
     world.view((view) => {
@@ -262,7 +262,7 @@ Deno.test("a view is of one moment, whatever is committed meanwhile", async () =
   });
 });
 
-Deno.test("DatabaseView refuses what it cannot trust, in words", async () => {
+Deno.test("DatabaseView rejects an untrustworthy database with an explanation", async () => {
   await withPast((world) => {
     story(world);
     world.shut();
@@ -300,11 +300,11 @@ Deno.test("DatabaseView refuses what it cannot trust, in words", async () => {
   });
 });
 
-Deno.test("the archive's Workers answer beside the database's own, refuse as it would, and are bounded", async () => {
+Deno.test("archive Workers run alongside the database's, return the same errors, and are limited", async () => {
   await withPast(async (world) => {
     const { made, changed, other } = story(world);
     const database = world.path;
-    // However slow the host is, the exports below hold their places until they are cancelled.
+    // However slow the host is, the exports below hold their slots until they are cancelled.
     const pool = new ArchivePool({ stallMs: 3_600_000 });
     try {
       const { spec } = world;
@@ -318,7 +318,7 @@ Deno.test("the archive's Workers answer beside the database's own, refuse as it 
       await assert.rejects(broken, refusedWith("config.no-transaction", /99/));
       const whole = await new Response(await pool.stream({ database, at: { at: "now" } })).text();
       assert.ok(whole.endsWith('{"end":true}\n'));
-      // These hold all places; when one gives up, the next can start.
+      // These occupy all slots; when one is cancelled, the next can start.
       const held = await Promise.all(
         Array.from({ length: ASKED_MAX }, () => pool.stream({ database, at: { at: "now" } })),
       );
@@ -342,7 +342,7 @@ Deno.test("the archive's Workers answer beside the database's own, refuse as it 
   });
 });
 
-Deno.test("ArchivePool frees the place of an export that nobody reads, or that fails half-way", async () => {
+Deno.test("ArchivePool frees the slot of an export that is never read or fails halfway", async () => {
   await withPast(async (world) => {
     const { changed } = story(world);
     const [database, what] = [world.path, { database: world.path, at: { at: "now" } }] as const;
@@ -368,7 +368,7 @@ Deno.test("ArchivePool frees the place of an export that nobody reads, or that f
   });
 });
 
-/** Answers the first question with a chunk, and fails at the next one. */
+/** Answers the first request with a chunk, and fails on the next one. */
 class FailingWorker {
   onmessage: ((event: { readonly data: unknown }) => void) | null = null;
   #asked = 0;

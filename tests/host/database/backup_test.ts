@@ -65,7 +65,7 @@ Deno.test("makeBackup() copies a database in use: whole, verified, for its owner
   });
 });
 
-Deno.test("makeBackup() touches nothing that is there, and says where it finds no place", async () => {
+Deno.test("makeBackup() never overwrites a file, and reports an unusable destination", async () => {
   await withPast((world) => {
     const { target } = backup(world);
     const before = Deno.readFileSync(target);
@@ -95,7 +95,7 @@ Deno.test("makeBackup() and writeExport() write nothing where somebody else coul
   });
 });
 
-Deno.test("a backup that does not fit on its disk fails, and leaves nothing", async () => {
+Deno.test("a backup that does not fit on its disk fails and leaves nothing behind", async () => {
   await withPast(async (world) => {
     world.apply(write("f", "x".repeat(900_000), true));
     const script = `
@@ -112,7 +112,7 @@ Deno.test("a backup that does not fit on its disk fails, and leaves nothing", as
     Deno.mkdirSync(`${world.directory}/full`);
     const run = [Deno.execPath(), "run", "-A", "--no-check", "--quiet", "--no-lock"];
     const { stdout, stderr } = await new Deno.Command("bash", {
-      // Limits files to 256 KiB; without the trap, the signal for that would end the process.
+      // Limits files to 256 KiB; without the trap, exceeding the limit would raise a fatal signal.
       args: ["-c", 'trap "" XFSZ; ulimit -f 256; exec "$@"', "-", ...run]
         .concat([`${world.directory}/fill.ts`, world.path, `${world.directory}/full/b.db`]),
     }).output();
@@ -123,7 +123,7 @@ Deno.test("a backup that does not fit on its disk fails, and leaves nothing", as
   });
 });
 
-Deno.test("readBackup() refuses what is damaged, no backup, or of another form", async () => {
+Deno.test("readBackup() rejects damaged files, non-backups and other formats", async () => {
   await withPast((world) => {
     world.apply([{ op: "mkdir", path: "d" }, ...write("d/f", "one", true)]);
     const { target } = backup(world);
@@ -175,7 +175,7 @@ Deno.test("no turned bit passes as a whole backup with another content", async (
       Deno.writeFileSync(copy, turned);
       try {
         const { tree, clusterKey } = readBackup(copy);
-        // The damage is in free space, which nobody reads, so it changes nothing.
+        // The damage is in free space, which is never read, so it changes nothing.
         assert.deepEqual([...tree.keys()], ["f"]);
         assert.deepEqual(tree.get("f")?.data, new TextEncoder().encode("the content"));
         assert.deepEqual(clusterKey, KEY);
@@ -194,7 +194,7 @@ function restore(world: PastWorld, file: string, alone: boolean, disarmed = fals
   return { directory, ...restoreBackup({ file, directory, self: SELF, alone, disarmed }) };
 }
 
-Deno.test("restoreBackup() for a drill disarms before anything could start, whatever else lives", async () => {
+Deno.test("restoreBackup() for a drill disarms HA before anything can start", async () => {
   for (
     const before of [[], [{ op: "mkdir", path: "ha" }, ...write("ha/disarmed", "arming", true)]]
   ) {
@@ -210,7 +210,7 @@ Deno.test("restoreBackup() for a drill disarms before anything could start, what
       );
       const former = written.pop();
       assert.deepEqual(written, [["ha/disarmed", "disarmed\n"]]);
-      // Any member of the new cluster may arm HA, so each must know whom to ask before that.
+      // Any member of the new cluster may arm HA, so each must know which hosts to check first.
       assert.equal(former?.[0], "priv/former-clusters");
       const { id, members } = JSON.parse(former?.[1] ?? "");
       assert.deepEqual([id, members.length], [world.spec.id, world.spec.members.length]);
@@ -251,7 +251,7 @@ Deno.test("restoreBackup() makes the only member of a new cluster, with tree and
   });
 });
 
-Deno.test("restoreBackup() leaves the old cluster its witness, and carries out none of its orders", async () => {
+Deno.test("restoreBackup() drops the old cluster's witness and pending commands", async () => {
   await withPast((world) => {
     const outdated = ["ha/crm_commands", "priv/witness.json"];
     world.apply([
@@ -296,7 +296,7 @@ Deno.test("restoreBackup() lets nobody in whom the old cluster let in", async ()
   });
 });
 
-Deno.test("restoreBackup() leaves an empty directory where the file is no good", async () => {
+Deno.test("restoreBackup() leaves the directory empty if the file is invalid", async () => {
   await withPast((world) => {
     const text = `${world.directory}/text`;
     Deno.writeTextFileSync(text, "x".repeat(10_000));
@@ -316,7 +316,7 @@ function local(text: string): number {
   return new Date(text).getTime();
 }
 
-Deno.test("nextBackup(): once a day at its minute, or so many hours after the last", () => {
+Deno.test("nextBackup(): daily at the set time, or a set number of hours after the last backup", () => {
   const daily: BackupTime = { kind: "daily", minute: 3 * 60 + 15 };
   const now = local("2026-11-22T12:00:00");
   const base = { now, last: null, failed: null, since: now };
@@ -333,7 +333,7 @@ Deno.test("nextBackup(): once a day at its minute, or so many hours after the la
   assert.equal(nextBackup(every, failed), now + RETRY_MS);
 });
 
-Deno.test("Backups keeps as many as it is told, shows the newest, and says what failed", async () => {
+Deno.test("Backups keeps the configured number, shows the newest, and reports failures", async () => {
   await withPast(async (world) => {
     const pool = new ArchivePool();
     const recorder = new Recorder(() => "c");
@@ -389,7 +389,7 @@ Deno.test("Backups keeps as many as it is told, shows the newest, and says what 
   });
 });
 
-Deno.test("Backups that began under a clock that was ahead are due soon after it is right", async () => {
+Deno.test("Backups started while the clock was ahead are due soon after it is corrected", async () => {
   await withPast(async (world) => {
     const pool = new ArchivePool();
     const backup = { when: { kind: "daily", minute: 0 }, keep: 2 } as const;
@@ -414,7 +414,7 @@ Deno.test("Backups that began under a clock that was ahead are due soon after it
   });
 });
 
-Deno.test("Backups makes the first one by itself when it is due, after what is applied is in the file", async () => {
+Deno.test("Backups creates the first backup when due, after flushing applied entries", async () => {
   await withPast(async (world) => {
     const pool = new ArchivePool();
     const recorder = new Recorder(() => "c");

@@ -1,5 +1,5 @@
 /**
- * Bytes of a database change without notice: either pentad reports the damage or the bytes are
+ * Silent corruption of a database: either pentad reports the damage or the bytes are
  * never read. It must not crash or return wrong data.
  */
 import assert from "node:assert/strict";
@@ -38,7 +38,7 @@ function turned(prng: Prng, whole: Uint8Array): Uint8Array {
   return bytes;
 }
 
-Deno.test("any bytes of a database that turn are told, or what is read has not changed", () => {
+Deno.test("corrupt bytes in a database are either reported or do not affect what is read", () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-database-" });
   try {
     const path = `${folder}/${DATABASE_NAME}`;

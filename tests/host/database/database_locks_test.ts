@@ -1,5 +1,5 @@
 /**
- * Locks of programs in the database: older schemas lack them, and a new cluster does not inherit
+ * Application locks in the database: older schemas lack them, and a new cluster does not inherit
  * them.
  */
 import assert from "node:assert/strict";
@@ -28,7 +28,7 @@ function openFile(path: string) {
   return opened;
 }
 
-Deno.test("a database of form 3 can be read as it is, and becomes one of form 5 without a loss", async () => {
+Deno.test("a schema 3 database is readable as is, and upgrades to schema 5 without loss", async () => {
   await inFolder((path) => {
     const first = openFile(path);
     for (let index = 1; index <= 3; index++) first.file.commit(applied(index));
@@ -63,7 +63,7 @@ Deno.test("a database of form 3 can be read as it is, and becomes one of form 5 
   });
 });
 
-Deno.test("a cluster that begins anew out of a backup has no locks of the old one", async () => {
+Deno.test("a cluster restored from a backup inherits no locks from the old one", async () => {
   await inFolder((path) => {
     const first = openFile(path);
     first.file.commit(applied(1));

@@ -46,7 +46,7 @@ const SEAL: Seal = {
 };
 const FOUND = { uuid: SEAL.uuid, opens: 3, term: 7, vote: 2, applied: 40, last: 44 };
 
-Deno.test("staleness() knows an older copy, and lets pass what is newer than the seal", () => {
+Deno.test("staleness() detects an older copy, and accepts one that is newer than the seal", () => {
   const newer = [{}, { opens: 4 }, { term: 8, vote: 0 }, { applied: 41 }, { last: 50 }];
   for (const change of newer) assert.equal(staleness(SEAL, { ...FOUND, ...change }), null);
   const older = [{ opens: 2 }, { term: 6 }, { vote: 0 }, { vote: 3 }, { applied: 39 }];
@@ -63,7 +63,7 @@ Deno.test("staleness() knows an older copy, and lets pass what is newer than the
   assert.equal(staleness(closed, { ...FOUND, opens: 4, last: 43 }), null, "opened since then");
 });
 
-Deno.test("readSeal() gives back what was written, and no damaged seal for a good one", () => {
+Deno.test("readSeal() returns what was written, and rejects a damaged seal", () => {
   inFolder((path) => {
     assert.equal(readSeal(path), null);
     const spec = { index: 9, body: Uint8Array.of(1, 2, 250) };
@@ -87,7 +87,7 @@ Deno.test("readSeal() gives back what was written, and no damaged seal for a goo
   });
 });
 
-Deno.test("a copy made while it was open and put back after it was closed in order is known as one", () => {
+Deno.test("a copy taken while open and restored after a clean close is detected", () => {
   inFolder((path) => {
     const { file } = openFile(path);
     for (let index = 1; index <= 3; index++) file.commit(applied(index));
@@ -101,7 +101,7 @@ Deno.test("a copy made while it was open and put back after it was closed in ord
   });
 });
 
-Deno.test("a database without its seal is no database that can be believed", () => {
+Deno.test("a database without its seal is not trusted", () => {
   inFolder((path) => {
     openFile(path).file.close();
     Deno.removeSync(`${path}-seal`);
@@ -111,7 +111,7 @@ Deno.test("a database without its seal is no database that can be believed", () 
 });
 
 for (const seal of ["missing", "damaged"]) {
-  Deno.test(`a damaged row beside a ${seal} seal: the node may have cast a vote that is lost`, () => {
+  Deno.test(`a damaged row with a ${seal} seal means that a vote may have been lost`, () => {
     inFolder((path) => {
       const { file } = openFile(path);
       file.commit({ ...applied(1), hardState: { term: 4, vote: 2, diverged: false } });
@@ -128,7 +128,7 @@ for (const seal of ["missing", "damaged"]) {
   });
 }
 
-Deno.test("walFault() tells damage in the middle of SQLite's log from an end that was never written", () => {
+Deno.test("walFault() distinguishes damage in the middle of the WAL from an unwritten end", () => {
   inFolder((path) => {
     const raw = new DatabaseSync(path);
     raw.exec("PRAGMA journal_mode = WAL; CREATE TABLE t (x BLOB)");
@@ -166,7 +166,7 @@ Deno.test("walFault() tells damage in the middle of SQLite's log from an end tha
   });
 });
 
-Deno.test("walFault() takes nothing that a first power cut left over for damage after a second one", () => {
+Deno.test("walFault() does not mistake leftovers of an earlier power cut for damage", () => {
   inFolder((path) => {
     const place = `${path}.cut`;
     const frame = 4096 + 24;
@@ -218,7 +218,7 @@ function endOf(wal: Uint8Array): number {
   return end;
 }
 
-Deno.test("SQLite's log is as long as it will be from the beginning, and closing takes it away", () => {
+Deno.test("the WAL is preallocated at its full size, and removed on close", () => {
   inFolder((path) => {
     const { file } = openFile(path);
     const { size } = Deno.statSync(`${path}-wal`);
@@ -235,7 +235,7 @@ Deno.test("SQLite's log is as long as it will be from the beginning, and closing
   });
 });
 
-Deno.test("damage in SQLite's log is told, where SQLite itself would silently have less", () => {
+Deno.test("damage in the WAL is reported, where SQLite would silently lose data", () => {
   inFolder((path, folder) => {
     const { file } = openFile(path);
     for (let index = 1; index <= 6; index++) file.commit(applied(index));
@@ -262,7 +262,7 @@ const BEGINNING = {
   recovery: { nonce: 5, known: true, why: "gone" },
 };
 
-Deno.test("DatabaseFile.renew() keeps what it replaces, and no more than a few of them", () => {
+Deno.test("DatabaseFile.renew() keeps a limited number of replaced databases", () => {
   inFolder((path, folder) => {
     openFile(path).file.close();
     for (let number = 1; number <= KEPT_MAX; number++) {
@@ -282,7 +282,7 @@ Deno.test("DatabaseFile.renew() keeps what it replaces, and no more than a few o
   });
 });
 
-Deno.test("a crash at any point of a renewal is a loss once more, never an empty database", () => {
+Deno.test("a crash at any point of a renewal is detected as a loss, never as an empty database", () => {
   inFolder((path) => {
     const { file } = openFile(path);
     file.commit({ ...applied(1), hardState: { term: 4, vote: 1, diverged: false } });
@@ -305,7 +305,7 @@ Deno.test("a crash at any point of a renewal is a loss once more, never an empty
   });
 });
 
-Deno.test("failureCode() tells a full disk and a read-only one from a broken one", () => {
+Deno.test("failureCode() distinguishes full and read-only disks from broken ones", () => {
   assert.equal(failureCode("database or disk is full"), "node.disk-full");
   assert.equal(failureCode("No space left on device (os error 28)"), "node.disk-full");
   assert.equal(failureCode("attempt to write a readonly database"), "node.disk-read-only");
@@ -323,7 +323,7 @@ Deno.test("failureCode() tells a full disk and a read-only one from a broken one
   ) assert.ok(isUnwritable(passing), passing);
 });
 
-Deno.test("a database that cannot be opened for lack of file descriptors is not a damaged one", () => {
+Deno.test("running out of file descriptors on open is not reported as database damage", () => {
   inFolder((path, folder) => {
     const { file } = openFile(path);
     file.commit({ ...applied(1), hardState: { term: 4, vote: 2, diverged: false } });
@@ -348,7 +348,7 @@ Deno.test("a database that cannot be opened for lack of file descriptors is not 
   });
 });
 
-Deno.test("a damaged seal beside a sound database is told, and stays until it is decided what that means", () => {
+Deno.test("a damaged seal of an intact database is reported, and kept until it is resolved", () => {
   inFolder((path) => {
     const { file } = openFile(path);
     file.commit({ ...applied(1), hardState: { term: 4, vote: 2, diverged: false } });
@@ -392,7 +392,7 @@ function loseNewest(path: string, folder: string): string {
   return `${place}/config.db`;
 }
 
-Deno.test("a damaged newest transaction is told from an unfinished one where the seal knows of it", () => {
+Deno.test("damage to the newest transaction is detected if the seal records that transaction", () => {
   inFolder((path, folder) => {
     const { file } = openFile(path);
     file.commit(applied(1));
@@ -406,7 +406,7 @@ Deno.test("a damaged newest transaction is told from an unfinished one where the
   });
 });
 
-Deno.test("a damaged newest transaction that no seal names is a torn end: only a peer can tell", () => {
+Deno.test("damage to the newest transaction looks like a torn write if no seal records it", () => {
   inFolder((path, folder) => {
     const { file } = openFile(path);
     for (let index = 1; index <= 3; index++) file.commit(applied(index));
@@ -416,7 +416,7 @@ Deno.test("a damaged newest transaction that no seal names is a torn end: only a
   });
 });
 
-Deno.test("a view opens the file that the path names, whatever characters and links it contains", () => {
+Deno.test("a view opens the right file, whatever characters and symlinks its path contains", () => {
   inFolder((_, folder) => {
     Deno.mkdirSync(`${folder}/a/b`, { recursive: true });
     Deno.symlinkSync(`${folder}/a/b`, `${folder}/link`);

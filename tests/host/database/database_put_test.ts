@@ -7,7 +7,7 @@ import { RowWriter } from "../../../mod/host/linux/database/row_writer.ts";
 /** Three entries of this length do not all fit into the cache. */
 const LONG = 1.5 * 2 ** 20;
 
-Deno.test("RowWriter writes any number of rows, short and long, and the last of a key stays", () => {
+Deno.test("RowWriter writes any number of short and long rows, and the last write to a key wins", () => {
   const database = new DatabaseSync(":memory:");
   database.exec("CREATE TABLE t (k INTEGER PRIMARY KEY, v BLOB NOT NULL) STRICT");
   const writer = new RowWriter(database, "t", 2);
@@ -24,7 +24,7 @@ Deno.test("RowWriter writes any number of rows, short and long, and the last of 
   database.close();
 });
 
-Deno.test("the history holds what is in the log: also of entries that replaced others, and of long ones", () => {
+Deno.test("the history matches the log, including replacement entries and long entries", () => {
   const folder = Deno.makeTempDirSync();
   const opened = DatabaseFile.open(`${folder}/config.db`);
   assert.ok("file" in opened);

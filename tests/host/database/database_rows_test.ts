@@ -4,7 +4,7 @@ import { concat, encodeText, Writer } from "../../../mod/base/codec/bytes.ts";
 import { crc32 } from "../../../mod/base/codec/checksum.ts";
 import { crcOf } from "../../../mod/host/linux/database/rows.ts";
 
-Deno.test("crcOf() is that of numbers, of texts behind their lengths in bytes, and of the bytes", () => {
+Deno.test("crcOf() covers the numbers, the length-prefixed texts and the bytes", () => {
   const bytes = Uint8Array.of(1, 2, 3);
   const short = ["", "name", "größer", "\ud800"];
   for (const texts of [[], short, ["x".repeat(4096)], ["€".repeat(5000), ...short]]) {

@@ -123,7 +123,7 @@ function openFile(path: string, limits?: HistoryLimits) {
   return opened;
 }
 
-/** The lines that a child wrote before it ended; it is killed as soon as `kill` returns true. */
+/** The lines that a child wrote before it exited; it is killed as soon as `kill` returns true. */
 async function child(
   command: readonly string[],
   kill: (lines: readonly string[]) => boolean,
@@ -142,7 +142,7 @@ async function child(
   return lines;
 }
 
-Deno.test("a killed daemon's database holds every acknowledged batch, and each whole", async () => {
+Deno.test("a killed daemon's database contains every acknowledged batch in full", async () => {
   await inFolder(async (path, folder) => {
     let known = 0;
     for (const stop of [7, 12, 25]) {
@@ -168,7 +168,7 @@ Deno.test("a killed daemon's database holds every acknowledged batch, and each w
   });
 });
 
-Deno.test("on a full disk a commit fails, and none after it succeeds; what was there is there", async () => {
+Deno.test("on a full disk a commit fails, as do all later ones, and existing data survives", async () => {
   await inFolder(async (path, folder) => {
     // A limit on the file size simulates a full disk, and needs no privileges; its signal is
     // ignored.
@@ -185,7 +185,7 @@ Deno.test("on a full disk a commit fails, and none after it succeeds; what was t
   });
 });
 
-Deno.test("every kind of damage is told at start, with the row that is hurt", async () => {
+Deno.test("every kind of damage is reported at startup, with the affected row", async () => {
   const hurts: [string, RegExp][] = [
     ["UPDATE meta SET term = term + 1", /term and the vote fails its CRC-32/],
     ["UPDATE meta SET base_chain = base_chain + 1", /fails its CRC-32/],
@@ -227,7 +227,7 @@ Deno.test("every kind of damage is told at start, with the row that is hurt", as
   });
 });
 
-Deno.test("damage in the history is told to who reads it, and stops no node", async () => {
+Deno.test("damage in the history is reported to the reader, and does not stop the node", async () => {
   for (const column of ["body", "undo"]) {
     await inFolder((path) => {
       const first = openFile(path);
@@ -247,7 +247,7 @@ Deno.test("damage in the history is told to who reads it, and stops no node", as
       assert.deepEqual(page.damaged, [{ index: 2, why: "History entry 2 fails its CRC-32" }]);
       const bare = read(false);
       assert.equal(bare.damaged === undefined, column === "undo", "what is not read is not judged");
-      // With pages, the damage is reported on the page on which it is, and counts as one of its
+      // With paging, the damage is reported on the page that contains it, and counts as one of its
       // entries.
       assert.deepEqual([read(true, 2).more, read(true, 2).damaged], [true, undefined]);
       const next = read(true, 1, 3);
@@ -258,7 +258,7 @@ Deno.test("damage in the history is told to who reads it, and stops no node", as
   }
 });
 
-Deno.test("the history is bounded by bytes and by age, and says since when it is whole", async () => {
+Deno.test("the history is limited by size and age, and reports since when it is complete", async () => {
   await inFolder((path) => {
     const limits = { bytes: 3000, seconds: 1e9, kept: 2 };
     const { file } = openFile(path, limits);
@@ -286,7 +286,7 @@ Deno.test("the history is bounded by bytes and by age, and says since when it is
   });
 });
 
-Deno.test("a page of the history is bounded by bytes, and one long record goes alone", async () => {
+Deno.test("a history page is limited in bytes, and a long record gets its own page", async () => {
   await inFolder((path) => {
     const { file } = openFile(path);
     const body = new Uint8Array(700_000);
@@ -306,7 +306,7 @@ Deno.test("a page of the history is bounded by bytes, and one long record goes a
   });
 });
 
-Deno.test("a batch whose entry is not in the log fails whole", async () => {
+Deno.test("a batch whose entry is not in the log fails entirely", async () => {
   await inFolder((path) => {
     const { file } = openFile(path);
     file.commit(applied(1));
@@ -321,7 +321,7 @@ Deno.test("a batch whose entry is not in the log fails whole", async () => {
   });
 });
 
-Deno.test("a database of form 1 is read, and is of form 5 from then on", async () => {
+Deno.test("a schema 1 database is read and upgraded to schema 5", async () => {
   await inFolder((path) => {
     makeForm1(path);
     const first = openFile(path);
@@ -358,7 +358,7 @@ Deno.test("a database of form 1 is read, and is of form 5 from then on", async (
   });
 });
 
-Deno.test("a damaged database of form 1 stays as it is, and is told", async () => {
+Deno.test("a damaged schema 1 database is reported and left unchanged", async () => {
   for (const sql of ["UPDATE meta SET term = 7", "UPDATE history SET why = 'x' WHERE idx = 2"]) {
     await inFolder((path) => {
       makeForm1(path);
@@ -376,7 +376,7 @@ Deno.test("a damaged database of form 1 stays as it is, and is told", async () =
   }
 });
 
-Deno.test("a new and empty file of form 1 becomes one of form 4", async () => {
+Deno.test("an empty schema 1 database is upgraded and usable", async () => {
   await inFolder((path) => {
     makeForm1(path, { empty: true });
     const { file, content } = openFile(path);

@@ -55,7 +55,7 @@ const HURTS: readonly [sql: string, part: string, at: number | null, why: RegExp
   ],
 ];
 
-Deno.test("verifyFile() finds nothing in a database that is what was written, and counts its rows", async () => {
+Deno.test("verifyFile() finds no damage in an intact database, and counts its rows", async () => {
   await inFolder((path) => {
     const file = filled(path);
     const report = verifyFile(path);
@@ -69,7 +69,7 @@ Deno.test("verifyFile() finds nothing in a database that is what was written, an
   });
 });
 
-Deno.test("verifyFile() names every kind of damage, and goes on behind it", async () => {
+Deno.test("verifyFile() reports every kind of damage, and continues past it", async () => {
   for (const [sql, part, at, why] of HURTS) {
     await inFolder((path) => {
       const file = filled(path);
@@ -88,7 +88,7 @@ Deno.test("verifyFile() names every kind of damage, and goes on behind it", asyn
   }
 });
 
-Deno.test("verifyFile() lists a few of many damaged rows, and counts all", async () => {
+Deno.test("verifyFile() lists only a few of many damaged rows, but counts them all", async () => {
   await inFolder((path) => {
     const file = openFile(path);
     for (let index = 1; index <= 60; index++) file.commit(applied(index));
@@ -101,7 +101,7 @@ Deno.test("verifyFile() lists a few of many damaged rows, and counts all", async
   });
 });
 
-Deno.test("a page of SQLite's own that is overwritten is told, and ends nothing but its table", async () => {
+Deno.test("an overwritten SQLite page is reported, and other tables are still verified", async () => {
   await inFolder((path) => {
     const file = openFile(path);
     for (let index = 1; index <= 200; index++) file.commit(applied(index));
@@ -120,7 +120,7 @@ Deno.test("a page of SQLite's own that is overwritten is told, and ends nothing 
   });
 });
 
-Deno.test("verifySteps() reads one state, whatever is committed between its steps", async () => {
+Deno.test("verifySteps() reads one snapshot despite commits between its steps", async () => {
   await inFolder((path) => {
     const file = openFile(path);
     for (let index = 1; index <= 400; index++) file.commit(applied(index));
@@ -160,7 +160,7 @@ class Opened {
   }
 }
 
-Deno.test("on the Worker commits go on between the slices, and what a close interrupts is not told", async () => {
+Deno.test("the Worker commits between slices, and does not report a check interrupted by close", async () => {
   await inFolder(async (path, folder) => {
     const file = openFile(path);
     const data = new Uint8Array(600_000).fill(7);

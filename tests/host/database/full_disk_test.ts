@@ -57,7 +57,7 @@ function fill(folder: string, leave = 0): void {
 
 for (const kind of ["tmpfs", "ext4"] as const) {
   Deno.test({
-    name: `a sound database on a full disk (${kind}) is not taken for a damaged one`,
+    name: `an intact database on a full disk (${kind}) is not mistaken for a damaged one`,
     ignore: !ROOT,
     fn: () =>
       onDisk(kind, (folder) => {
@@ -86,7 +86,7 @@ for (const kind of ["tmpfs", "ext4"] as const) {
 }
 
 Deno.test({
-  name: "whoever writes after the seal met a full disk is told of the full disk",
+  name: "writes after the seal has hit a full disk report the full disk",
   ignore: !ROOT,
   fn: () =>
     onDisk("tmpfs", async (folder) => {
@@ -118,7 +118,7 @@ Deno.test({
 
 for (const kind of ["tmpfs", "ext4"] as const) {
   Deno.test({
-    name: `the history gives way before it fills the disk (${kind})`,
+    name: `the history is trimmed before it fills the disk (${kind})`,
     ignore: !ROOT,
     fn: () =>
       onDisk(kind, (folder) => {
@@ -140,7 +140,7 @@ for (const kind of ["tmpfs", "ext4"] as const) {
 }
 
 Deno.test({
-  name: "a disk with free space but without free inodes is reported as that",
+  name: "a disk with free space but no free inodes is reported as such",
   ignore: !ROOT,
   fn: () =>
     onDisk("tmpfs", (folder) => {
@@ -154,7 +154,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "log entries that their own file cannot take go to the database",
+  name: "log entries go to the database if their own file cannot be written",
   ignore: !ROOT,
   fn: () =>
     onDisk("tmpfs", async (folder) => {

@@ -17,7 +17,7 @@ function sourceOf({ file }: PastWorld) {
   return { source, asked: () => asked };
 }
 
-Deno.test("readHistory() goes on until it has as many as were asked for, or there are no more", async () => {
+Deno.test("readHistory() continues until it has the requested number or reaches the end", async () => {
   await withPast(async (world) => {
     for (let i = 0; i < 9; i++) {
       world.apply(write(i % 3 === 0 ? "f" : "g", "x", i === 0 || i === 1));
@@ -41,7 +41,7 @@ Deno.test("readHistory() goes on until it has as many as were asked for, or ther
   });
 });
 
-Deno.test("readChanges() tells everything once, in log order, page by page", async () => {
+Deno.test("readChanges() returns every change once, in log order, page by page", async () => {
   await withPast(async (world) => {
     world.apply([{ op: "mkdir", path: "d" }, ...write("d/f", "one", true)]);
     world.apply([{ op: "mkdir", path: "no/where" }]);
@@ -76,7 +76,7 @@ Deno.test("readChanges() tells everything once, in log order, page by page", asy
   });
 });
 
-Deno.test("readChanges() says where its history begins, and what it can of what is not kept", async () => {
+Deno.test("readChanges() reports where the history begins, and copes with missing undo data", async () => {
   await withPast(async (world) => {
     for (let i = 0; i < 8; i++) world.apply(write("f", "x", i === 0));
     const { source } = sourceOf(world);

@@ -62,7 +62,7 @@ function entriesFrom(random: Prng, first: number): StoredEntry[] {
   });
 }
 
-Deno.test("a torn write takes nothing along that was durable before it", () => {
+Deno.test("a torn write does not destroy earlier durable writes", () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new Prng(seed);
     const { disk, entries, places, end } = write(random, below(random, 6));
@@ -79,7 +79,7 @@ Deno.test("a torn write takes nothing along that was durable before it", () => {
   }
 });
 
-Deno.test("a lost, damaged or misdirected write before the last one is noticed", () => {
+Deno.test("a lost, damaged or misdirected write before the last one is detected", () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new Prng(seed);
     const { disk, places, end } = write(random, 2 + below(random, 5));
@@ -97,7 +97,7 @@ Deno.test("a lost, damaged or misdirected write before the last one is noticed",
   }
 });
 
-Deno.test("a misdirected last write is noticed, wherever it went", () => {
+Deno.test("a misdirected last write is detected, wherever it landed", () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new Prng(seed);
     const { disk, places, end } = write(random, 2 + below(random, 5));
@@ -187,7 +187,7 @@ function fieldOf(path: string, value?: unknown): unknown {
   }
 }
 
-Deno.test("a crash after any commit leaves every acknowledged entry", async () => {
+Deno.test("a crash after any commit preserves every acknowledged entry", async () => {
   await running(async (node) => {
     const wanted: StoredEntry[] = [];
     for (let index = 1; index <= 12; index++) {
@@ -209,7 +209,7 @@ Deno.test("entries that were removed from the log do not come back after a crash
   });
 });
 
-Deno.test("the file is used again from its beginning, and long entries go past it", async () => {
+Deno.test("the file is reused from the start, and long entries bypass it", async () => {
   await running(async (node) => {
     const wanted: StoredEntry[] = [];
     for (let index = 1; index <= 90; index++) {
@@ -222,7 +222,7 @@ Deno.test("the file is used again from its beginning, and long entries go past i
   });
 });
 
-Deno.test("only an orderly stop leaves a database that older versions open", async () => {
+Deno.test("older versions can open the database only after a clean shutdown", async () => {
   await running(async (node) => {
     const path = `${node.folder}/${DATABASE_NAME}`;
     await node.commit({ entries: [entry(1)] });
@@ -234,7 +234,7 @@ Deno.test("only an orderly stop leaves a database that older versions open", asy
   });
 });
 
-Deno.test("a crashed database without its newest entries is a damaged one", async () => {
+Deno.test("a crashed database that lacks its newest entries counts as damaged", async () => {
   await running(async (node) => {
     for (const index of [1, 2, 3]) await node.commit({ entries: [entry(index)] });
     const gone = node.crashed();
@@ -254,7 +254,7 @@ Deno.test("a crashed database without its newest entries is a damaged one", asyn
   });
 });
 
-Deno.test("a transaction that is lost although newer entries are there is noticed", async () => {
+Deno.test("a lost transaction is detected when newer entries exist", async () => {
   await running(async (node) => {
     await node.commit({ entries: [entry(1)] });
     const before = node.crashed();
@@ -267,7 +267,7 @@ Deno.test("a transaction that is lost although newer entries are there is notice
   });
 });
 
-Deno.test("where the file cannot be made, every commit is a transaction", async () => {
+Deno.test("if the file cannot be created, every commit is a transaction", async () => {
   const node = new Running();
   Deno.mkdirSync(`${node.folder}/${DATABASE_NAME}${TAIL_SUFFIX}`);
   await node.start();
@@ -279,7 +279,7 @@ Deno.test("where the file cannot be made, every commit is a transaction", async 
   Deno.removeSync(node.folder, { recursive: true });
 });
 
-Deno.test("a crash soon after an upgrade leaves a database that the version before opens", async () => {
+Deno.test("after a crash soon after an upgrade, the previous version can open the database", async () => {
   await running(async (node) => {
     const path = `${node.folder}/${DATABASE_NAME}`;
     await node.commit({ entries: [entry(1)] });

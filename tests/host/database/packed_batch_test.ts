@@ -32,13 +32,13 @@ const batch = fc.record(
   { ...plain, requiredKeys: [] },
 ) as fc.Arbitrary<Pick<DatabaseBatch, "entries" | "applied">>;
 
-Deno.test("unpackBatch() gives what was packed, also after another thread had it", () => {
+Deno.test("unpackBatch() returns what was packed, even after a transfer between threads", () => {
   fc.assert(fc.property(batch, (parts) => {
     assert.deepEqual(unpackBatch(structuredClone(packBatch(parts))), parts);
   }));
 });
 
-Deno.test("packBatch() shares no memory with what it was given", () => {
+Deno.test("packBatch() shares no memory with its input", () => {
   const body = Uint8Array.of(1, 2, 3);
   const packed = packBatch({ entries: [{ index: 1, term: 1, body }] });
   body.fill(9);

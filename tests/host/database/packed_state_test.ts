@@ -20,7 +20,7 @@ const request = fc.record({
   ...{ request: fc.string(), problem: fc.string(), why: fc.string({ unit: "binary" }) },
 }, { noNullPrototype: true });
 
-Deno.test("unpackRows() and unpackRequests() give what was packed, also after another thread had it", () => {
+Deno.test("unpackRows() and unpackRequests() round-trip, even after a transfer between threads", () => {
   fc.assert(fc.property(fc.array(row), fc.array(request), (rows, requests) => {
     const packed = structuredClone({ rows: packRows(rows), requests: packRequests(requests) });
     assert.deepEqual([...unpackRows(packed.rows)], rows);
@@ -28,7 +28,7 @@ Deno.test("unpackRows() and unpackRequests() give what was packed, also after an
   }));
 });
 
-Deno.test("packRows() shares no memory with what it was given", () => {
+Deno.test("packRows() shares no memory with its input", () => {
   const data = Uint8Array.of(1, 2, 3);
   const rest = { ino: 1, parent: 0, name: "a", kind: "file", mtime: 1, version: 1 } as const;
   const packed = packRows([{ ...rest, writer: 1, data }]);

@@ -1,4 +1,4 @@
-/** The database file shrinks while it is open, also if an older version created it. */
+/** The database file shrinks while it is open, even if an older version created it. */
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
 import { DatabaseFile } from "../../../mod/host/linux/database/store.ts";
@@ -43,7 +43,7 @@ function everything(path: string): unknown {
   return rows;
 }
 
-Deno.test("what is deleted leaves the file in short steps, and what is left is whole", () => {
+Deno.test("deleted data is reclaimed in short steps, and the remaining data is intact", () => {
   inFolder((path) => {
     const { file } = openFile(path);
     for (let index = 1; index <= 40; index++) file.commit(long(index, MIB / 2));
@@ -64,7 +64,7 @@ Deno.test("what is deleted leaves the file in short steps, and what is left is w
   });
 });
 
-Deno.test("a few free pages stay for the next writes", () => {
+Deno.test("a few free pages are kept for future writes", () => {
   inFolder((path) => {
     const { file } = openFile(path);
     for (let index = 1; index <= 4; index++) file.commit(long(index, 100_000));
@@ -74,7 +74,7 @@ Deno.test("a few free pages stay for the next writes", () => {
   });
 });
 
-Deno.test("a file that an older version made is rebuilt at start with the same rows, and can shrink then", () => {
+Deno.test("an older version's file is rebuilt at startup with the same rows, and can then shrink", () => {
   inFolder((path) => {
     const first = openFile(path).file;
     for (let index = 1; index <= 20; index++) first.commit(long(index, 10_000));
@@ -92,7 +92,7 @@ Deno.test("a file that an older version made is rebuilt at start with the same r
   });
 });
 
-Deno.test("a rebuilt file has no more history than there is to be, and says since when it is whole", () => {
+Deno.test("a rebuilt file respects the history limit, and reports since when it is complete", () => {
   inFolder((path) => {
     const first = openFile(path).file;
     for (let index = 1; index <= 30; index++) first.commit(long(index, MIB / 2));

@@ -49,7 +49,7 @@ function openDisk(world: DiskWorld, path: string): Promise<Disk> {
   );
 }
 
-Deno.test("DiskProcessPort fails calls after the close, and opens again", async () => {
+Deno.test("DiskProcessPort fails calls after close, and can reopen the disk", async () => {
   const world = linuxWorld();
   const path = world.makeDisk(64 * 4096);
   const disk = await openDisk(world, path);
@@ -64,13 +64,13 @@ Deno.test("DiskProcessPort fails calls after the close, and opens again", async 
   await world.close();
 });
 
-Deno.test("DiskProcessPort answers a program that does not exist with a failure", async () => {
+Deno.test("DiskProcessPort reports a failure if the program does not exist", async () => {
   const port = new DiskProcessPort({ selfCommand: ["/nonexistent/pentad"] });
   const result = await new Promise<Disk | DiskFailure>((done) => port.open("/tmp", done));
   assert.equal("failure" in result && result.failure, "io");
 });
 
-Deno.test("a disk process of another program is given up once that program is gone", async () => {
+Deno.test("another program's disk process is given up once that program has exited", async () => {
   const path = Deno.makeTempFileSync({ prefix: "pentad-lun-" });
   Deno.truncateSync(path, 64 * 4096);
   const module = new URL("../../../mod/host/linux/disk/port.ts", import.meta.url);
@@ -94,7 +94,7 @@ Deno.test("a disk process of another program is given up once that program is go
   Deno.removeSync(path);
 });
 
-Deno.test("a disk process whose answer nobody reads any more ends without a word", async () => {
+Deno.test("a disk process exits silently when its replies are no longer read", async () => {
   const [program = "", ...args] = SELF;
   const options = { args, stdin: "piped", stdout: "piped", stderr: "piped" } as const;
   const child = new Deno.Command(program, options).spawn();
@@ -109,7 +109,7 @@ Deno.test("a disk process whose answer nobody reads any more ends without a word
   await writer.close().catch(() => {});
 });
 
-Deno.test("LunFile refuses every command while its reservation state is not to be trusted", () => {
+Deno.test("LunFile refuses every command while its reservation state cannot be trusted", () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-disk-" });
   const path = `${folder}/lun`;
   Deno.writeFileSync(path, new Uint8Array(16 * 4096));
@@ -143,7 +143,7 @@ Deno.test("LunFile refuses every command while its reservation state is not to b
   Deno.removeSync(folder, { recursive: true });
 });
 
-Deno.test("openWorkerDisk() refuses a folder", () => {
+Deno.test("openWorkerDisk() refuses a directory", () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-disk-" });
   const result = openWorkerDisk(folder, "00000000000000ff");
   assert.equal("failure" in result && result.failure, "unsupported");
@@ -156,7 +156,7 @@ Deno.test("parseState() reads what printState() wrote", () => {
   assert.deepEqual(parseState(printState(state)), state);
 });
 
-Deno.test("DirectFile reads back what it wrote, and says whether it goes past the cache", () => {
+Deno.test("DirectFile reads back what it wrote, and reports whether it bypasses the cache", () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-disk-" });
   Deno.writeFileSync(`${folder}/disk`, new Uint8Array(8 * 4096));
   const file = DirectFile.open(`${folder}/disk`);

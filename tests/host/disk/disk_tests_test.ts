@@ -25,7 +25,7 @@ async function withState(body: (state: string, folder: string) => Promise<void>)
   }
 }
 
-Deno.test("keepDiskTest() keeps the newest result of each disk and way of testing", () =>
+Deno.test("keepDiskTest() keeps the newest result for each disk and test method", () =>
   withState(async (state, folder) => {
     assert.deepEqual(await keptDiskTests(state), { tests: [], faults: [] });
     await keepDiskTest(state, result("a", 1));
@@ -41,13 +41,13 @@ Deno.test("keepDiskTest() keeps the newest result of each disk and way of testin
     }
   }));
 
-Deno.test("keepDiskTest() makes no state directory where there is none", () =>
+Deno.test("keepDiskTest() does not create a missing state directory", () =>
   withState(async (state) => {
     await assert.rejects(keepDiskTest(`${state}/none`, result("a", 1)), Deno.errors.NotFound);
     assert.deepEqual(await keptDiskTests(`${state}/none`), { tests: [], faults: [] });
   }));
 
-Deno.test("keepDiskTest() at once from all sides leaves one whole result", () =>
+Deno.test("concurrent keepDiskTest() calls leave one complete result", () =>
   withState(async (state, folder) => {
     await Promise.all(Array.from({ length: 20 }, (_, at) => keepDiskTest(state, result("a", at))));
     const { tests, faults } = await keptDiskTests(state);
@@ -55,7 +55,7 @@ Deno.test("keepDiskTest() at once from all sides leaves one whole result", () =>
     assert.deepEqual([...Deno.readDirSync(folder)].length, 1, "and nothing half written");
   }));
 
-Deno.test("keepDiskTest() lets the oldest go where there are too many, and halves of long ago", () =>
+Deno.test("keepDiskTest() evicts the oldest result at the limit, and removes old partial files", () =>
   withState(async (state, folder) => {
     for (let at = 0; at < TESTS_MAX; at++) {
       await keepDiskTest(state, result(`${at}`, at));
@@ -79,7 +79,7 @@ Deno.test("keepDiskTest() lets the oldest go where there are too many, and halve
     assert.ok(names.includes("of-somebody-else"));
   }));
 
-Deno.test("keptDiskTests() tells what it cannot believe, and gives the rest", () =>
+Deno.test("keptDiskTests() reports invalid results, and returns the rest", () =>
   withState(async (state, folder) => {
     await keepDiskTest(state, result("a", 1));
     const [sound = ""] = [...Deno.readDirSync(folder)].map(({ name }) => name);

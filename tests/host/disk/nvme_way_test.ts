@@ -31,8 +31,8 @@ class Namespace {
   generation = 0;
 
   /**
-   * A path of this host; with `down`, the path reports that it does not lead to the namespace at
-   * present, or `status`.
+   * A path of this host; with `down`, the path reports that it cannot currently reach the
+   * namespace, or `status`.
    */
   path(host: number, { down = false, status = 0x4302 } = {}) {
     const send = (command: NvmeCommand) => {
@@ -84,7 +84,7 @@ class Namespace {
       [this.holder, this.type] = [own, type];
       return 0;
     }
-    // The holder changes the type, without removing anybody.
+    // The holder changes the type, without removing any host.
     if (this.holder === own && this.type < 5) {
       this.type = type;
       return 0;
@@ -130,7 +130,7 @@ function keysOf(way: NvmeWay): readonly string[] {
   return "keys" in state ? state.keys : assert.fail(state.detail);
 }
 
-Deno.test("a host registers again and again, under any key, and takes its registration away", () => {
+Deno.test("a host can register repeatedly under any key, and unregister", () => {
   const namespace = new Namespace();
   const way = new NvmeWay([namespace.path(1)]);
   const run = runs(way);
@@ -169,7 +169,7 @@ Deno.test("the holder removes another host once all registrants hold the reserva
   assert.equal(b.tryWrite()?.failure, "conflict");
 });
 
-Deno.test("a path that does not lead there now hands a command to the next", () => {
+Deno.test("a command fails over to the next path if a path is inaccessible", () => {
   const namespace = new Namespace();
   const way = new NvmeWay([namespace.path(1, { down: true }), namespace.path(1)]);
   assert.equal(runs(way)({ kind: "register", old: null, key: A, ...FLAGS }), "ok");
@@ -182,7 +182,7 @@ Deno.test("a path that does not lead there now hands a command to the next", () 
   assert.equal(alone.command({ kind: "reserve", key: A, type: 5 })?.failure, "io");
 });
 
-Deno.test("a path that fails hands on what changes nothing, and is not used first after that", () => {
+Deno.test("after a path error, only reads fail over, and that path is no longer tried first", () => {
   for (const status of [0x370, 0x371]) {
     const namespace = new Namespace();
     const way = new NvmeWay([namespace.path(1, { down: true, status }), namespace.path(1)]);
@@ -194,7 +194,7 @@ Deno.test("a path that fails hands on what changes nothing, and is not used firs
   }
 });
 
-Deno.test("NVMe commands lie as the standard has them", () => {
+Deno.test("NVMe commands are laid out as the standard specifies", () => {
   const hex = ({ opcode, cdw10, transfer }: NvmeCommand) => [
     opcode,
     cdw10,
@@ -216,7 +216,7 @@ Deno.test("NVMe commands lie as the standard has them", () => {
   ]);
 });
 
-Deno.test("decodeReport() lists a host once, and knows a cut or damaged answer", () => {
+Deno.test("decodeReport() lists each host once, and detects a truncated or corrupt reply", () => {
   const bytes = new Uint8Array(64 + 3 * 64);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, 7, true);

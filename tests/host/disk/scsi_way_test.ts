@@ -41,7 +41,7 @@ function keysOf(way: ScsiWay): readonly string[] {
   return "keys" in state ? state.keys : assert.fail(state.detail);
 }
 
-Deno.test("a name is read whole, however long the page is that has it", () => {
+Deno.test("a name is read in full, however long its page is", () => {
   // LIO's page when its target has a long name: the first 252 bytes end in the middle of that name.
   const name = new TextEncoder().encode(`iqn.2003-01.org.linux-iscsi.${"x".repeat(180)}\0`);
   const unit = [0x01, 0x03, 0, 16, ...new Array<number>(16).fill(0x60)];
@@ -56,7 +56,7 @@ Deno.test("a name is read whole, however long the page is that has it", () => {
   assert.equal("name" in report && report.name, `naa.${"60".repeat(16)}`);
 });
 
-Deno.test("every registration is listed, though the target leaves out what does not fit", () => {
+Deno.test("every registration is listed, even if the target omits those that do not fit", () => {
   for (const count of [1, 15, 16, 17, 60, 200]) {
     const { target, way } = bench([1]);
     target.portBytes = 228;
@@ -72,7 +72,7 @@ Deno.test("every registration is listed, though the target leaves out what does 
   }
 });
 
-Deno.test("a registration that the target does not list was not made, whatever it says", () => {
+Deno.test("a registration that the target does not list counts as failed", () => {
   const { target, way, register } = bench([1, 2]);
   target.broken = true;
   const failure = register(null, A);
@@ -88,7 +88,7 @@ for (const [shape, nexuses] of Object.entries(SHAPES)) {
   for (const unwritten of [false, true]) {
     const kind = `${shape}${unwritten ? ", and its list cannot be written" : ""}`;
 
-    Deno.test(`${kind}: a key is made, replaced, renewed and taken away by all paths`, () => {
+    Deno.test(`${kind}: a key is registered, replaced, renewed and removed on all paths`, () => {
       const { target, way, register } = bench(nexuses);
       target.unwritten = unwritten;
       assert.equal(register(null, A), null);
@@ -108,7 +108,7 @@ for (const [shape, nexuses] of Object.entries(SHAPES)) {
     });
   }
 
-  Deno.test(`${shape}: a path that comes back is registered with the next look`, () => {
+  Deno.test(`${shape}: a returning path is registered at the next check`, () => {
     const { target, way, register, run } = bench(nexuses, { away: [0, 1] });
     assert.equal(register(null, A), null);
     assert.equal(run({ kind: "reserve", key: A, type: 5 }), "ok");
@@ -124,7 +124,7 @@ for (const [shape, nexuses] of Object.entries(SHAPES)) {
     assert.deepEqual(keysOf(way), all(A));
   });
 
-  Deno.test(`${shape}: who was ejected is not back by a path that is`, () => {
+  Deno.test(`${shape}: a returning path does not re-register an ejected host`, () => {
     const { target, way, register } = bench(nexuses, { away: [0, 1] });
     assert.equal(register(null, A), null);
     target.join(OTHER, B);
@@ -134,7 +134,7 @@ for (const [shape, nexuses] of Object.entries(SHAPES)) {
     assert.deepEqual(keysOf(way), [B]);
   });
 
-  Deno.test(`${shape}: an ejection in the midst of a path's return is one`, () => {
+  Deno.test(`${shape}: an ejection while a path is returning still takes effect`, () => {
     let midst = 0;
     for (let moment = 0; moment < 60; moment++) {
       const { target, way, register } = bench(nexuses, { away: [0, 1] });
@@ -151,7 +151,7 @@ for (const [shape, nexuses] of Object.entries(SHAPES)) {
     assert.ok(midst > 10, `${midst} ejections`);
   });
 
-  Deno.test(`${shape}: an ejection in the midst of a registration's renewal is one`, () => {
+  Deno.test(`${shape}: an ejection while a registration is being renewed still takes effect`, () => {
     for (const [old, key] of [[A, A], [A, C]] as const) {
       for (let moment = 0; moment < 60; moment++) {
         const { target, register } = bench(nexuses);
@@ -182,7 +182,7 @@ function strike(target: ScsiTarget, moment: number): void {
   };
 }
 
-Deno.test("a PREEMPT AND ABORT that ends no command is none", () => {
+Deno.test("PREEMPT AND ABORT is refused if the target does not abort commands", () => {
   const { target, register, run } = bench([1]);
   // FreeBSD, sys/cam/ctl/ctl.c: there, PREEMPT AND ABORT does the same as PREEMPT.
   target.capabilities = "000810d0ea010000";
@@ -197,7 +197,7 @@ Deno.test("a PREEMPT AND ABORT that ends no command is none", () => {
   assert.deepEqual(target.keys, [A]);
 });
 
-Deno.test("PREEMPT and RESERVE go by a path that is registered", () => {
+Deno.test("PREEMPT and RESERVE use a registered path", () => {
   const { target, way, register, run } = bench([1, 2]);
   assert.equal(register(null, A), null);
   target.join(OTHER, B);

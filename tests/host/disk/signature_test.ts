@@ -137,7 +137,7 @@ for (const { name, make, stdin = "", mib = 64, block = false } of MADE) {
   const why = !has(tool) ? `${tool} is not installed` : block && !ROOT ? "not root" : null;
   if (why !== null) console.log(`skipped: what ${tool} makes: ${why}`);
   Deno.test({
-    name: `formatDisk() refuses what "${make.replace(" $D", "")}" makes, and leaves it`,
+    name: `formatDisk() refuses what "${make.replace(" $D", "")}" creates, and leaves it intact`,
     ignore: why !== null,
     fn: () =>
       withDisk({ bytes: mib * MIB, sector: block ? 512 : null }, async (path) => {
@@ -159,7 +159,7 @@ const RAID: readonly (readonly [string, number])[] = [
   ["1.2", 4096],
 ];
 for (const [version, at] of RAID) {
-  Deno.test(`formatDisk() refuses a member of a RAID with metadata ${version}`, () =>
+  Deno.test(`formatDisk() refuses a RAID member with metadata ${version}`, () =>
     withDisk({ bytes: SIZE, sector: null }, async (path) => {
       using file = Deno.openSync(path, { write: true });
       file.seekSync(at, Deno.SeekMode.Start);
@@ -179,7 +179,7 @@ Deno.test("formatDisk() refuses a single byte anywhere that it would overwrite",
   }
 });
 
-Deno.test("formatDisk() refuses an empty disk on which somebody else is registered", () =>
+Deno.test("formatDisk() refuses an empty disk on which another host is registered", () =>
   withDisk({ bytes: 16 * MIB, sector: null }, async (path) => {
     const lun = openWorkerDisk(path, "2".repeat(16));
     assert.ok(!("failure" in lun));
@@ -197,7 +197,7 @@ Deno.test("formatDisk() refuses an empty disk on which somebody else is register
 if (!ROOT) console.log("skipped: formatDisk() on loop devices: not root");
 for (const sector of [512, 4096]) {
   Deno.test({
-    name: `formatDisk() labels an empty device of ${sector} bytes a sector, once, after a dry run`,
+    name: `formatDisk() labels an empty device with ${sector}-byte sectors once, after a dry run`,
     ignore: !ROOT,
     fn: () =>
       withDisk({ bytes: 16 * MIB, sector }, async (path) => {

@@ -1,5 +1,5 @@
 /**
- * Disk processes that no signal can end: they write to a frozen file system (fsfreeze(8)), which
+ * Disk processes that no signal can kill: they write to a frozen file system (fsfreeze(8)), which
  * can still be read, like a thin pool without free space.
  */
 import assert from "node:assert/strict";
@@ -39,7 +39,7 @@ setTimeout(() => libc.mprotect(page, 4096n, 1), 300);
 `;
 
 Deno.test({
-  name: "a process of somebody else that hangs does not hold up who looks for ours",
+  name: "an unrelated hung process does not block the search for our own processes",
   ignore: !mounted,
   fn: async () => {
     const path = `${folder}/disk/mapped`;
@@ -66,7 +66,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a disk that takes no writes gathers no processes, and is used again once it does",
+  name: "processes do not pile up on a disk that blocks writes, and it is used once it recovers",
   ignore: !mounted,
   fn: async () => {
     const path = `${folder}/disk/lun`;

@@ -57,7 +57,8 @@ async function compilerOf(machine: Machine): Promise<{ readonly found: string } 
 }
 
 /**
- * The compiler's first complaint about a C text; null if there is none, "" if there is no compiler.
+ * The compiler's first complaint about a piece of C code; null if there is none, "" if there is no
+ * compiler.
  */
 async function faultOf(compiler: string, text: string): Promise<string | null> {
   try {
@@ -122,7 +123,7 @@ for (const machine of Object.keys(ABI) as Machine[]) {
   const missing = typeof compiler === "string" ? compiler : null;
   if (missing !== null) console.log(`skipped  headers of ${machine}: ${missing}`);
   Deno.test({
-    name: `what is said to the kernel of ${machine} is what its headers say`,
+    name: `kernel constants and layouts for ${machine} match its headers`,
     ignore: missing !== null,
     fn: async () => {
       const { found } = compiler as { found: string };
@@ -139,6 +140,6 @@ for (const machine of Object.keys(ABI) as Machine[]) {
   });
 }
 
-Deno.test("both machines have the same names in the table", () => {
+Deno.test("both architectures have the same names in the table", () => {
   assert.deepEqual(Object.keys(ABI.x86_64), Object.keys(ABI.aarch64));
 });

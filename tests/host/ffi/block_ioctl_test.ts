@@ -13,7 +13,7 @@ import { CStruct } from "../../../mod/host/ffi/struct.ts";
 import { placeOf } from "../../../mod/host/linux/disk/device_paths.ts";
 import { PR_IOCTL } from "../../../mod/host/scsi/pr_ioctl.ts";
 
-Deno.test("CStruct gives each field its natural alignment, and reads what it wrote", () => {
+Deno.test("CStruct aligns each field naturally, and reads back what it wrote", () => {
   const mixed = new CStruct({ a: "u8", b: "u64", c: "u16", d: "i32" } as const);
   assert.deepEqual(mixed.offsets, { a: 0, b: 8, c: 16, d: 20 });
   assert.equal(mixed.sizeBytes, 24);
@@ -26,7 +26,7 @@ Deno.test("CStruct gives each field its natural alignment, and reads what it wro
   ]);
 });
 
-Deno.test("struct sg_io_hdr and linux/pr.h lie as on x86-64 and arm64", () => {
+Deno.test("struct sg_io_hdr and linux/pr.h have their x86-64 and arm64 layouts", () => {
   // scsi/sg.h, LP64.
   const { sizeBytes, offsets } = SG_IO_HDR;
   assert.equal(sizeBytes, 88);
@@ -53,7 +53,7 @@ Deno.test("struct sg_io_hdr and linux/pr.h lie as on x86-64 and arm64", () => {
   });
 });
 
-Deno.test("structures lie where this machine's C compiler puts them", async () => {
+Deno.test("struct layouts match those of this machine's C compiler", async () => {
   const missing = await new Deno.Command("gcc", { args: ["--version"] }).output()
     .then(({ success }) => success ? null : "gcc fails", () => "no gcc");
   if (missing !== null) return console.log(`skipped: ${missing}`);
@@ -86,7 +86,7 @@ Deno.test("structures lie where this machine's C compiler puts them", async () =
   }
 });
 
-/** Runs `body` with a simulated sysfs of these files (text) and folders (null). */
+/** Runs `body` with a simulated sysfs of these files (text) and directories (null). */
 async function withSys(
   tree: Readonly<Record<string, string | null>>,
   body: (sys: string) => void,
@@ -148,7 +148,7 @@ Deno.test("placeOf() finds the paths of a multipath disk, and a generic device's
   });
 });
 
-Deno.test("placeOf() leaves out the paths of a multipath disk that are dead, unless all are", async () => {
+Deno.test("placeOf() omits the dead paths of a multipath disk, unless all are dead", async () => {
   const states = ["offline", "running", "transport-offline", "blocked"];
   const tree: Record<string, string | null> = {
     "dev/block/253:0/dm/uuid": "mpath-some\n",

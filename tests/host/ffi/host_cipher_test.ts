@@ -17,7 +17,7 @@ const INPUT = fc.record({
 const MESSAGE = fc.oneof(fc.uint8Array({ maxLength: 40 }), fc.uint8Array({ maxLength: 5000 }));
 
 Deno.test({
-  name: "what the host encrypts is what the runtime encrypts, and each reads the other's",
+  name: "the host and the runtime produce the same ciphertext, and decrypt each other's",
   ignore: host === null,
   fn: () => {
     assert.ok(host);
@@ -31,7 +31,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the host refuses what was changed or cut, and reads the next message all the same",
+  name: "the host rejects modified or truncated messages, and still decrypts the next one",
   ignore: host === null,
   fn: () => {
     assert.ok(host);

@@ -33,7 +33,7 @@ function refused(path: string, why: RegExp): void {
   });
 }
 
-Deno.test("ownDirectory() makes one, and leaves one that only others may read as it is", () => {
+Deno.test("ownDirectory() creates a directory, and leaves one that others can only read unchanged", () => {
   within((folder) => {
     ownDirectory(`${folder}/a/b`, 0o700);
     assert.equal(modeOf(`${folder}/a/b`), 0o700);
@@ -45,7 +45,7 @@ Deno.test("ownDirectory() makes one, and leaves one that only others may read as
   });
 });
 
-Deno.test("ownDirectory() refuses one in which others may write, sticky or not", () => {
+Deno.test("ownDirectory() refuses a directory that others can write to, sticky or not", () => {
   within((folder) => {
     for (const mode of [0o770, 0o702, 0o1777]) {
       Deno.chmodSync(folder, mode);

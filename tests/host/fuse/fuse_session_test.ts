@@ -76,13 +76,13 @@ function sessionOf(
 
 const END = ["ring", "close", "closed: another program unmounted the file system"];
 
-Deno.test("LinuxFuseSession takes all that is there in one turn", async () => {
+Deno.test("LinuxFuseSession reads all pending requests in one turn", async () => {
   const channel = new Channel([REQUEST, RETRY, REQUEST, REQUEST]);
   await sessionOf(channel).run();
   assert.deepEqual(channel.log, ["wait", "request", "request", "request", ...END]);
 });
 
-Deno.test("LinuxFuseSession gives the event loop its turn, however much there is to read", async () => {
+Deno.test("LinuxFuseSession yields to the event loop, however much there is to read", async () => {
   const channel = new Channel(new Array(5).fill(REQUEST));
   await sessionOf(channel, () => {
     channel.log.push("request");
@@ -94,7 +94,7 @@ Deno.test("LinuxFuseSession gives the event loop its turn, however much there is
   assert.equal(channel.rests, 2, "each turn but the last, in which it ended, says that it is over");
 });
 
-Deno.test("LinuxFuseSession looks for a following request a moment, for a first one not", async () => {
+Deno.test("LinuxFuseSession spins briefly for a follow-up request, but not for the first", async () => {
   const channel = new Channel([NOTHING, REQUEST, NOTHING, NOTHING, REQUEST, NOTHING, REQUEST]);
   let looks = 0;
   channel.onRead = (result) => {
@@ -105,7 +105,7 @@ Deno.test("LinuxFuseSession looks for a following request a moment, for a first 
   assert.deepEqual(channel.log, expected);
 });
 
-Deno.test("LinuxFuseSession ends on an error that stays, not on one that passes", async () => {
+Deno.test("LinuxFuseSession stops on a permanent error, but not on a transient one", async () => {
   const strange: ReadResult = { got: "error", errno: 5 };
   const passing = new Channel([strange, strange, REQUEST, strange, strange, REQUEST]);
   await sessionOf(passing).run();
@@ -115,7 +115,7 @@ Deno.test("LinuxFuseSession ends on an error that stays, not on one that passes"
   assert.equal(staying.log.at(-1), "closed: reading the device failed with EIO (i/o error)");
 });
 
-Deno.test("LinuxFuseSession answers until the end, and is silent after it", async () => {
+Deno.test("LinuxFuseSession replies until the session ends, and not afterwards", async () => {
   const channel = new Channel([REQUEST]);
   const session = sessionOf(channel, () => session.reply(new Uint8Array(20)));
   await session.run();
@@ -128,7 +128,7 @@ Deno.test("LinuxFuseSession answers until the end, and is silent after it", asyn
   assert.equal(channel.asides.length, 0);
 });
 
-Deno.test("LinuxFuseSession writes few notices at a time, bounds those that wait, and closes after them", async () => {
+Deno.test("LinuxFuseSession limits concurrent and queued notices, and closes after writing them", async () => {
   const channel = new Channel([]);
   const session = sessionOf(channel);
   for (let i = 0; i < NOTICES_AT_ONCE_MAX + NOTICES_MAX + 10; i++) {

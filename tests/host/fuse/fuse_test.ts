@@ -103,7 +103,7 @@ test("mounts with the options that keep a host safe", async (world, files) => {
   await unmount(world, files);
 });
 
-test("takes over what a killed process left", async (world, files) => {
+test("takes over the mount of a killed process", async (world, files) => {
   const server = await FuseServer.start(world.target);
   assert.equal(await run("cat", `${world.target}/f`), "A".repeat(1000));
   await server.kill("SIGKILL");
@@ -116,7 +116,7 @@ test("takes over what a killed process left", async (world, files) => {
 });
 
 test(
-  "takes over dead mounts that lie on each other, with files open in them",
+  "takes over stacked dead mounts with open files",
   async (world, files) => {
     const first = await FuseServer.start(world.target);
     const open = await Deno.open(`${world.target}/f`);
@@ -130,7 +130,7 @@ test(
   },
 );
 
-test("refuses a living mount of another pentad, and leaves it alone", async (world, files) => {
+test("refuses another pentad's live mount, and leaves it alone", async (world, files) => {
   const server = await FuseServer.start(world.target);
   const { failure, detail } = failureOf(await mount(world, files));
   assert.equal(failure, "occupied");
@@ -142,7 +142,7 @@ test("refuses a living mount of another pentad, and leaves it alone", async (wor
 });
 
 test(
-  "refuses a mount of a pentad that is stopped, and does not hang there",
+  "refuses the mount of a stopped pentad without hanging",
   async (world, files) => {
     const server = await FuseServer.start(world.target);
     await server.kill("SIGSTOP");
@@ -156,7 +156,7 @@ test(
 );
 
 test("refuses a foreign mount without touching it", async (world, files) => {
-  // A FUSE mount like that of pmxcfs, whose requests nobody will ever answer.
+  // A FUSE mount like that of pmxcfs, whose requests will never be answered.
   Deno.mkdirSync(world.target);
   const device = FuseDevice.open("/dev/fuse", 8192);
   assert.ok(device instanceof FuseDevice);
@@ -173,7 +173,7 @@ test("refuses a foreign mount without touching it", async (world, files) => {
   device.close();
 });
 
-test("refuses a folder with files in it, unless it is told to hide them", async (world, files) => {
+test("refuses a non-empty directory, unless allowed to hide its files", async (world, files) => {
   Deno.mkdirSync(world.target);
   Deno.writeTextFileSync(`${world.target}/hidden`, "x");
   const { failure, detail } = failureOf(await mount(world, files));
@@ -186,7 +186,7 @@ test("refuses a folder with files in it, unless it is told to hide them", async 
   assert.deepEqual(await world.files().list(""), ["hidden"]);
 });
 
-test("refuses what is no folder, and makes one that is missing", async (world, files) => {
+test("refuses a non-directory, and creates a missing directory", async (world, files) => {
   Deno.writeTextFileSync(world.target, "a file");
   assert.match(failureOf(await mount(world, files)).detail, /is not a directory/);
   Deno.removeSync(world.target);
@@ -211,33 +211,36 @@ test("refuses what is no folder, and makes one that is missing", async (world, f
   await unmount(world, files);
 });
 
-test("runs programs of the daemon's own mount, in a folder of it", async (world, files) => {
-  mounted(await mount(world, files));
-  const script = (line: string) => new TextEncoder().encode(`#!/bin/sh\n${line}\n`);
-  files.put("tool", script("exec sleep 1000"), 0o755);
-  files.put("look", script(`exec grep -q sleep ${world.target}/tool`), 0o755);
-  const processes = new LinuxProcessWorld();
-  const port = processes.port();
-  port.guardUntil(after(boottime(), 600_000));
-  const id = resourceId("exec:tool");
-  const spec = { id, command: ["./tool"], environment: {}, directory: world.target };
-  assert.equal(await new Promise((done) => port.start(spec, done)), null);
-  const command = [`${world.target}/look`];
-  const health = await new Promise((done) =>
-    port.monitor({ id, command, timeoutMs: 60_000 }, done)
-  );
-  assert.deepEqual(health, { state: "running" });
-  const missing = { ...spec, id: resourceId("exec:other"), command: ["./missing"] };
-  assert.match(
-    await new Promise((done) => port.start(missing, (why) => done(why ?? ""))),
-    /missing/,
-  );
-  await processes.close();
-  await unmount(world, files);
-});
+test(
+  "runs programs from the daemon's own mount, with a working directory in it",
+  async (world, files) => {
+    mounted(await mount(world, files));
+    const script = (line: string) => new TextEncoder().encode(`#!/bin/sh\n${line}\n`);
+    files.put("tool", script("exec sleep 1000"), 0o755);
+    files.put("look", script(`exec grep -q sleep ${world.target}/tool`), 0o755);
+    const processes = new LinuxProcessWorld();
+    const port = processes.port();
+    port.guardUntil(after(boottime(), 600_000));
+    const id = resourceId("exec:tool");
+    const spec = { id, command: ["./tool"], environment: {}, directory: world.target };
+    assert.equal(await new Promise((done) => port.start(spec, done)), null);
+    const command = [`${world.target}/look`];
+    const health = await new Promise((done) =>
+      port.monitor({ id, command, timeoutMs: 60_000 }, done)
+    );
+    assert.deepEqual(health, { state: "running" });
+    const missing = { ...spec, id: resourceId("exec:other"), command: ["./missing"] };
+    assert.match(
+      await new Promise((done) => port.start(missing, (why) => done(why ?? ""))),
+      /missing/,
+    );
+    await processes.close();
+    await unmount(world, files);
+  },
+);
 
 test(
-  "looks at a process that closes a file of the mount within execve(2)",
+  "inspects a process that closes a file on the mount during execve(2)",
   async (world, files) => {
     mounted(await mount(world, files));
     files.put("a", new Uint8Array(3));
@@ -266,7 +269,7 @@ test(
   },
 );
 
-test("unmounts where files are open, and they get errors", async (world, files) => {
+test("unmounts despite open files, which then return errors", async (world, files) => {
   mounted(await mount(world, files));
   files.put("a", new Uint8Array([1, 2, 3]));
   const file = await Deno.open(`${world.target}/a`, { read: true, write: true });
@@ -290,7 +293,7 @@ test("unmounts while calls and notices wait for each other", async (world, files
   assert.equal(await made, "ECONNABORTED");
 });
 
-test("tells when it is unmounted from outside", async (world, files) => {
+test("reports an external unmount", async (world, files) => {
   mounted(await mount(world, files));
   await world.files().stat("");
   const ended = new Promise<void>((done) => files.onEnd = done);
@@ -299,7 +302,7 @@ test("tells when it is unmounted from outside", async (world, files) => {
   assert.match(files.ends[0] ?? "", /another program unmounted/);
 });
 
-test("tells when its connection is aborted, and leaves no dead mount", async (world, files) => {
+test("reports an aborted connection, and leaves no dead mount", async (world, files) => {
   mounted(await mount(world, files));
   await world.files().stat("");
   const ended = new Promise<void>((done) => files.onEnd = done);
@@ -314,7 +317,7 @@ test("tells when its connection is aborted, and leaves no dead mount", async (wo
 });
 
 test(
-  "answers many programs at once, and lets the event loop run meanwhile",
+  "serves many programs concurrently without blocking the event loop",
   async (world, files) => {
     mounted(await mount(world, files));
     const names = Array.from({ length: 20 }, (_, at) => `f${at}`);
@@ -339,7 +342,7 @@ for n in range(300):
   },
 );
 
-test("makes the kernel forget what it cached, when it is told", async (world, files) => {
+test("invalidates the kernel's cache on request", async (world, files) => {
   files.validMs = 3_600_000;
   mounted(await mount(world, files));
   const node = files.put("a", new Uint8Array(3));
@@ -358,14 +361,14 @@ test("makes the kernel forget what it cached, when it is told", async (world, fi
   await unmount(world, files);
 });
 
-Deno.test("LinuxFusePort says what is missing where there is no FUSE", async () => {
+Deno.test("LinuxFusePort reports what is missing if FUSE is unavailable", async () => {
   const options = { target: "/nonexistent/pentad/mnt", source: "pentad" };
   const absent = failureOf(await mountWith(new LinuxFusePort({ device: "/dev/pentad" }), options));
   assert.equal(absent.failure, "absent");
   assert.match(absent.detail, /has no "\/dev\/pentad"/);
 });
 
-test("says that a device is none of FUSE, and leaves nothing open", async (world) => {
+test("reports a device that is not FUSE, and leaks no descriptors", async (world) => {
   const options = { target: world.target, source: "pentad" };
   const before = [...Deno.readDirSync("/proc/self/fd")].length;
   const wrong = failureOf(await mountWith(new LinuxFusePort({ device: "/dev/null" }), options));
@@ -373,7 +376,7 @@ test("says that a device is none of FUSE, and leaves nothing open", async (world
   assert.equal([...Deno.readDirSync("/proc/self/fd")].length, before);
 });
 
-Deno.test("parseMounts() reads escapes, optional fields and sources that are empty", () => {
+Deno.test("parseMounts() handles escapes, optional fields and empty sources", () => {
   const [plain, escaped] = parseMounts(
     "36 35 0:39 / /a rw,noatime master:1 shared:2 - fuse.pentad pentad rw\n" +
       "37 36 0:40 / /a\\040b\\134 rw - tmpfs none\\011x rw\nnonsense\n\n",
@@ -385,7 +388,7 @@ Deno.test("parseMounts() reads escapes, optional fields and sources that are emp
   assert.deepEqual([escaped?.target, escaped?.source], ["/a b\\", "none\tx"]);
 });
 
-Deno.test("mountAt() finds the mount that is seen, in whatever order they are listed", () => {
+Deno.test("mountAt() finds the visible mount, regardless of listing order", () => {
   const mounts = parseMounts(
     "41 40 0:2 / /a rw - fuse.pentad upper rw\n40 1 0:1 / /a rw - fuse.pentad lower rw\n",
   );

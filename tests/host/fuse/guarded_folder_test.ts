@@ -1,4 +1,7 @@
-/** The folder below the mount: it takes no files unless it is given up, or somebody has some there. */
+/**
+ * The directory under the mount: no files can be created in it unless it has been released or
+ * already contains some.
+ */
 import assert from "node:assert/strict";
 import { setImmutable } from "../../../mod/host/ffi/fuse_device.ts";
 import { freeMountPoint, noteMountPoint } from "../../../mod/host/linux/fuse/guarded_folder.ts";
@@ -8,7 +11,10 @@ import { FuseServer, whyNoFuse } from "../fuse_world.ts";
 const FUSE_MISSING = whyNoFuse();
 if (FUSE_MISSING !== null) console.log(`skipped: a former mount point in use: ${FUSE_MISSING}`);
 
-/** Whether temporary files lie on a file system with that attribute, and this process may use it. */
+/**
+ * Whether temporary files are on a file system with the immutable attribute, and this process may
+ * use it.
+ */
 const isPossible = await inFolder(async (folder) => await setImmutable(folder, true));
 if (!isPossible) console.log("skipped: immutable folders: not possible here");
 
@@ -30,13 +36,13 @@ function test(name: string, body: (folder: string) => Promise<void>, more = true
   Deno.test({ name, ignore: !isPossible || !more, fn: () => inFolder(body) });
 }
 
-test("a mount point takes no files until it is given up", async (folder) => {
+test("no files can be created in a mount point until it is released", async (folder) => {
   const [state, target] = [folder, `${folder}/a`];
   assert.equal(await noteMountPoint(state, target), true);
   assert.equal(await prepare(target), target);
   assert.throws(() => Deno.writeTextFileSync(`${target}/x`, ""), /Operation not permitted/);
   assert.equal(await prepare(`${target}/`), target, "it is still an empty folder");
-  // The settings name another folder.
+  // The settings name a different directory.
   await noteMountPoint(state, `${folder}/b`);
   Deno.removeSync(target);
   await prepare(`${folder}/b`);
@@ -46,7 +52,7 @@ test("a mount point takes no files until it is given up", async (folder) => {
 });
 
 test(
-  "a former mount point is given up once nobody serves it, and not forgotten until then",
+  "a former mount point is remembered until it is no longer served, then released",
   async (folder) => {
     const [former, next] = [`${folder}/a`, `${folder}/b`];
     await noteMountPoint(folder, former);
@@ -62,7 +68,7 @@ test(
   FUSE_MISSING === null,
 );
 
-test("a mount point that somebody has filled can be emptied", async (folder) => {
+test("a mount point that already contains files can be emptied", async (folder) => {
   const target = `${folder}/a`;
   Deno.mkdirSync(target);
   Deno.writeTextFileSync(`${target}/x`, "");
@@ -74,7 +80,7 @@ test("a mount point that somebody has filled can be emptied", async (folder) => 
   }
 });
 
-Deno.test("a file system without that attribute, or no folder at all, is no failure", async () => {
+Deno.test("a file system without the immutable attribute, or a missing directory, is tolerated", async () => {
   assert.equal(await setImmutable("/proc/self", true), false);
   assert.equal(await setImmutable("/nowhere", true), false);
   await freeFolder("/nowhere/at/all");

@@ -1,4 +1,4 @@
-/** A daemon is dead but does not end, and programs wait for its mount. */
+/** A daemon is dead but does not exit, and programs are blocked on its mount. */
 import assert from "node:assert/strict";
 import { MNT_DETACH, unmount } from "../../../mod/host/ffi/fuse_device.ts";
 import { mountAt, readMounts } from "../../../mod/host/linux/fuse/mountinfo.ts";
@@ -6,7 +6,7 @@ import { isUndead, readStat } from "../../../mod/host/linux/process/proc.ts";
 import { endStuckMount } from "../../../mod/host/linux/fuse/abort_mount.ts";
 import { whyNoFuse } from "../fuse_world.ts";
 
-/** Mounts, and then ends only its main thread: asm/unistd_64.h, __NR_exit. */
+/** Mounts, and then terminates only its main thread: asm/unistd_64.h, __NR_exit. */
 function undead(target: string): string {
   return `
 import { LinuxFusePort } from ${
@@ -24,7 +24,7 @@ new LinuxFusePort({ device: "/dev/fuse" }).mount(options, handlers, (result) => 
 }
 
 Deno.test({
-  name: "the mount of a killed daemon that does not end is ended for it",
+  name: "the mount of a killed daemon that does not exit is aborted",
   ignore: whyNoFuse() !== null,
   async fn() {
     const target = Deno.makeTempDirSync({ prefix: "pentad-stuck-" });
@@ -50,7 +50,7 @@ Deno.test({
       while (await isUndead(daemon) !== true) await new Promise((done) => setTimeout(done, 1));
       assert.equal(mountAt(readMounts(), target)?.type, "fuse.pentad");
       assert.equal(await endStuckMount({ daemon, target: `${target}/` }), true);
-      // The mount is dead, or gone if nobody used it: in both cases nobody waits for it.
+      // The mount is dead, or gone if it was unused: either way, nothing is blocked on it.
       await Deno.stat(target).catch((error) => assert.match(String(error), /not connected/));
       await reader.cancel();
     } finally {

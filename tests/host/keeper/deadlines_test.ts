@@ -1,9 +1,9 @@
-/** When the keeper kills: at the end of the lease, and again while something is left. */
+/** When the keeper kills: at the end of the lease, and again while any process remains. */
 import assert from "node:assert/strict";
 import { instant } from "../../../mod/base/time.ts";
 import { KeeperDuty } from "../../../mod/host/linux/keeper/deadlines.ts";
 
-Deno.test("a kill that leaves something is repeated after pauses that grow, up to a second", () => {
+Deno.test("an incomplete kill is retried with increasing delays of up to a second", () => {
   const duty = new KeeperDuty();
   duty.lease(instant(1000), instant(0));
   assert.equal(duty.due(instant(999)), null);
@@ -20,7 +20,7 @@ Deno.test("a kill that leaves something is repeated after pauses that grow, up t
   assert.ok(!duty.held(instant(now)), "nothing starts meanwhile");
 });
 
-Deno.test("after a kill that left nothing, the next one is due at once", () => {
+Deno.test("after a complete kill, the next one is due immediately", () => {
   const duty = new KeeperDuty();
   duty.lease(instant(1000), instant(0));
   duty.want();
@@ -53,7 +53,7 @@ Deno.test("a renewal that was sent in time counts until the kill has begun", () 
   assert.ok(duty.held(instant(9100)));
 });
 
-Deno.test("what is started after the kill at the end of the lease is killed as well", () => {
+Deno.test("a process started after the kill at lease expiry is killed as well", () => {
   const duty = new KeeperDuty();
   duty.started(instant(0));
   assert.equal(duty.due(instant(0)), "kill", "there was no lease");

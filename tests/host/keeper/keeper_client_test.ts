@@ -54,14 +54,14 @@ class PlayedKeeper implements AsyncDisposable {
   }
 }
 
-Deno.test("the process watchdog counts from when its keeper is there, however long that takes", async () => {
+Deno.test("the process watchdog counts from when its keeper responds, however long that takes", async () => {
   await using played = new PlayedKeeper();
   const port = new ProcessWatchdogPort(played.client);
   let greeted = boottime();
   let armed: KeeperRequest | null = null;
   played.serve(async (ask) => {
     if (ask.verb === "hello") {
-      // Wait until the clock shows another time.
+      // Wait until the clock has advanced.
       while (boottime() === greeted) await Promise.resolve();
       greeted = boottime();
       return "ok 2 1 fresh";
@@ -91,7 +91,7 @@ Deno.test("a process watchdog that is not known to be armed is disarmed", async 
   assert.deepEqual(verbs, ["hello", "arm", "disarm", "pet"]);
 });
 
-Deno.test("a connection that begins with a line for each of many resources is no hung keeper", async () => {
+Deno.test("sending a line for each of many resources on connect does not look like a hung keeper", async () => {
   await using played = new PlayedKeeper();
   const ids = Array.from({ length: RESOURCES }, (_, at) => resourceId(`exec:r${at}`));
   played.client.onConnect(() =>

@@ -40,7 +40,7 @@ const ASK: fc.Arbitrary<KeeperRequest> = fc.oneof<fc.Arbitrary<KeeperRequest>[]>
   }),
 );
 
-Deno.test("parseAsk() reads what printAsk() printed, whatever the digits of the time", () => {
+Deno.test("parseAsk() reads what printAsk() printed, at any precision of the time", () => {
   fc.assert(fc.property(ASK, fc.nat(), (ask, tag) => {
     const line = `${tag} ${printAsk(ask)}`;
     assert.ok(line.length <= KEEPER_LINE_MAX);
@@ -52,7 +52,7 @@ Deno.test("parseAsk() reads what printAsk() printed, whatever the digits of the 
   }
 });
 
-Deno.test("parseAsk() takes nothing else, and does not throw", () => {
+Deno.test("parseAsk() rejects everything else without throwing", () => {
   const strange = [
     "",
     "x",
@@ -72,7 +72,7 @@ Deno.test("parseAsk() takes nothing else, and does not throw", () => {
   }));
 });
 
-Deno.test("LineReader.push() joins pieces and refuses a line without an end", () => {
+Deno.test("LineReader.push() joins chunks and rejects an overlong line", () => {
   const reader = new LineReader();
   const bytes = (text: string) => new TextEncoder().encode(text);
   assert.deepEqual(reader.push(bytes("1 a\n2 ")), ["1 a"]);

@@ -23,7 +23,7 @@ function address(text: string): Uint8Array {
   return found;
 }
 
-Deno.test("gratuitous ARP has both forms, as RFC 5227 section 3 and RFC 5944 4.6 have them", () => {
+Deno.test("gratuitous ARP is sent in both forms, per RFC 5227 section 3 and RFC 5944 4.6", () => {
   assert.deepEqual(announceFrames(V4, MAC).map(toHex), [
     "ffffffffffff02005e10000108060001080006040001" + "02005e1000010a000005" +
     "0000000000000a000005",
@@ -38,7 +38,7 @@ Deno.test("an ARP probe claims nothing: its sender has no address", () => {
   assert.equal(toHex(probeFrame(V4, MAC)), wanted);
 });
 
-Deno.test("an unsolicited advertisement overrides, with hop limit 255 and a right checksum", () => {
+Deno.test("an unsolicited advertisement overrides, with hop limit 255 and a correct checksum", () => {
   const [frame] = announceFrames(V6, MAC);
   assert.ok(frame !== undefined);
   assert.equal(frame.length, 86);
@@ -49,7 +49,7 @@ Deno.test("an unsolicited advertisement overrides, with hop limit 255 and a righ
   assert.equal(onesSum(frame), 0xffff);
 });
 
-Deno.test("a solicitation for duplicates goes to the solicited-node group, from nobody", () => {
+Deno.test("a duplicate-address solicitation goes to the solicited-node group, from ::", () => {
   const frame = probeFrame(address("fd00::12:3456"), MAC);
   assert.equal(toHex(frame.subarray(0, 6)), "3333ff123456");
   assert.equal(toHex(frame.subarray(38, 54)), "ff0200000000000000000001ff123456");
@@ -70,7 +70,7 @@ function onesSum(frame: Uint8Array): number {
 }
 
 for (const [family, mine] of [["IPv4", V4], ["IPv6", V6]] as const) {
-  Deno.test(`claimantIn() knows who has an ${family} address, or is about to take it`, () => {
+  Deno.test(`claimantIn() identifies a host that has an ${family} address or is about to take it`, () => {
     const ask = { address: mine, own: MAC };
     for (const frame of announceFrames(mine, OTHER)) {
       assert.equal(claimantIn(frame, ask), "02:00:5e:10:00:02");
@@ -86,7 +86,7 @@ for (const [family, mine] of [["IPv4", V4], ["IPv6", V6]] as const) {
   });
 }
 
-Deno.test("claimantIn() never throws, and damaged frames accuse only if they still say so", () => {
+Deno.test("claimantIn() never throws on corrupt frames, and ignores truncated ones", () => {
   const frames = [...announceFrames(V4, OTHER), ...announceFrames(V6, OTHER)];
   const damage = fc.tuple(fc.constantFrom(...frames), fc.nat(90), fc.nat(90), fc.nat(255));
   fc.assert(fc.property(damage, ([frame, length, at, value]) => {
@@ -111,7 +111,7 @@ const ADDRESS = "4c000000140002000700000027ea2abd" + "020880fe01000000" + "08000
   "14000600ffffffffffffffff51e0030051e00300";
 const DONE = "14000000030002000700000000000000" + "00000000";
 
-Deno.test("readNews() reads links and addresses, and the end", () => {
+Deno.test("readNews() reads links, addresses and the end marker", () => {
   const news = readNews(bytes(LINK + ADDRESS + DONE), 7);
   assert.ok(news !== null);
   assert.equal(news.end, 0);
@@ -126,19 +126,19 @@ Deno.test("readNews() reads links and addresses, and the end", () => {
   assert.deepEqual(readNews(bytes(LINK + DONE), 8), nothing);
 });
 
-Deno.test("readNews() says when something changed while the kernel made the list", () => {
+Deno.test("readNews() reports when the kernel's dump was interrupted by a change", () => {
   const interrupted = bytes(DONE);
   interrupted[6] = (interrupted[6] ?? 0) | 0x10;
   assert.equal(readNews(new Uint8Array([...bytes(LINK), ...interrupted]), 7)?.torn, true);
   assert.equal(readNews(bytes(LINK + DONE), 7)?.torn, false);
 });
 
-Deno.test("readNews() tells an error by its number", () => {
+Deno.test("readNews() reports an error by its number", () => {
   const error = "2400000002000000070000000000000" + "0" + "efffffff" + "00".repeat(16);
   assert.equal(readNews(bytes(error), 7)?.end, 17);
 });
 
-Deno.test("readNews() never throws, whatever the kernel's socket brings", () => {
+Deno.test("readNews() never throws, whatever the kernel's socket returns", () => {
   const good = bytes(LINK + ADDRESS + DONE);
   fc.assert(
     fc.property(fc.nat(good.length), fc.nat(good.length), fc.nat(255), (length, at, value) => {
@@ -156,7 +156,7 @@ Deno.test("readNews() never throws, whatever the kernel's socket brings", () => 
   }));
 });
 
-Deno.test("a change names the address twice, and an IPv6 one skips the kernel's own detection", () => {
+Deno.test("a change request contains the address twice, and skips the kernel's DAD for IPv6", () => {
   const add = changeRequest("add", { index: 3, address: V4, prefix: 24 }, 1);
   assert.equal(
     toHex(add),

@@ -1,4 +1,4 @@
-/** Each run of pentad has SSH connections of its own, which end with it. */
+/** Each run of pentad has its own SSH connections, which close when it exits. */
 import assert from "node:assert/strict";
 import { pause } from "../../support/local_cluster.ts";
 import { pentad } from "../../support/pentad_command.ts";
@@ -23,9 +23,9 @@ async function withServers(body: (hosts: SshHosts, folder: string) => Promise<vo
   }
 }
 
-Deno.test("connections with the same directory each lead to their own host", skip, async () => {
+Deno.test("connections that share a directory each reach their own host", skip, async () => {
   await withServers(async (hosts, folder) => {
-    // Longer than the path of a socket may be.
+    // Longer than the maximum length of a socket path.
     const deep = `${folder}/${"d".repeat(120)}`;
     Deno.mkdirSync(`${deep}/to`, { recursive: true });
     Deno.writeTextFileSync(`${folder}/file`, "text");
@@ -44,40 +44,44 @@ Deno.test("connections with the same directory each lead to their own host", ski
     assert.equal(ran.code, 0, DECODER.decode(ran.stderr));
     const connections = DECODER.decode(ran.stdout).trim().split("\n");
     assert.deepEqual(connections.map((each) => each.split(" ")[2]), [...addresses, ...addresses]);
-    // Each host's connection is used again: the client's port is the same.
+    // Each host's connection is reused: the client's port is the same.
     assert.equal(new Set(connections).size, 2);
     assert.deepEqual([...Deno.readDirSync(deep)].map(({ name }) => name).sort(), ["known", "to"]);
   });
 });
 
-Deno.test("a run that a signal ends leaves no connection to a later run", skip, async () => {
-  await withServers(async (hosts, folder) => {
-    const answer = { schema: "pentad.check/1", time_ms: 0, findings: [] };
-    const script = `#!/bin/sh
+Deno.test(
+  "a run terminated by a signal leaves no connection for a later run to reuse",
+  skip,
+  async () => {
+    await withServers(async (hosts, folder) => {
+      const answer = { schema: "pentad.check/1", time_ms: 0, findings: [] };
+      const script = `#!/bin/sh
       set -- $SSH_CONNECTION
       [ -e ${folder}/wait ] && : > ${folder}/waits
       while [ -e ${folder}/wait ]; do sleep 0.1; done
       printf '%s' '${JSON.stringify(answer).slice(0, -1)},"host":"'$3'"}'`;
-    Deno.writeTextFileSync(`${folder}/pentad`, script, { mode: 0o755 });
-    const check = async (at: number) => [
-      ...[...hosts.prefix(0), ...pentad(), "--socket", `${folder}/run/api.sock`, "--json"],
-      ...["check", hosts.address(at), "--remote-pentad", `${folder}/pentad`],
-      ...["--fingerprint", await hosts.fingerprint(at)],
-    ];
-    for (const signal of ["SIGINT", "SIGTERM", "SIGKILL"] as const) {
-      Deno.writeTextFileSync(`${folder}/wait`, "");
-      const [program = "", ...args] = await check(1);
-      const child = new Deno.Command(program, { args, stdin: "null", stderr: "null" }).spawn();
-      while (await Deno.stat(`${folder}/waits`).catch(() => null) === null) await pause(25);
-      child.kill(signal);
-      assert.equal((await child.status).signal, signal);
-      const left = [...Deno.readDirSync(`${folder}/run/join`)].length;
-      assert.equal(left, signal === "SIGKILL" ? 1 : 0, signal);
-      for (const name of ["wait", "waits"]) Deno.removeSync(`${folder}/${name}`);
-      const [next = "", ...words] = await check(2);
-      const { stdout } = await new Deno.Command(next, { args: words, stdin: "null" }).output();
-      assert.equal(JSON.parse(DECODER.decode(stdout)).host, hosts.address(2), signal);
-      assert.deepEqual([...Deno.readDirSync(`${folder}/run/join`)], [], signal);
-    }
-  });
-});
+      Deno.writeTextFileSync(`${folder}/pentad`, script, { mode: 0o755 });
+      const check = async (at: number) => [
+        ...[...hosts.prefix(0), ...pentad(), "--socket", `${folder}/run/api.sock`, "--json"],
+        ...["check", hosts.address(at), "--remote-pentad", `${folder}/pentad`],
+        ...["--fingerprint", await hosts.fingerprint(at)],
+      ];
+      for (const signal of ["SIGINT", "SIGTERM", "SIGKILL"] as const) {
+        Deno.writeTextFileSync(`${folder}/wait`, "");
+        const [program = "", ...args] = await check(1);
+        const child = new Deno.Command(program, { args, stdin: "null", stderr: "null" }).spawn();
+        while (await Deno.stat(`${folder}/waits`).catch(() => null) === null) await pause(25);
+        child.kill(signal);
+        assert.equal((await child.status).signal, signal);
+        const left = [...Deno.readDirSync(`${folder}/run/join`)].length;
+        assert.equal(left, signal === "SIGKILL" ? 1 : 0, signal);
+        for (const name of ["wait", "waits"]) Deno.removeSync(`${folder}/${name}`);
+        const [next = "", ...words] = await check(2);
+        const { stdout } = await new Deno.Command(next, { args: words, stdin: "null" }).output();
+        assert.equal(JSON.parse(DECODER.decode(stdout)).host, hosts.address(2), signal);
+        assert.deepEqual([...Deno.readDirSync(`${folder}/run/join`)], [], signal);
+      }
+    });
+  },
+);

@@ -108,7 +108,7 @@ function test(name: string, body: (stage: Stage) => Promise<void>): void {
 }
 
 for (const family of [4, 6] as const) {
-  test(`an IPv${family} address that moves is known to a neighbour that remembers the old holder`, async (stage) => {
+  test(`a neighbour that cached the old holder learns that an IPv${family} address has moved`, async (stage) => {
     const action = stage.action(family);
     const { address } = action;
     const [a, b] = stage.nodes;
@@ -129,7 +129,7 @@ for (const family of [4, 6] as const) {
     await sees(capture, { address, mac: await stage.mac(1) });
   });
 
-  test(`a host calls others from its own IPv${family} address, not from one that may move`, async (stage) => {
+  test(`outgoing traffic uses the host's own IPv${family} address, not a floating one`, async (stage) => {
     const action = stage.action(family);
     const [a] = stage.nodes;
     const [own, other] = family === 4
@@ -142,7 +142,7 @@ for (const family of [4, 6] as const) {
     assert.match(await must(...stage.network.prefix(0), ...route), new RegExp(`src ${own} `));
   });
 
-  test(`an IPv${family} address that this host has already is not taken, nor taken away`, async (stage) => {
+  test(`an IPv${family} address that this host already has is neither adopted nor removed`, async (stage) => {
     const address = family === 4 ? stage.network.address(0) : "fd00:1::1";
     const [a] = stage.nodes;
     const { failure, scope } = await a.start(VIP, { ...stage.action(family), address });
@@ -152,7 +152,7 @@ for (const family of [4, 6] as const) {
     assert.ok(await stage.has(0, address));
   });
 
-  test(`an IPv${family} address that somebody has is refused, with who it is`, async (stage) => {
+  test(`an IPv${family} address in use is refused, and its holder is named`, async (stage) => {
     const action = stage.action(family);
     const { address } = action;
     const length = family === 4 ? 24 : 64;
@@ -174,7 +174,7 @@ for (const family of [4, 6] as const) {
     assert.ok(await stage.has(0, address));
   });
 
-  test(`a busy node asks for an IPv${family} address all the same, and hears who has it`, async (stage) => {
+  test(`a busy node still probes an IPv${family} address, and learns who holds it`, async (stage) => {
     const held = family === 4 ? stage.network.address(NEIGHBOUR) : `fd00:1::${NEIGHBOUR + 1}`;
     const asking = new Helper(stage.network.prefix(0), ["ask", held, "24"]);
     const answer = JSON.parse(await asking.line());
@@ -182,7 +182,7 @@ for (const family of [4, 6] as const) {
     assert.deepEqual(answer, { holder: await stage.mac(NEIGHBOUR) });
   });
 
-  test(`the keeper takes an IPv${family} address away when the guard ends, though the daemon hangs`, async (stage) => {
+  test(`the keeper removes an IPv${family} address when the guard expires, even if the daemon hangs`, async (stage) => {
     const action = stage.action(family);
     const [a] = stage.nodes;
     assert.equal((await a.start(VIP, action)).failure, null);
@@ -195,7 +195,7 @@ for (const family of [4, 6] as const) {
   });
 }
 
-test("a stop removes its address only, though it was the first one of its subnet", async (stage) => {
+test("a stop removes only its own address, even if it was the primary one of its subnet", async (stage) => {
   const [a] = stage.nodes;
   const ip = (...words: string[]) => must(...stage.network.prefix(0), "ip", ...words);
   for (const name of ["all", "eth0"]) {
@@ -215,7 +215,7 @@ test("a stop removes its address only, though it was the first one of its subnet
   assert.ok(await stage.has(0, "192.0.2.9"));
 });
 
-test("an address is kept through a crash of the daemon, and stopped by the next one", async (stage) => {
+test("an address survives a daemon crash, and is stopped by the next daemon", async (stage) => {
   const action = stage.action(4);
   const [a] = stage.nodes;
   assert.equal((await a.start(VIP, action)).failure, null);
@@ -231,7 +231,7 @@ test("an address is kept through a crash of the daemon, and stopped by the next 
   assert.deepEqual(await a.list(), []);
 });
 
-test("a monitor tells an address that was taken away, and a link that is down", async (stage) => {
+test("a monitor reports a removed address, and a link that is down", async (stage) => {
   const action = stage.action(4);
   const { address } = action;
   const [a] = stage.nodes;
@@ -247,7 +247,7 @@ test("a monitor tells an address that was taken away, and a link that is down", 
   assert.equal((await a.stop(VIP)).failure, null);
 });
 
-test("an address that belongs to no network here is refused, unless an interface is named", async (stage) => {
+test("an address outside all local networks is refused, unless an interface is specified", async (stage) => {
   const [a] = stage.nodes;
   const strange = stage.action(4, { address: "192.0.2.7" });
   const { failure, scope } = await a.start(VIP, strange);
@@ -263,7 +263,7 @@ test("nothing is added without the guard", async (stage) => {
   const action = stage.action(4);
   const [a] = stage.nodes;
   await a.lease(0);
-  // The keeper says the one or the other, as far as it has come with what the lapse demands.
+  // The keeper gives either message, depending on how far it has got with handling the lapse.
   const { failure } = await a.start(VIP, action);
   assert.match(failure ?? "", /everything is being killed|lease is not held/i);
   assert.equal(await stage.has(0, action.address), false);

@@ -10,14 +10,14 @@ import { type GUESTS, qemuMissing, writeGuest } from "../guests.ts";
 const MISSING = await qemuMissing();
 if (MISSING !== null) console.log(`skipped: boot tests: ${MISSING}`);
 
-/** Boots a guest for a test; returns the result, and whether its disk is as it was. */
+/** Boots a guest for a test; returns the result, and whether its disk is unchanged. */
 async function boot(guest: keyof typeof GUESTS, more: string, watchMs: number) {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-boot-" });
   try {
     const disk = `${folder}/disk`;
     writeGuest(disk, guest);
     const before = Deno.readFileSync(disk);
-    // As a snapshot of a scheduled copy is.
+    // Read-only, like a snapshot of a scheduled copy.
     Deno.chmodSync(disk, 0o400);
     const text = `memory: 32\nkvm: 0\nvga: none\nvirtio0: ${disk}\n${more}`;
     const machine = readTestMachine(text);
@@ -46,7 +46,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a guest that panics, and a QEMU that refuses its definition, are failures with a reason",
+  name: "a guest panic and a definition that QEMU rejects both fail with a reason",
   ignore: MISSING !== null,
   fn: async () => {
     assert.match(

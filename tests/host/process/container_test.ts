@@ -66,7 +66,7 @@ withEngine(
 );
 
 withEngine(
-  "the keeper kills a container at the end of the lease, though the daemon hangs",
+  "the keeper kills a container when the lease expires, even if the daemon hangs",
   async (world) => {
     const { node, engine, action } = world;
     assert.equal((await node.start(ID, action({ command: "sleep 1000" }))).failure, null);
@@ -78,7 +78,7 @@ withEngine(
   },
 );
 
-withEngine("a container is killed although its engine does not answer", async (world) => {
+withEngine("a container is killed even if its engine does not respond", async (world) => {
   const { node, engine, action } = world;
   assert.equal((await node.start(ID, action({ command: "sleep 1000" }))).failure, null);
   const pid = await engine.pidOf("shop");
@@ -88,7 +88,7 @@ withEngine("a container is killed although its engine does not answer", async (w
 });
 
 withEngine(
-  "a container that a person started is taken over, unless it restarts itself",
+  "a manually started container is adopted, unless it restarts automatically",
   async (world) => {
     const { node, engine, action } = world;
     const shop = action({ command: "sleep 1000" });
@@ -113,34 +113,37 @@ withEngine(
     assert.equal((await node.look(ID, shop)).failure, null);
     assert.equal((await node.killAll()).failure, null);
     assert.deepEqual(await engine.running(), []);
-    // What that person kept in the container is still there.
+    // The data that the user kept in the container is still there.
     assert.equal((await node.start(ID, shop)).failure, null);
     const names = (await engine.podman("ps", "--all", "--format", "{{.Names}}")).split("\n").sort();
     assert.deepEqual(names, ["shop", `shop-${own.slice(0, 12)}`]);
   },
 );
 
-withEngine("a container is as healthy as its image and the administrator say", async (world) => {
-  const { node, engine, action } = world;
-  const mark = `${engine.folder}/healthy`;
-  const shop = action({
-    ...{ command: "sleep 1000", monitor: `test -e ${mark}` },
-    options: "--health-cmd 'test -e /tmp/healthy' --health-retries 1 --health-interval disable",
-  });
-  assert.equal((await node.start(ID, shop)).failure, null);
-  assert.match(
-    JSON.stringify(await node.health(ID, shop)),
-    /failed.*its check failed: exit status 1/,
-  );
-  Deno.writeTextFileSync(mark, "");
-  assert.deepEqual(await node.health(ID, shop), { state: "running" });
-  await assert.rejects(engine.podman("healthcheck", "run", "shop"));
-  assert.match(JSON.stringify(await node.health(ID, shop)), /the health check of container/);
-  await engine.podman("kill", "shop");
-  assert.deepEqual(await node.health(ID, shop), { state: "stopped" });
-});
+withEngine(
+  "a container's health follows its image's and the administrator's checks",
+  async (world) => {
+    const { node, engine, action } = world;
+    const mark = `${engine.folder}/healthy`;
+    const shop = action({
+      ...{ command: "sleep 1000", monitor: `test -e ${mark}` },
+      options: "--health-cmd 'test -e /tmp/healthy' --health-retries 1 --health-interval disable",
+    });
+    assert.equal((await node.start(ID, shop)).failure, null);
+    assert.match(
+      JSON.stringify(await node.health(ID, shop)),
+      /failed.*its check failed: exit status 1/,
+    );
+    Deno.writeTextFileSync(mark, "");
+    assert.deepEqual(await node.health(ID, shop), { state: "running" });
+    await assert.rejects(engine.podman("healthcheck", "run", "shop"));
+    assert.match(JSON.stringify(await node.health(ID, shop)), /the health check of container/);
+    await engine.podman("kill", "shop");
+    assert.deepEqual(await node.health(ID, shop), { state: "stopped" });
+  },
+);
 
-withEngine("a node says what it lacks", async ({ node, engine, action }) => {
+withEngine("a node reports a missing image or directory", async ({ node, engine, action }) => {
   const none = { image: `localhost/none@sha256:${"0".repeat(64)}`, command: "sleep 1000" };
   assert.match((await node.start(ID, action(none))).failure ?? "", /image is not on this node/);
   const elsewhere = action({ command: "sleep 1000", volumes: `${engine.folder}/none:/data` });
@@ -155,7 +158,7 @@ withEngine("a node says what it lacks", async ({ node, engine, action }) => {
 });
 
 withEngine(
-  "a compose project runs as one, and is killed as one",
+  "a compose project is started and killed as a unit",
   async ({ node, engine, action }) => {
     const compose = `${engine.folder}/compose.yml`;
     const write = (...more: readonly string[]) => {
@@ -189,7 +192,7 @@ withEngine(
   },
 );
 
-withEngine("an image is fetched before it is needed, and only that version", async (world) => {
+withEngine("an image is fetched in advance, and only in the specified version", async (world) => {
   const { node, engine, action } = world;
   await using registry = await ImageRegistry.of(engine);
   const image = `${registry.name}@${registry.digest}`;

@@ -1,4 +1,4 @@
-/** Containers of Proxmox VE: real LXC, and a fake `pct` that passes its orders on. */
+/** Containers of Proxmox VE: real LXC, and a fake `pct` that forwards its commands. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import type { CtAction } from "../../../mod/ha/agents/action.ts";
@@ -14,7 +14,7 @@ const FOLDER = `/var/lib/lxc/${VMID}`;
 const ID = resourceId(`ct:${VMID}`);
 const ACTION: CtAction = { kind: "ct", vmid: VMID, file: { node: "nodeA", text: "" } };
 
-/** As Proxmox VE does, systemd starts the container there, so nothing shows who ordered that. */
+/** As on Proxmox VE, systemd starts the container, so nothing shows who requested the start. */
 const PCT_STAND_IN = `#!/bin/sh
 mode=$(cat "$0.mode" 2>/dev/null)
 case $1 in
@@ -83,7 +83,7 @@ function test(name: string, body: (node: AgentNode, pct: string) => Promise<void
 }
 
 test(
-  "a container of Proxmox VE starts, is checked, and stops, even if it is locked",
+  "a Proxmox VE container starts, is checked, and stops, even if it is locked",
   async (node, pct) => {
     assert.equal((await node.look(ID, ACTION)).failure, NOT_FOUND);
     assert.equal((await node.start(ID, ACTION)).failure, null);
@@ -97,7 +97,7 @@ test(
   },
 );
 
-test("the keeper kills a container of Proxmox VE at the end of the lease", async (node, pct) => {
+test("the keeper kills a Proxmox VE container when the lease expires", async (node, pct) => {
   assert.equal((await node.start(ID, ACTION)).failure, null);
   // Without a majority, /etc/pve may hang, and pct with it.
   Deno.writeTextFileSync(pct, "#!/bin/sh\nexec sleep 1000\n");
@@ -109,7 +109,7 @@ test("the keeper kills a container of Proxmox VE at the end of the lease", async
 });
 
 test(
-  "a container of Proxmox VE starts only with its owner, and only if pct does start it",
+  "a Proxmox VE container starts only on its owner node, and only if pct starts it",
   async (node, pct) => {
     const elsewhere: CtAction = { ...ACTION, file: { node: "nodeB", text: "" } };
     assert.match((await node.start(ID, elsewhere)).failure ?? "", /belongs to "nodeB"/);

@@ -10,7 +10,7 @@ import type { ExecAction } from "../../../mod/ha/agents/action.ts";
 import { AgentNode } from "../agent_world.ts";
 
 const ID = resourceId("exec:app");
-/** A client that reacts to SIGTERM ends much sooner, even on a busy host. */
+/** A client that reacts to SIGTERM exits much sooner, even on a busy host. */
 const GRACE_MS = 60_000;
 /** So that a container that is left over fails its test, instead of blocking it. */
 const LOOKS = 500;
@@ -104,7 +104,7 @@ async function started({ node, running }: Engine, action: ExecAction): Promise<v
   while (running() === 0) await pause(10);
 }
 
-Deno.test("a kill of everything ends the container of a client that it kills", async () => {
+Deno.test("killing all resources also stops a killed client's container", async () => {
   await withEngine(async (engine) => {
     const { node, running, action } = engine;
     await started(engine, action("run", "app"));
@@ -115,7 +115,7 @@ Deno.test("a kill of everything ends the container of a client that it kills", a
   });
 });
 
-Deno.test("so does the keeper at the end of the lease, though the daemon hangs", async () => {
+Deno.test("the keeper stops a client's container at lease expiry, even if the daemon hangs", async () => {
   await withEngine(async (engine) => {
     const { node, running, action } = engine;
     await started(engine, action("run", "app"));
@@ -129,7 +129,7 @@ Deno.test("so does the keeper at the end of the lease, though the daemon hangs",
   });
 });
 
-Deno.test("a stop ends a container that does not heed SIGTERM", async () => {
+Deno.test("a stop kills a container that ignores SIGTERM", async () => {
   await withEngine(async (engine) => {
     const { node, running, action } = engine;
     await started(engine, action("run", "deaf"));
@@ -139,7 +139,7 @@ Deno.test("a stop ends a container that does not heed SIGTERM", async () => {
   });
 });
 
-Deno.test("a node is not clean while a cleanup fails, and nobody else may start it", async () => {
+Deno.test("a node is not clean while a cleanup fails, and no other node may start the resource", async () => {
   await withEngine(async (engine) => {
     const { node, action } = engine;
     const mark = `${node.folder}/may-end`;
@@ -152,7 +152,7 @@ Deno.test("a node is not clean while a cleanup fails, and nobody else may start 
   });
 });
 
-Deno.test("a cleanup that was corrected is used, if it is for the same command", async () => {
+Deno.test("a corrected cleanup is used if it is for the same command", async () => {
   await withEngine(async (engine) => {
     const { node, action } = engine;
     const app = { ...action("start", "app"), cleanup: ["/bin/sh", "-c", "exit 3"] };
@@ -167,7 +167,7 @@ Deno.test("a cleanup that was corrected is used, if it is for the same command",
   });
 });
 
-Deno.test("what could not be cleaned up here is not started here", async () => {
+Deno.test("a resource whose cleanup command cannot run here is not started here", async () => {
   await withEngine(async ({ node, action }) => {
     const cleanup = ["dokcer", "compose", "kill"];
     const { failure, scope } = await node.start(ID, { ...action("start", "app"), cleanup });
@@ -180,7 +180,7 @@ Deno.test("what could not be cleaned up here is not started here", async () => {
   });
 });
 
-Deno.test("where nobody knows how to end it, only a client that ended by itself proves anything", async () => {
+Deno.test("without a cleanup command, only a client's own exit proves that it has stopped", async () => {
   await withEngine(async (engine) => {
     const { node, running, action, forget } = engine;
     const app = action("start", "app");
@@ -200,7 +200,7 @@ Deno.test("where nobody knows how to end it, only a client that ended by itself 
   });
 });
 
-Deno.test("a client that an older version started is taken for one that nobody can end", async () => {
+Deno.test("a client started by an older version is treated as having no cleanup command", async () => {
   await withEngine(async (engine) => {
     const { node, action, forget } = engine;
     const app = action("run", "app");

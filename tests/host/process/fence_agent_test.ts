@@ -40,19 +40,19 @@ Deno.test("an agent reads its parameters from standard input, and has no other e
   Deno.env.delete("PENTAD_FENCE_TEST");
 });
 
-Deno.test("an agent that never ends is ended, with all that it started", async () => {
+Deno.test("an agent that never exits is killed, along with all its children", async () => {
   await withAgent('sleep 600 & echo $! >"${0%/*}/child"; wait', async (run, folder) => {
     const { status, failure } = await run(1000);
     assert.equal(status, null);
     assert.match(failure?.why ?? "", /did not finish within 1000 ms/);
     const child = (await Deno.readTextFile(`${folder}/child`)).trim();
-    // The child has got its signal before the agent's end was reported, but may take a moment to
+    // The child was signalled before the agent's exit was reported, but may take a moment to
     // end.
     while (isAlive(child)) await new Promise((resolve) => setTimeout(resolve, 10));
   });
 });
 
-/** A process that has ended but was not waited for is a zombie, and counts as dead. */
+/** A process that has exited but has not been reaped is a zombie, and counts as dead. */
 function isAlive(pid: string): boolean {
   try {
     return !/^\S+ \(.*\) Z/.test(Deno.readTextFileSync(`/proc/${pid}/stat`));
@@ -61,7 +61,7 @@ function isAlive(pid: string): boolean {
   }
 }
 
-Deno.test("an agent that prints without end is ended, and the end of it is kept", async () => {
+Deno.test("an agent with endless output is killed, and the tail of its output is kept", async () => {
   await withAgent("yes a line of much too much output", async (run) => {
     const { status, failure, output } = await run();
     assert.equal(status, null);
@@ -70,7 +70,7 @@ Deno.test("an agent that prints without end is ended, and the end of it is kept"
   });
 });
 
-Deno.test("an agent that leaves something running holds nobody up", async () => {
+Deno.test("an agent that leaves a process running does not block the caller", async () => {
   await withAgent('setsid sleep 600 & echo $! >"${0%/*}/child"; exit 0', async (run, folder) => {
     assert.equal((await run()).status, 0);
     const child = Number(await Deno.readTextFile(`${folder}/child`));
@@ -79,7 +79,7 @@ Deno.test("an agent that leaves something running holds nobody up", async () => 
   });
 });
 
-Deno.test("an agent that is not there is told of as that", async () => {
+Deno.test("a missing agent is reported as missing", async () => {
   const call = { agent: "fence_none", input: "", timeoutMs: 10_000 };
   const { failure } = await run(new LinuxFencePort(), call);
   assert.equal(failure?.absent, true);
@@ -100,7 +100,7 @@ const MISSING = boardMissing();
 if (MISSING !== null) console.log(`skipped: a real fence agent: ${MISSING}`);
 
 Deno.test({
-  name: "fence_ipmilan switches a host off and on, and says how it is",
+  name: "fence_ipmilan switches a host off and on, and reports its status",
   ignore: MISSING !== null,
   async fn() {
     const board = new IpmiBoard(HOST);

@@ -1,4 +1,4 @@
-/** A program on a network file system whose server is gone: its stat(2) never ends. */
+/** A program on a network file system whose server is gone: its stat(2) never returns. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import { runOperation } from "../../../mod/host/linux/process/agent_operation.ts";
@@ -8,7 +8,7 @@ import { runMonitor } from "../../../mod/host/linux/process/session.ts";
 const ID = resourceId("exec:web");
 const PROGRAM = "/mnt/gone/program";
 
-Deno.test("a program whose file system hangs ends with the time limit, and takes one thread", async () => {
+Deno.test("a program on a hung file system times out, and ties up only one thread", async () => {
   const { stat } = Deno;
   let looks = 0;
   Deno.stat = (path) => {

@@ -39,7 +39,7 @@ class Pair {
     this.names = [this.names[1], this.names[0]] as never;
   }
 
-  /** Starts the paused machine on the target; returns why if that fails. */
+  /** Starts the paused machine on the target; returns the reason if that fails. */
   async receive(action: VmAction, host = "127.0.0.1"): Promise<Arrival | string> {
     const [from, node] = this.names;
     const spec = { id: VM, node, action, timeoutMs: null };
@@ -107,7 +107,7 @@ async function speaks(node: AgentNode): Promise<void> {
   assert.equal(bytes[0], 0x52);
 }
 
-test("a guest runs on where its memory went, and nowhere else", async (pair) => {
+test("a migrated guest continues on the target, and nowhere else", async (pair) => {
   const action = pair.machine("polite");
   assert.equal((await pair.from.start(VM, action)).failure, null);
   await speaks(pair.from);
@@ -127,7 +127,7 @@ test("a guest runs on where its memory went, and nowhere else", async (pair) => 
   assert.ok(locksOf(pair.disk) > 0);
   assert.deepEqual(await pair.to.health(VM, action), { state: "running", why: "" });
   await speaks(pair.to);
-  // No key file is left, and a machine that somebody pauses from now on counts as paused, not as
+  // No key file is left, and a machine that is paused from now on counts as paused, not as
   // lost.
   for (const { folder } of [pair.from, pair.to]) {
     assert.ok(![...Deno.readDirSync(folder)].some(({ name }) => name.endsWith(".keys")));
@@ -150,7 +150,7 @@ test("without the key of this very migration nothing goes over, and the guest ru
   // Knowing the port is not enough.
   using stranger = await Deno.connect({ hostname: "127.0.0.1", port: arrival.port });
   await stranger.write(new Uint8Array(64).fill(0x51));
-  // The connection ends with a reset, or in order.
+  // The connection is either reset or closed cleanly.
   while (await stranger.read(new Uint8Array(64)).catch(() => null) !== null);
   // A key from another boot is refused as well.
   assert.match(
@@ -165,7 +165,7 @@ test("without the key of this very migration nothing goes over, and the guest ru
   assert.equal(await pair.resume(action), null);
 });
 
-test("a machine that differs is refused before anything is sent", async (pair) => {
+test("a mismatched machine is refused before anything is sent", async (pair) => {
   const action = pair.machine("deaf");
   assert.equal((await pair.from.start(VM, action)).failure, null);
   const arrival = arrived(await pair.receive(action));
@@ -182,7 +182,7 @@ test("a machine that differs is refused before anything is sent", async (pair) =
   assert.deepEqual(await pair.from.health(VM, action), { state: "running", why: "" });
 });
 
-test("a source whose daemon dies while it sends is found to have sent", async (pair) => {
+test("a source whose daemon dies during the transfer is later found to have completed it", async (pair) => {
   const action = pair.machine("polite");
   assert.equal((await pair.from.start(VM, action)).failure, null);
   const arrival = arrived(await pair.receive(action));
@@ -199,7 +199,7 @@ test("a source whose daemon dies while it sends is found to have sent", async (p
   void dead;
 });
 
-test("a target whose daemon dies is not taken for one that runs", async (pair) => {
+test("a target whose daemon dies is not mistaken for a running machine", async (pair) => {
   const action = pair.machine("polite");
   assert.equal((await pair.from.start(VM, action)).failure, null);
   const arrival = arrived(await pair.receive(action));
@@ -214,7 +214,7 @@ test("a target whose daemon dies is not taken for one that runs", async (pair) =
   if (process !== undefined) await gone(process);
 });
 
-test("what is called off ends, and the guest runs on or is wholly over there", async (pair) => {
+test("after a cancellation, the guest either keeps running or has migrated completely", async (pair) => {
   const action = pair.machine("polite");
   assert.equal((await pair.from.start(VM, action)).failure, null);
   const arrival = arrived(await pair.receive(action));

@@ -121,7 +121,7 @@ debian("nginx", missing("nginx", "nginx"), async (node) => {
   assert.equal((await node.start(ID, action)).failure, null);
   assert.equal(await (await fetch("http://127.0.0.1:18180/")).text(), "pentad\n");
   const workers = await commands(config, 1);
-  // The service's daemon belongs to the resource, so killing everything ends it.
+  // The service's daemon belongs to the resource, so killing everything terminates it.
   assert.equal((await node.killAll()).failure, null);
   for (const each of workers) assert.equal(isAlive(each), false);
 });
@@ -130,7 +130,7 @@ const NO_NAMESPACE = await namespacesMissing();
 const NO_IPADDR2 = missing("IPaddr2", "ip") ?? NO_NAMESPACE;
 if (NO_IPADDR2 !== null) console.log(`skipped: ocf:heartbeat:IPaddr2: ${NO_IPADDR2}`);
 Deno.test({
-  name: "ocf:heartbeat:IPaddr2 runs unmodified, and its address goes with the guard",
+  name: "ocf:heartbeat:IPaddr2 runs unmodified, and its address is removed with the guard",
   ignore: NO_IPADDR2 !== null,
   fn: async () => {
     const network = await Namespaces.make(1);
@@ -155,7 +155,7 @@ Deno.test({
   },
 });
 
-// ------------------------------------------------------------------------- agents that do it wrong
+// ------------------------------------------------------------------------- misbehaving agents
 
 const HEAD = `#!/bin/sh
 meta() { cat <<'END'
@@ -195,7 +195,7 @@ monitor) [ -f "$OCF_RESKEY_path" ] || exit 7; [ "$OCF_CHECK_LEVEL" != 10 ] || ex
 esac
 `;
 
-Deno.test("an agent is run with the environment of the standard", async () => {
+Deno.test("an agent is run with the standard OCF environment", async () => {
   await withAgent(PLAIN, async (node, action) => {
     assert.equal((await node.start(ID, action({ count: "3" }))).failure, null);
     const path = action().parameters.path ?? "";
@@ -221,7 +221,7 @@ Deno.test("an agent is run with the environment of the standard", async () => {
   });
 });
 
-Deno.test("what runs is found by a probe, though a deeper look has it ill", async () => {
+Deno.test("a probe finds a running resource even if a deeper check would fail", async () => {
   const isProbe = '[ "$1" != monitor ] || [ "$OCF_RESKEY_CRM_meta_interval" = 0 ] || exit 1\n';
   await withAgent(isProbe + PLAIN, async (node, action) => {
     Deno.writeTextFileSync(action().parameters.path ?? "", "");
@@ -230,7 +230,7 @@ Deno.test("what runs is found by a probe, though a deeper look has it ill", asyn
   });
 });
 
-Deno.test("a daemon that outlives its daemon's crash is adopted, and stopped by what was noted", async () => {
+Deno.test("a service that survives a daemon crash is adopted, and stopped using its record", async () => {
   await withAgent(PLAIN, async (node, action) => {
     assert.equal((await node.start(ID, action())).failure, null);
     await node.crash();
@@ -243,7 +243,7 @@ Deno.test("a daemon that outlives its daemon's crash is adopted, and stopped by 
   });
 });
 
-Deno.test("a start that still looks when everything is killed comes about in no later tenure", async () => {
+Deno.test("a start that is pending when everything is killed does not resume in a later tenure", async () => {
   const waits = HEAD.replace(
     '[ "$1" = meta-data ] &&',
     '[ "$1" = meta-data ] && touch "$OCF_RESKEY_path.asked" &&' +
@@ -277,7 +277,12 @@ for (
       "node",
     ],
     ["endless meta-data", "#!/bin/sh\nexec yes\n", /printed more than/, "node"],
-    ["a role more", HEAD.replace('name="meta-data"', 'name="promote"'), /promotable/, "everywhere"],
+    [
+      "an additional role",
+      HEAD.replace('name="meta-data"', 'name="promote"'),
+      /promotable/,
+      "everywhere",
+    ],
   ] as const
 ) {
   Deno.test(`an agent with ${what} is not started`, async () => {
@@ -306,7 +311,7 @@ const PICKY = `[ "$1$OCF_RESKEY_count" != validate-allmany ] || {
   echo "ocf-exit-reason:many is no count" >&2; exit 6; }
 `;
 
-Deno.test("where parameters contradict its meta-data, the agent itself has the last word", async () => {
+Deno.test("if parameters contradict the meta-data, the agent itself decides", async () => {
   await withAgent(PICKY + PLAIN, async (node, action) => {
     const refused = await node.start(ID, action({ count: "many" }));
     assert.match(refused.failure ?? "", /expects a whole number for "count".*: many is no count/);
@@ -318,7 +323,7 @@ Deno.test("where parameters contradict its meta-data, the agent itself has the l
   });
 });
 
-Deno.test("at the end of the lease an agent is told how long it has, and to use force", async () => {
+Deno.test("at lease expiry an agent is told how long it has, and to use force", async () => {
   const slow = HEAD.replace('name="stop" timeout="10s"', 'name="stop" timeout="90s"')
     .replace("</parameters>", '<parameter name="force_stop"/></parameters>');
   const body = PLAIN.replace("stop)", 'stop) env >"$OCF_RESKEY_path.stop";');
@@ -350,7 +355,7 @@ for (
     [77, /77 \(not an OCF exit status\)/, "once"],
   ] as const
 ) {
-  Deno.test(`a start that ends with ${status} is told with its reason, and its stop is none`, async () => {
+  Deno.test(`a start that exits with ${status} is reported with its reason, and its stop succeeds`, async () => {
     const body = `echo chatter; echo "ocf-exit-reason:out of paper" >&2; echo more >&2
       case $1 in stop|monitor) exit $([ ${status} = 5 ] && echo 5 || echo 0) ;; *) exit ${status} ;; esac\n`;
     await withAgent(body, async (node, action) => {
@@ -383,7 +388,7 @@ esac\n`;
   });
 });
 
-Deno.test("an agent that prints without end is ended, and its log is bounded", async () => {
+Deno.test("an agent with endless output is killed, and its log is bounded", async () => {
   await withAgent('case $1 in start) yes "a long line" ;; esac\n', async (node, action) => {
     assert.match((await node.start(ID, action())).failure ?? "", /printed more than/);
     assert.ok(node.log(ID).length < 10_000);
@@ -391,7 +396,7 @@ Deno.test("an agent that prints without end is ended, and its log is bounded", a
   });
 });
 
-Deno.test("what an agent started is not taken for stopped because the agent is gone since", async () => {
+Deno.test("a resource is not considered stopped just because its agent has been removed", async () => {
   await withAgent(PLAIN, async (node, action) => {
     assert.equal((await node.start(ID, action())).failure, null);
     const path = action().parameters.path ?? "";
@@ -408,7 +413,7 @@ Deno.test("what an agent started is not taken for stopped because the agent is g
   });
 });
 
-Deno.test("a stop that fails is told, and what is held stays held", async () => {
+Deno.test("a failed stop is reported, and the resource stays held", async () => {
   const flag = Deno.makeTempFileSync();
   const body =
     `case $1 in stop) [ -f ${flag} ] && { echo "still busy" >&2; exit 1; } ;; esac\nexit 0\n`;
@@ -431,7 +436,7 @@ Deno.test("a stop that fails is told, and what is held stays held", async () => 
   }
 });
 
-Deno.test("stand-ins answer agents for programs of Pacemaker", async () => {
+Deno.test("agents that call Pacemaker's tools are answered by stand-ins", async () => {
   const body = `case $1 in
 start) crm_attribute --name x -U 5 && attrd_updater -n y -U 6 &&
   { crm_node -n; crm_attribute -n x -G -q; attrd_updater -n y -Q; crm_mon; } >"$OCF_RESKEY_path" 2>&1 ;;

@@ -17,7 +17,7 @@ const CASES: readonly [what: string, log: string, start: string, newer: string, 
 ];
 
 for (const [what, log, start, newer, shown] of CASES) {
-  Deno.test(`readOutput() ends with the newest, and repeats no start: ${what}`, async () => {
+  Deno.test(`readOutput() ends with the newest output, without repeating a start: ${what}`, async () => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-output-" });
     try {
       Deno.mkdirSync(`${folder}/logs`);

@@ -83,19 +83,19 @@ function killAll(world: LinuxProcessWorld): Promise<string | null> {
 }
 
 for (const [name, end] of Object.entries({ stop, killAll })) {
-  Deno.test(`LinuxProcessPort.${name}() ends children that called setsid and ignore SIGTERM`, async () => {
+  Deno.test(`LinuxProcessPort.${name}() kills children that called setsid and ignore SIGTERM`, async () => {
     await endsAll({ script: STUBBORN, children: 2 }, end);
   });
 
   Deno.test({
-    name: `LinuxProcessPort.${name}() ends a child without parent, session or environment of ours`,
+    name: `LinuxProcessPort.${name}() kills an orphan outside our session and environment`,
     ignore: !GROUPS,
     fn: () => endsAll({ script: UNMARKED, children: 3 }, end),
   });
 }
 
 Deno.test({
-  name: "the keeper ends a child without any mark when the guard ends",
+  name: "the keeper kills an unmarked child when the guard expires",
   ignore: !GROUPS,
   fn: () =>
     endsAll({ script: UNMARKED, children: 3 }, async (world) => {
@@ -106,7 +106,7 @@ Deno.test({
     }),
 });
 
-Deno.test("what is started does not inherit how its daemon is treated where memory runs out", async () => {
+Deno.test("a started process does not inherit the daemon's OOM score adjustment", async () => {
   const own = "/proc/self/oom_score_adj";
   const before = Deno.readTextFileSync(own);
   await withWorld(async (world) => {
@@ -119,7 +119,7 @@ Deno.test("what is started does not inherit how its daemon is treated where memo
   }).finally(() => Deno.writeTextFileSync(own, before));
 });
 
-Deno.test("what is started is not told what the one file tells its own runtime", async () => {
+Deno.test("a started process does not inherit the single executable's runtime variables", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-cache-" });
   const own = {
     ...{ DENO_DIR: folder, DENO_NO_UPDATE_CHECK: "1", DENO_TOKIO_EVENT_INTERVAL: "1" },
@@ -150,7 +150,7 @@ Deno.test("what is started is not told what the one file tells its own runtime",
   Deno.removeSync(folder, { recursive: true });
 });
 
-Deno.test("LinuxProcessPort.start() says why not, and refuses without a guard", async () => {
+Deno.test("LinuxProcessPort.start() reports why it failed, and refuses without a guard", async () => {
   const world = new LinuxProcessWorld();
   try {
     assert.match(await start(world, ["sleep", "1000"]) ?? "", /lease/);
@@ -163,7 +163,7 @@ Deno.test("LinuxProcessPort.start() says why not, and refuses without a guard", 
   }
 });
 
-Deno.test("LinuxProcessPort.start() refuses while anything of the former life is left", async () => {
+Deno.test("LinuxProcessPort.start() refuses while processes of an earlier run remain", async () => {
   await withWorld(async (world) => {
     const ended = new Promise<string>((done) => world.port().onExit((_, how) => done(how)));
     const mark = `1${Date.now() % 1e8}78`;
@@ -177,7 +177,7 @@ Deno.test("LinuxProcessPort.start() refuses while anything of the former life is
   });
 });
 
-Deno.test("LinuxProcessPort.monitor() runs the command, and ends one that hangs", async () => {
+Deno.test("LinuxProcessPort.monitor() runs the command, and kills it if it hangs", async () => {
   await withWorld(async (world) => {
     assert.equal(
       await start(world, ["/bin/sh", "-c", "echo out; echo err >&2; exec sleep 1000"]),
@@ -202,7 +202,7 @@ Deno.test("LinuxProcessPort.monitor() runs the command, and ends one that hangs"
   });
 });
 
-Deno.test("two checks of one resource do not end each other", async () => {
+Deno.test("two checks of the same resource do not kill each other", async () => {
   await withWorld(async (world) => {
     assert.equal(await start(world, ["sleep", "1000"]), null);
     const both = ["sleep 0.2", "sleep 0.4"].map((each) => monitor(world, ["sh", "-c", each]));
@@ -210,7 +210,7 @@ Deno.test("two checks of one resource do not end each other", async () => {
   });
 });
 
-Deno.test("a check that ends leaves nothing running, whatever it says", async () => {
+Deno.test("a finished check leaves no processes behind, whatever its result", async () => {
   await withWorld(async (world) => {
     assert.equal(await start(world, ["sleep", "1000"]), null);
     for (const status of [0, 7]) {
@@ -221,7 +221,7 @@ Deno.test("a check that ends leaves nothing running, whatever it says", async ()
   });
 });
 
-Deno.test("the output of what a start left running is bounded by the next check", async () => {
+Deno.test("the next check limits the output of processes that a start left running", async () => {
   await withWorld(async (world) => {
     const port = world.port();
     const operate = (role: "start" | "look", script: string) => {
@@ -239,7 +239,7 @@ Deno.test("the output of what a start left running is bounded by the next check"
   });
 });
 
-Deno.test("LinuxProcessPort tells how an adopted resource ended", async () => {
+Deno.test("LinuxProcessPort reports how an adopted resource exited", async () => {
   await withWorld(async (world) => {
     assert.equal(await start(world, world.lasting), null);
     await world.crash();
@@ -251,7 +251,7 @@ Deno.test("LinuxProcessPort tells how an adopted resource ended", async () => {
   });
 });
 
-Deno.test("LinuxProcessPort adopts by the environment where the list is lost or hostile", async () => {
+Deno.test("LinuxProcessPort adopts by environment if the list is lost or hostile", async () => {
   for (const text of [null, "{", '{"format":1,"resources":[{"id":"x","pid":-1}]}']) {
     await withWorld(async (world) => {
       assert.equal(await start(world, world.lasting), null);
@@ -264,7 +264,7 @@ Deno.test("LinuxProcessPort adopts by the environment where the list is lost or 
   }
 });
 
-Deno.test("a daemon that ends while it still begins leaves alone what runs", async () => {
+Deno.test("a daemon that dies during startup leaves running resources alone", async () => {
   await withWorld(async (world) => {
     assert.equal(await start(world, world.lasting), null);
     await world.crash();
@@ -275,7 +275,7 @@ Deno.test("a daemon that ends while it still begins leaves alone what runs", asy
   });
 });
 
-Deno.test("readRecords() leaves out what another boot of the host wrote", () => {
+Deno.test("readRecords() omits records from a different boot of the host", () => {
   const path = Deno.makeTempFileSync();
   writeRecords(path, [{ id: WEB, main: { pid: 77, start: 5 } }]);
   assert.deepEqual(readRecords(path), [{ id: WEB, main: { pid: 77, start: 5 } }]);
@@ -295,7 +295,7 @@ Deno.test("boundLog() keeps the end of a log that is too long", () => {
   Deno.removeSync(folder, { recursive: true });
 });
 
-Deno.test("parseStat() reads names with spaces and parentheses, and takes no zombie", () => {
+Deno.test("parseStat() handles names with spaces and parentheses, and rejects zombies", () => {
   const tail = "1 7 6 0 -1 4194560 43 0 1 0 0 0 0 0 20 0 1 0 958913 524288 33";
   const { pid, parent, session, start } = parseStat(`7 (a) b) S ${tail}`) ?? assert.fail();
   assert.deepEqual({ pid, parent, session, start }, {
@@ -310,7 +310,7 @@ Deno.test("parseStat() reads names with spaces and parentheses, and takes no zom
   }
 });
 
-Deno.test("valueOf() finds a variable at its beginning only", () => {
+Deno.test("valueOf() matches a variable only at the start of an entry", () => {
   assert.equal(valueOf("A=1\0B=t:x\0C=3", "B=t:"), "x");
   assert.equal(valueOf("XB=t:x\0B=t:y", "B=t:"), "y");
   assert.equal(valueOf("XB=t:x", "B=t:"), null);
@@ -324,7 +324,7 @@ Deno.test("signalProcess() signals nobody where the process is not the one meant
   assert.equal((await child.status).signal, "SIGKILL");
 });
 
-Deno.test("what is about to be made is undone at the end of the guard, and once more when it was made", async () => {
+Deno.test("a pending change is undone when the guard expires, and again once it completes", async () => {
   await withWorld(async (world) => {
     const trace = `${world.folder}/trace`;
     const command = ["/bin/sh", "-c", `echo undone >>${trace}`];
@@ -349,7 +349,7 @@ Deno.test("what is about to be made is undone at the end of the guard, and once 
   });
 });
 
-Deno.test("what a daemon was about to make when it died is undone and let go", async () => {
+Deno.test("a change that was pending when the daemon died is undone and released", async () => {
   await withWorld(async (world) => {
     const undo = [{
       undo: "command",
@@ -367,7 +367,7 @@ Deno.test("what a daemon was about to make when it died is undone and let go", a
   });
 });
 
-Deno.test("what is held and cannot be read is not taken for nothing", async () => {
+Deno.test("an unreadable clean-up record is not treated as absent", async () => {
   await withWorld(async (world) => {
     const port = world.port();
     await new Promise((done) => port.list(done));
@@ -405,7 +405,7 @@ function freezerMissing(): string | null {
 }
 
 Deno.test({
-  name: "what others hold is undone at once, though a process of one resource hangs in the kernel",
+  name: "other resources are cleaned up immediately, even if one hangs in the kernel",
   ignore: NO_FREEZER !== null,
   fn: () =>
     withWorld(async (world) => {
@@ -445,7 +445,7 @@ Deno.test({
     }),
 });
 
-Deno.test("where no keeper can be started, whoever asks is told why", async () => {
+Deno.test("if the keeper cannot be started, the caller gets the reason", async () => {
   await withWorld(async (world) => {
     // Simulates a full or damaged run directory: the keeper cannot write its process id.
     Deno.mkdirSync(`${world.folder}/keeper.pid`);

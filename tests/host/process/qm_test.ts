@@ -18,12 +18,12 @@ const PIDS = "/run/qemu-server";
 const PID_FILE = `${PIDS}/${VMID}.pid`;
 const ACTION: VmAction = {
   ...{ kind: "vm", vmid: VMID, by: null, remarks: [] },
-  // Only Proxmox VE can interpret this definition; pentad does not look at it here.
+  // Only Proxmox VE can interpret this definition; pentad does not parse it here.
   file: { node: "nodeA", text: "scsi0: local-lvm:vm-1-disk-0\n" },
 };
 
 /**
- * `$0.mode` selects its behaviour: empty, `hands` (passes orders on to pve-ha-manager), `deaf`
+ * `$0.mode` selects its behaviour: empty, `hands` (forwards commands to pve-ha-manager), `deaf`
  * (cannot stop a machine), `broken`.
  */
 const STAND_IN = `#!/bin/sh
@@ -75,27 +75,30 @@ function machine() {
   return nameOf(Number(Deno.readTextFileSync(PID_FILE)));
 }
 
-test("where there is qm it starts the machine, shows its state and stops it", async (node, qm) => {
-  assert.equal((await node.start(VM, ACTION)).failure, null);
-  assert.deepEqual(await node.health(VM, ACTION), { state: "running", why: "" });
-  Deno.writeTextFileSync(`${qm}.qmp`, "internal-error");
-  const halted = await node.health(VM, ACTION);
-  assert.equal(halted.state, "failed");
-  Deno.removeSync(`${qm}.qmp`);
-  const process = machine();
-  await node.crash();
-  node.boot();
-  assert.deepEqual(await node.list(), [VM]);
-  Deno.writeTextFileSync(`${qm}.mode`, "deaf");
-  assert.match((await node.stop(VM)).failure ?? "", /qm shutdown: it exited with 255: VM quit/);
-  Deno.removeSync(`${qm}.mode`);
-  assert.equal((await node.stop(VM)).failure, null);
-  await gone(process);
-  assert.deepEqual(await node.list(), []);
-});
+test(
+  "if qm is available, it starts the machine, shows its state and stops it",
+  async (node, qm) => {
+    assert.equal((await node.start(VM, ACTION)).failure, null);
+    assert.deepEqual(await node.health(VM, ACTION), { state: "running", why: "" });
+    Deno.writeTextFileSync(`${qm}.qmp`, "internal-error");
+    const halted = await node.health(VM, ACTION);
+    assert.equal(halted.state, "failed");
+    Deno.removeSync(`${qm}.qmp`);
+    const process = machine();
+    await node.crash();
+    node.boot();
+    assert.deepEqual(await node.list(), [VM]);
+    Deno.writeTextFileSync(`${qm}.mode`, "deaf");
+    assert.match((await node.stop(VM)).failure ?? "", /qm shutdown: it exited with 255: VM quit/);
+    Deno.removeSync(`${qm}.mode`);
+    assert.equal((await node.stop(VM)).failure, null);
+    await gone(process);
+    assert.deepEqual(await node.list(), []);
+  },
+);
 
 test(
-  "a qm that does not answer says nothing of the machine, which can be stopped nevertheless",
+  "an unresponsive qm leaves the machine's state unknown, but it can still be stopped",
   async (node, qm) => {
     assert.equal((await node.start(VM, ACTION)).failure, null);
     const process = machine();
@@ -110,7 +113,7 @@ test(
 );
 
 test(
-  "a machine that runs already is taken over, and the keeper ends it without qm",
+  "a running machine is adopted, and the keeper kills it without qm",
   async (node, qm) => {
     await new Deno.Command(qm, { args: ["start", String(VMID)] }).output();
     const process = machine();
@@ -127,7 +130,7 @@ test(
 );
 
 test(
-  "a qm that hands the machine on, or does not answer, is no leave to start it beside it",
+  "a start fails without bypassing qm if qm delegates the machine or does not respond",
   async (node, qm) => {
     Deno.writeTextFileSync(`${qm}.mode`, "broken");
     const broken = await node.start(VM, ACTION);

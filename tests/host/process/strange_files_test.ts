@@ -1,5 +1,5 @@
 /**
- * Something else is in the place of one of pentad's files: it is reported, whatever it is, and
+ * One of pentad's files has been replaced by something else: it is reported, whatever it is, and
  * nothing blocks.
  */
 import assert from "node:assert/strict";
@@ -42,7 +42,7 @@ function isDamage(error: unknown): boolean {
 }
 
 for (const [name, make] of Object.entries(STRANGE)) {
-  Deno.test(`in the place of a small file lies ${name}`, async () => {
+  Deno.test(`a small file is replaced by ${name}`, async () => {
     await within((folder) => {
       make(`${folder}/small`);
       assert.throws(() => smallText(`${folder}/small`));
@@ -53,7 +53,7 @@ for (const [name, make] of Object.entries(STRANGE)) {
     });
   });
 
-  Deno.test(`in the place of a node's token lies ${name}: it is as good as lost`, async () => {
+  Deno.test(`a node's token that is replaced by ${name} counts as lost`, async () => {
     await within(async (folder) => {
       make(`${folder}/node-token`);
       await endFormerIncarnation(folder, folder);
@@ -62,7 +62,7 @@ for (const [name, make] of Object.entries(STRANGE)) {
   });
 }
 
-Deno.test("smallText() reads what fits, to the byte", async () => {
+Deno.test("smallText() reads a file up to the exact size limit", async () => {
   await within((folder) => {
     Deno.writeTextFileSync(`${folder}/small`, "1234");
     assert.equal(smallText(`${folder}/small`, 4), "1234");
@@ -73,7 +73,7 @@ Deno.test("smallText() reads what fits, to the byte", async () => {
   });
 });
 
-Deno.test("what is no write-ahead log is not read as one, and what is no lock is named", async () => {
+Deno.test("an invalid write-ahead log is not read, and an invalid lock is reported", async () => {
   for (const name of ["a FIFO", "a directory", "a link to a device without an end"]) {
     // deno-lint-ignore no-await-in-loop -- one after the other
     await within((folder) => {
@@ -87,7 +87,7 @@ Deno.test("what is no write-ahead log is not read as one, and what is no lock is
   });
 });
 
-Deno.test("what runs by a token that was damaged is ended, before anything runs by another", async () => {
+Deno.test("processes under a damaged token are killed before a new token is used", async () => {
   await within(async (folder) => {
     const former = nodeToken(folder);
     await endFormerIncarnation(folder, folder);
@@ -108,14 +108,14 @@ Deno.test("what runs by a token that was damaged is ended, before anything runs 
   });
 });
 
-Deno.test("a disk that is full, or must not be written, is not told as damaged state", () => {
+Deno.test("a full or read-only disk is not reported as damaged state", () => {
   assert.equal(stateFailureCode("No space left on device (os error 28)"), "node.disk-full");
   assert.equal(stateFailureCode("Read-only file system (os error 30)"), "node.disk-read-only");
   assert.equal(stateFailureCode('It is no file: "x"'), "node.state-damaged");
 });
 
 Deno.test({
-  name: "a full run directory is left as it was, however often a token is tried to be made",
+  name: "repeated attempts to create a token leave a full run directory unchanged",
   ignore: Deno.uid() !== 0,
   fn: async () => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-full-" });

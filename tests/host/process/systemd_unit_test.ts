@@ -102,13 +102,13 @@ for (
       /multi-user.target starts "web.service" at boot, on this node too/,
     ],
     [
-      "cannot be asked about",
+      "cannot be queried",
       ["offline", ""],
       /systemd is not responding on this node: Failed to connect/,
     ],
   ] as const
 ) {
-  Deno.test(`a unit that ${what} is started on no node like this one`, async () => {
+  Deno.test(`a unit that ${what} is not started on the affected node`, async () => {
     await withUnit(async (unit) => {
       unit.set(set[0], set[1]);
       const { failure, scope } = await unit.node.start(ID, ACTION);
@@ -121,7 +121,7 @@ for (
   });
 }
 
-Deno.test("a unit that does not start is told with systemd's words", async () => {
+Deno.test("a unit that fails to start is reported with systemd's message", async () => {
   await withUnit(async ({ node, set }) => {
     set("fails", "");
     const { failure, scope } = await node.start(ID, ACTION);
@@ -131,7 +131,7 @@ Deno.test("a unit that does not start is told with systemd's words", async () =>
   });
 });
 
-Deno.test("a unit that somebody else started is taken over, and what is wrong with it is told", async () => {
+Deno.test("a unit started outside pentad is adopted, and its problems are reported", async () => {
   await withUnit(async ({ node, set, active, asked }) => {
     assert.match((await node.look(ID, ACTION)).failure ?? "", /is not running here/);
     assert.deepEqual(node.held(), []);
@@ -148,7 +148,7 @@ Deno.test("a unit that somebody else started is taken over, and what is wrong wi
   });
 });
 
-Deno.test("a unit whose file is gone since it ran is stopped, and killed, like any other", async () => {
+Deno.test("a running unit whose file has been removed can still be stopped and killed", async () => {
   await withUnit(async ({ node, set }) => {
     for (const end of ["stop", "kill"]) {
       set("load", "loaded");
@@ -163,7 +163,7 @@ Deno.test("a unit whose file is gone since it ran is stopped, and killed, like a
   });
 });
 
-Deno.test("the keeper ends a unit when the guard ends, though the daemon hangs", async () => {
+Deno.test("the keeper stops a unit when the guard expires, even if the daemon hangs", async () => {
   await withUnit(async ({ node, active, asked }) => {
     assert.equal((await node.start(ID, ACTION)).failure, null);
     await node.lease(boottime() + 300);
@@ -192,7 +192,7 @@ function systemdRuns(): boolean {
 }
 
 Deno.test({
-  name: "a unit of the systemd that runs here is started, watched and ended",
+  name: "a unit is started, watched and stopped with this host's real systemd",
   ignore: !REAL,
   fn: async () => {
     const unit = `pentad-test-${Deno.pid}.service`;

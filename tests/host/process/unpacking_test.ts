@@ -23,7 +23,7 @@ const NOTHING = { program: [], packages: [] };
 interface World {
   readonly folder: string;
   readonly file: string;
-  /** The folder into which the executable unpacks itself. */
+  /** The directory that the executable unpacks itself into. */
   readonly base: string;
   /** Starts the executable from a shell, after running `setup`. */
   start(setup: string, ...args: string[]): Deno.ChildProcess;
@@ -56,14 +56,14 @@ async function linesOf(child: Deno.ChildProcess): Promise<string[]> {
   return new TextDecoder().decode(stdout).trim().split("\n");
 }
 
-/** The folder of the only unpacked version. */
+/** The directory of the only unpacked version. */
 function versionOf(base: string): string {
   const [found, ...more] = [...Deno.readDirSync(base)].filter(({ isDirectory }) => isDirectory);
   assert.ok(found !== undefined && more.length === 0);
   return `${base}/${found.name}`;
 }
 
-Deno.test("the program begins with the path, the umask and the words of its caller", async () => {
+Deno.test("the program starts with its caller's PATH, umask and arguments", async () => {
   await withFile(async ({ base, file, start }) => {
     const path = "/nonexistent:/other";
     for (const mask of ["022", "077", "002"]) {
@@ -86,7 +86,7 @@ Deno.test("the program begins with the path, the umask and the words of its call
   });
 });
 
-Deno.test("a witness server begins without the rest of the program, and only that", async () => {
+Deno.test("only a witness server starts without loading the rest of the program", async () => {
   await withFile(async ({ base, start }) => {
     const begins = async (...words: string[]) => {
       const said = await linesOf(start(":", ...words));
@@ -103,7 +103,7 @@ Deno.test("a witness server begins without the rest of the program, and only tha
   });
 });
 
-Deno.test("a start waits while versions are cleared away, then unpacks what it needs anew", async () => {
+Deno.test("a start waits while versions are being removed, then unpacks its own again", async () => {
   await withFile(async ({ base, start }) => {
     await linesOf(start(":"));
     const lock = Deno.openSync(`${base}/lock`, { read: true, write: true });
@@ -116,7 +116,7 @@ Deno.test("a start waits while versions are cleared away, then unpacks what it n
   });
 });
 
-Deno.test("who never lets go of the lock keeps no host from starting", async () => {
+Deno.test("a lock that is never released does not prevent a start", async () => {
   await withFile(async ({ base, start }) => {
     await linesOf(start(":"));
     using lock = Deno.openSync(`${base}/lock`, { read: true, write: true });
@@ -126,7 +126,7 @@ Deno.test("who never lets go of the lock keeps no host from starting", async () 
 });
 
 Deno.test({
-  name: "what was unpacked runs where it cannot be written",
+  name: "an unpacked version runs from a read-only directory",
   ignore: !IS_ROOT,
   fn: async () => {
     await withFile(async ({ base, file, start }) => {
@@ -144,7 +144,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a user without a home gets a folder of its own, and no link of somebody else's",
+  name: "a user without a home gets a private directory, and a foreign symlink is refused",
   ignore: !IS_ROOT,
   fn: async () => {
     await withFile(async ({ folder, file }) => {

@@ -1,4 +1,4 @@
-/** Reads and writes clean-up records in a process that could not read the id of the boot before. */
+/** Reads and writes clean-up records in a process that previously failed to read the boot id. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import { HeldList } from "../../../mod/host/linux/process/cleanup_records.ts";

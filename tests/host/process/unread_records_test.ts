@@ -1,4 +1,4 @@
-/** What cannot be read for a moment is not taken for something that is gone. */
+/** Something that is temporarily unreadable is not treated as gone. */
 import assert from "node:assert/strict";
 import { HeldList } from "../../../mod/host/linux/process/cleanup_records.ts";
 import { ControlGroups } from "../../../mod/host/linux/process/cgroup.ts";
@@ -15,10 +15,10 @@ function withRecords(body: (records: HeldList, folder: string) => void): void {
   }
 }
 
-Deno.test("a record is kept while the id of the boot cannot be read", async () => {
+Deno.test("a record is kept while the boot id cannot be read", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-records-" });
   try {
-    // A process reads the id of the boot only once, and other tests may have read it in this one.
+    // A process reads the boot id only once, and other tests may have read it in this one.
     const main = new URL("./unread_boot_main.ts", import.meta.url).pathname;
     const args = ["run", "-A", "--no-check", main, folder];
     const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
@@ -29,7 +29,7 @@ Deno.test("a record is kept while the id of the boot cannot be read", async () =
   }
 });
 
-Deno.test("records that cannot be listed are not taken for none", () => {
+Deno.test("records that cannot be listed are not treated as absent", () => {
   withRecords((records, folder) => {
     assert.deepEqual(records.ids(), []);
     Deno.removeSync(folder);

@@ -1,4 +1,4 @@
-/** What the processes of resources use. */
+/** Memory and processor usage of each resource's processes. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import { processUsage, ResourceMeter } from "../../../mod/host/linux/process/usage.ts";
@@ -26,11 +26,11 @@ Deno.test("processUsage() separates a process's own memory from shared memory", 
   assert.equal(processUsage("", ""), null);
 });
 
-Deno.test("a resource's processes share memory, and their processor time counts since last time", async () => {
+Deno.test("a resource's processes share memory, and CPU time counts from the last sample", async () => {
   let seconds = 1;
   const meter = new ResourceMeter(
     () => new Map([[7, WEB], [8, WEB], [9, WEB]]),
-    // Process 9 has ended since the list was made.
+    // Process 9 has exited since the list was made.
     (path) =>
       Promise.resolve(path.includes("/9/") ? null : filesOf(seconds)[path.split("/")[3] ?? ""]),
   );

@@ -97,7 +97,7 @@ test("a guest moves live while it writes, and one node at a time has its disk", 
   const arrival = await pair.receive();
   assert.deepEqual(pair.disk.writers, ["nodeA"]);
   assert.equal(await pair.handOver(arrival), null);
-  // The target cannot take the disk before the source has given it back.
+  // The target cannot take the disk before the source has released it.
   assert.match(await pair.resume() ?? "", /drbdadm primary: it exited with 11: Multiple primaries/);
   assert.equal((await pair.a.stop(VM)).failure, null);
   assert.deepEqual(pair.disk.writers, []);
@@ -109,7 +109,7 @@ test("a guest moves live while it writes, and one node at a time has its disk", 
   assert.deepEqual(pair.disk.writers, []);
 });
 
-test("nobody can run a guest that has arrived, and has no disk yet", async (pair) => {
+test("a guest that has arrived cannot be resumed before it has its disk", async (pair) => {
   assert.equal((await pair.a.start(VM, pair.action("nodeA"))).failure, null);
   assert.equal(await pair.handOver(await pair.receive()), null);
   const path = `${pair.b.folder}/vm-100.qmp`;
@@ -138,7 +138,7 @@ test("a guest stays if the other copy becomes old while its memory is sent", asy
   assert.deepEqual(pair.disk.writers, ["nodeA"]);
 });
 
-test("an old copy is neither started from nor moved to", async (pair) => {
+test("a guest neither starts from an old copy nor moves to one", async (pair) => {
   pair.disk.current = ["nodeA"];
   const started = await pair.b.start(VM, pair.action("nodeA"));
   assert.match(started.failure ?? "", /copy of disk data on this node is old/);
@@ -147,7 +147,7 @@ test("an old copy is neither started from nor moved to", async (pair) => {
   assert.match(String(await pair.receive()), /copy of disk data on this node is old/);
 });
 
-test("a killed daemon's machine gives its disk back when everything is killed", async (pair) => {
+test("a killed daemon's machine releases its disk when everything is killed", async (pair) => {
   assert.equal((await pair.a.start(VM, pair.action("nodeA"))).failure, null);
   await pair.a.crash();
   assert.deepEqual(await pair.a.boot().list(), [VM]);

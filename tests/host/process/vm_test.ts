@@ -63,7 +63,7 @@ async function tell(node: AgentNode, execute: string): Promise<void> {
   }
 }
 
-test("a machine starts, is seen to run and to be paused, and ends as its guest ends it", async (node) => {
+test("a machine starts, is reported as running or paused, and stops when its guest does", async (node) => {
   const action = machine(
     node,
     "polite",
@@ -98,7 +98,7 @@ test("a machine starts, is seen to run and to be paused, and ends as its guest e
     why: `it is paused; ${numa}`,
   });
   await tell(node, "cont");
-  // The daemon that follows a killed one knows the machine.
+  // The successor of a killed daemon recognizes the machine.
   await node.crash();
   node.boot();
   assert.deepEqual(await node.list(), [VM]);
@@ -112,7 +112,7 @@ test("a machine starts, is seen to run and to be paused, and ends as its guest e
   assert.deepEqual(node.held(), []);
 });
 
-test("a guest that does not heed its power button is ended, and so is a QEMU that hangs", async (node) => {
+test("a guest that ignores its power button is killed, as is a hung QEMU", async (node) => {
   const action = machine(node, "deaf");
   for (const hangs of [false, true]) {
     assert.equal((await node.start(VM, action)).failure, null);
@@ -124,7 +124,7 @@ test("a guest that does not heed its power button is ended, and so is a QEMU tha
   }
 });
 
-test("a guest that panics is told apart from one that is killed", async (node) => {
+test("a guest panic is distinguished from a kill", async (node) => {
   const action = machine(node, "panics", "args: -device pvpanic");
   assert.equal((await node.start(VM, action)).failure, null);
   let health = await node.health(VM, action);
@@ -136,7 +136,7 @@ test("a guest that panics is told apart from one that is killed", async (node) =
   assert.equal((await node.stop(VM)).failure, null);
 });
 
-test("the keeper ends a machine with the guard, though the daemon hangs", async (node) => {
+test("the keeper kills a machine when the guard expires, even if the daemon hangs", async (node) => {
   const action = machine(node, "deaf");
   assert.equal((await node.start(VM, action)).failure, null);
   const process = await qemu(node);
@@ -148,7 +148,7 @@ test("the keeper ends a machine with the guard, though the daemon hangs", async 
   node.signal("SIGCONT");
 });
 
-test("nothing is started without the guard, a definition, or the right to it", async (node) => {
+test("a machine is not started without the guard, a definition, or ownership of it", async (node) => {
   const action = machine(node, "deaf");
   const fails = async (more: Partial<VmAction>) => await node.start(VM, { ...action, ...more });
   const text = action.file?.text ?? "";
@@ -173,7 +173,7 @@ test("nothing is started without the guard, a definition, or the right to it", a
 });
 
 Deno.test({
-  name: "a machine on a bridge is announced there by its own address",
+  name: "a machine on a bridge is announced with its own MAC address",
   ignore: NO_NETWORK !== null,
   fn: async () => {
     const network = await Namespaces.make(2);

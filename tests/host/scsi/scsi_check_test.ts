@@ -75,7 +75,7 @@ function notSeen({ steps }: CheckResult): string[] {
   return steps.filter(({ seen }) => seen !== "yes").map(({ what }) => what);
 }
 
-Deno.test("checkDisk() proves an honest target, and takes everything away again", () => {
+Deno.test("checkDisk() verifies a correct target, and cleans up afterwards", () => {
   const target = new Target();
   const { result } = run(true, (call) => target.answer(call));
   assert.equal(result.verdict, "fences");
@@ -83,7 +83,7 @@ Deno.test("checkDisk() proves an honest target, and takes everything away again"
   assert.equal(isInUse(target.inspect()), null);
 });
 
-Deno.test("checkDisk() through one way assumes nothing of what it cannot see", () => {
+Deno.test("checkDisk() with a single path reports unobservable steps as unproven", () => {
   const target = new Target();
   const { result, calls } = run(false, (call) => target.answer(call));
   assert.equal(result.verdict, "unproven");
@@ -92,7 +92,7 @@ Deno.test("checkDisk() through one way assumes nothing of what it cannot see", (
   assert.equal(isInUse(target.inspect()), null);
 });
 
-Deno.test("checkDisk() by two ways with one registration says that they show nothing", () => {
+Deno.test("checkDisk() reports two paths that share a registration as inconclusive", () => {
   const target = new Target();
   const { result } = run(true, (call) => target.answer({ ...call, on: "first" }));
   assert.deepEqual([result.verdict, result.shared], ["unproven", true]);
@@ -100,7 +100,7 @@ Deno.test("checkDisk() by two ways with one registration says that they show not
   assert.equal(isInUse(target.inspect()), null);
 });
 
-Deno.test("checkDisk() says what a target lacks, and whether it matters", () => {
+Deno.test("checkDisk() reports what a target lacks, and whether it matters", () => {
   const table: readonly (readonly [
     string,
     (target: Target, call: CheckCall) => CheckAnswer,
@@ -149,7 +149,7 @@ Deno.test("checkDisk() says what a target lacks, and whether it matters", () => 
   }
 });
 
-Deno.test("checkDisk() fences nothing by luck: any failure shows, and its keys go", () => {
+Deno.test("checkDisk() never passes by luck: every failure shows, and its keys are removed", () => {
   const faults = fc.array(fc.boolean(), { maxLength: 30 });
   fc.assert(fc.property(faults, fc.boolean(), (fails, pair) => {
     const target = new Target();
@@ -169,7 +169,7 @@ Deno.test("checkDisk() fences nothing by luck: any failure shows, and its keys g
   }));
 });
 
-Deno.test("isInUse() names who is registered", () => {
+Deno.test("isInUse() reports who is registered", () => {
   const target = new Target();
   assert.equal(isInUse(target.inspect()), null);
   target.answer({

@@ -44,7 +44,7 @@ function sent({ cdb, transfer }: ScsiCommand): string {
 const KEY = "00000000000000a1";
 const VICTIM = "0123456789abcdef";
 
-Deno.test("commands have the bytes of the standards' tables", () => {
+Deno.test("commands match the bytes in the standards' tables", () => {
   // CDBs as printed by sg_persist -v and sg_inq -v; parameter lists as in SPC-4's PERSISTENT
   // RESERVE OUT table.
   const table: readonly (readonly [ScsiCommand, string])[] = [
@@ -110,7 +110,7 @@ Deno.test("commands have the bytes of the standards' tables", () => {
   }
 });
 
-Deno.test("decoders read what LIO and tgt answered", () => {
+Deno.test("decoders parse real replies from LIO and tgt", () => {
   assert.deepEqual(decodeKeys(hex("00000002 00000010 00000000000000a1 00000000000000b2")), {
     generation: 2,
     keys: [KEY, "00000000000000b2"],
@@ -145,7 +145,7 @@ Deno.test("decoders read what LIO and tgt answered", () => {
   });
 });
 
-Deno.test("an answer that was cut is told, with how much there is", () => {
+Deno.test("a truncated reply is reported with its full length", () => {
   const whole = hex("00000007 00000018" + "00000000000000a1".repeat(3));
   for (let length = 0; length < whole.length; length++) {
     const cut = whole.subarray(0, length);
@@ -157,7 +157,7 @@ Deno.test("an answer that was cut is told, with how much there is", () => {
   assert.equal(decodeKeys(many), null);
 });
 
-Deno.test("an obsolete type, another scope and a holder without a type are damage", () => {
+Deno.test("an obsolete type, another scope and a holder without a type count as corruption", () => {
   for (const byte of ["00", "02", "04", "09", "15", "f5"]) {
     const reply = `00000002 00000010 00000000000000a1 00000000 00 ${byte} 0000`;
     assert.equal(decodeReservation(hex(reply)), null, byte);
@@ -196,7 +196,7 @@ Deno.test("identity decoders read page 83h, B0h, INQUIRY and READ CAPACITY (16)"
   }
 });
 
-Deno.test("TransportIDs are told by name, and unknown ones byte by byte", () => {
+Deno.test("TransportIDs are shown by name, and unknown ones as raw bytes", () => {
   const id = iscsiTransportId("iqn.2026-01.lab:h1");
   assert.ok(id !== null);
   assert.equal(transportIdText(id), "iqn.2026-01.lab:h1");
@@ -225,7 +225,7 @@ Deno.test("TransportIDs are told by name, and unknown ones byte by byte", () => 
   assert.equal(transportIdText(hex("")), "0x");
 });
 
-Deno.test("no bytes make a decoder throw, or read more than there is", () => {
+Deno.test("no input makes a decoder throw or read out of bounds", () => {
   const decoders = [
     ...[decodeKeys, decodeReservation, decodeCapabilities, decodeFullStatus, bytesNeeded],
     ...[decodeInquiry, decodeIdentification, decodeCompareBlocks, decodeCapacity, transportIdText],
@@ -240,7 +240,7 @@ Deno.test("no bytes make a decoder throw, or read more than there is", () => {
   }));
 });
 
-Deno.test("keys and full status survive the way there and back", () => {
+Deno.test("keys and full status survive a round trip", () => {
   const key = fc.uint8Array({ minLength: 8, maxLength: 8 }).map(toHex);
   fc.assert(fc.property(fc.array(key, { maxLength: REGISTRATIONS_MAX }), (keys) => {
     const length = (keys.length * 8).toString(16).padStart(8, "0");

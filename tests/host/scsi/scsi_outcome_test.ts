@@ -26,7 +26,7 @@ function check(key: number, code: number, qualifier: number): Completion {
 const GOOD = ended({});
 const ATTENTION = check(6, 0x29, 0);
 
-Deno.test("decodeSense() reads both formats, and calls nothing else sense", () => {
+Deno.test("decodeSense() reads both formats, and rejects everything else", () => {
   const table: readonly (readonly [string, string | null])[] = [
     ["70 00 06 00000000 0a 00000000 2a05 0000 0000", "6/42/5 false"],
     ["f0 00 05 00000000 0a 00000000 2400 0000 0000", "5/36/0 false"],
@@ -51,7 +51,7 @@ Deno.test("decodeSense() reads both formats, and calls nothing else sense", () =
   assert.equal(senseText(sense), "unit attention 06/2a/05: registrations were preempted");
 });
 
-Deno.test("what LIO says of a nexus without a key, it says of a registration that it made too", () => {
+Deno.test("LIO's sense for an unregistered nexus is a conflict for RESERVE, but not for REGISTER", () => {
   const outcome = outcomeOf(check(2, 0x08, 0));
   assert.ok(outcome.end === "sense");
   assert.equal(failureOf(outcome, "RESERVE").failure, "conflict");
@@ -83,14 +83,14 @@ Deno.test("outcomeOf() is a total function of three numbers and the sense bytes"
   );
 });
 
-Deno.test("a reservation conflict carries no sense, and its data is not to be believed", () => {
+Deno.test("a reservation conflict carries no sense, and its data is not trusted", () => {
   const data = new Uint8Array([1, 2, 3]);
   assert.deepEqual(outcomeOf(ended({ status: 0x18, data })), { end: "conflict" });
   assert.deepEqual(outcomeOf(ended({ status: 0, hostStatus: 0x11 })), { end: "conflict" });
   assert.equal(failureOf({ end: "conflict" }, "RESERVE").failure, "conflict");
 });
 
-Deno.test("failures are told apart: unsupported, conflict, absent, denied, anything else", () => {
+Deno.test("failures are classified as unsupported, conflict, absent, denied or other", () => {
   const table: readonly (readonly [Completion, string])[] = [
     [check(5, 0x20, 0), "unsupported"],
     [check(5, 0x24, 0), "unsupported"],
@@ -118,7 +118,7 @@ Deno.test("failures are told apart: unsupported, conflict, absent, denied, anyth
   }
 });
 
-Deno.test("a path that does not lead to the unit now is told from one that does", () => {
+Deno.test("a path that cannot currently reach the unit is distinguished from one that can", () => {
   const astray = [check(2, 0x04, 0x0c), check(2, 0x04, 0x0b), check(2, 0x04, 3), check(5, 0x25, 0)];
   for (const each of astray) assert.equal(isAstray(outcomeOf(each)), true);
   // The first is LIO's answer to a RESERVE from a host that is not registered.
@@ -140,7 +140,7 @@ function target(...answers: readonly Completion[]) {
   return { sent, paused, sender };
 }
 
-Deno.test("execute() sends again what a unit attention kept from being executed", () => {
+Deno.test("execute() resends a command that a unit attention blocked", () => {
   const { sent, sender, paused } = target(ATTENTION, check(6, 0x2a, 5), GOOD);
   const { outcome, attentions } = execute(sender, testUnitReady());
   assert.equal(outcome.end, "good");
@@ -149,7 +149,7 @@ Deno.test("execute() sends again what a unit attention kept from being executed"
   assert.deepEqual(paused, []);
 });
 
-Deno.test("execute() registers no more after word of an ejection", () => {
+Deno.test("execute() does not register again after being notified of an ejection", () => {
   for (const qualifier of [3, 5]) {
     const { sent, sender } = target(check(6, 0x2a, qualifier), GOOD);
     const { outcome } = execute(sender, testUnitReady(), { registers: true });
@@ -161,7 +161,7 @@ Deno.test("execute() registers no more after word of an ejection", () => {
   assert.equal(execute(other.sender, testUnitReady(), { registers: true }).outcome.end, "good");
 });
 
-Deno.test("execute() is bounded, whatever a target says for ever", () => {
+Deno.test("execute() limits its retries, whatever a target keeps returning", () => {
   const attentive = target(ATTENTION);
   assert.equal(execute(attentive.sender, testUnitReady()).outcome.end, "sense");
   assert.equal(attentive.sent.length, ATTENTIONS_MAX + 1);
@@ -181,7 +181,7 @@ Deno.test("execute() is bounded, whatever a target says for ever", () => {
   }));
 });
 
-Deno.test("execute() never sends again what may have been executed", () => {
+Deno.test("execute() never resends a command that may have been executed", () => {
   for (
     const lost of [ended({ hostStatus: 3 }), ended({ hostStatus: 0xe }), ended({ status: 0x40 })]
   ) {
@@ -194,7 +194,7 @@ Deno.test("execute() never sends again what may have been executed", () => {
   assert.equal(sent.length, 1);
 });
 
-Deno.test("prEnd() takes no positive status for a success, and 118h for the conflict it is", () => {
+Deno.test("prEnd() never treats a positive status as success, and maps 118h to a conflict", () => {
   assert.deepEqual(prEnd(0, 0), { end: "done" });
   for (const result of [0x18, 0x118, 0x218]) {
     assert.deepEqual(prEnd(result, 0), { end: "conflict" });
@@ -208,7 +208,7 @@ Deno.test("prEnd() takes no positive status for a success, and 118h for the conf
   }));
 });
 
-Deno.test("the block layer's types are other numbers than SCSI's", () => {
+Deno.test("the block layer numbers its reservation types differently from SCSI", () => {
   const pairs = [[1, 1], [2, 3], [3, 5], [4, 6], [5, 7], [6, 8]] as const;
   for (const [pr, scsi] of pairs) {
     assert.equal(prType(scsi), pr);
@@ -217,7 +217,7 @@ Deno.test("the block layer's types are other numbers than SCSI's", () => {
   for (const none of [0, 7, -1]) assert.equal(scsiType(none), null);
 });
 
-Deno.test("decodeSense() reads what sg_decode_sense reads", async () => {
+Deno.test("decodeSense() agrees with sg_decode_sense", async () => {
   const program = "/usr/bin/sg_decode_sense";
   if (!await Deno.stat(program).then(() => true, () => false)) {
     return console.log("skipped: no sg_decode_sense (sg3-utils)");

@@ -8,7 +8,7 @@ function on(name: string, address: string) {
   return { name, address, family: address.includes(":") ? "IPv6" : "IPv4" } as const;
 }
 
-Deno.test("a host is reached by a lasting address where its default route leaves", () => {
+Deno.test("a host is reached at a permanent address on its default route's interface", () => {
   const interfaces = [
     ...[on("lo", "::1"), on("eth0", "fd00::1"), on("eth0", "fe80::1")],
     ...[on("eth1", "fd00:1::50"), on("eth1", "fd00:1::7"), on("eth1", "fd00:1::1")],

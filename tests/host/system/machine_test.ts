@@ -25,7 +25,7 @@ function inFolder(run: (folder: string) => void): void {
   }
 }
 
-Deno.test("otherMachine() compares what both know, and nothing else", () => {
+Deno.test("otherMachine() compares only the fields that both sides know", () => {
   const cases: [Machine, Machine, boolean][] = [
     [{ id: ONE, product: ONE }, { id: ONE, product: ONE }, false],
     [{ id: ONE, product: ONE }, { id: TWO, product: ONE }, true],
@@ -40,7 +40,7 @@ Deno.test("otherMachine() compares what both know, and nothing else", () => {
   }
 });
 
-Deno.test("thisMachine() hashes what the host says, and takes no placeholder for a name", () => {
+Deno.test("thisMachine() hashes the host's identifiers, and ignores placeholder values", () => {
   inFolder((root) => {
     assert.deepEqual(thisMachine(root), { id: null, product: null });
     Deno.mkdirSync(`${root}/etc`);
@@ -63,7 +63,7 @@ Deno.test("thisMachine() hashes what the host says, and takes no placeholder for
   });
 });
 
-Deno.test("claimMachine() notes what it did not know, refuses another machine, and takes a person's word", () => {
+Deno.test("claimMachine() records new identifiers, and refuses another machine unless overridden", () => {
   inFolder((folder) => {
     const identity = { node: nodeId(1), clusterKey: new Uint8Array(32), spec: specOf(1, false) };
     const stored = () => {

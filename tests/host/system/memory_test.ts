@@ -18,7 +18,7 @@ const HEADERS = mapping("2000-4000 r--p 00000000 fe:00 42      /opt/the deno", 0
 const CODE = mapping("5000-7fff00004000 r-xp 00002000 fe:00 42 /opt/the deno", 0);
 const KNOWN = [{ from: 0x2000n, to: 0x4000n }, { from: 0x5000n, to: 0x7fff00004000n }];
 
-Deno.test("untouchedOf() names what was never written of the program itself", () => {
+Deno.test("untouchedOf() lists the program's own mappings that were never written to", () => {
   const of = (...mappings: string[]) => untouchedOf(mappings.join(""), 0x2040n);
   assert.deepEqual(of(BEFORE, HEADERS, CODE), KNOWN);
   const written = mapping("5000-6000 r--p 00003000 fe:00 42 /opt/the deno", 4);
@@ -34,7 +34,7 @@ Deno.test("untouchedOf() names what was never written of the program itself", ()
   assert.deepEqual(of("2000-4000 r--p 00000000 fe:00 42 /opt/the deno\n"), [], "it is not told");
 });
 
-Deno.test("MemoryWatch waits for rest, and then for growth", () => {
+Deno.test("MemoryWatch waits until the process is idle, and then for growth", () => {
   const watch = new MemoryWatch();
   const looks = [90, 140, 139, 60, 71, 71, 80, 71, 72, 72, 62, 62, 70].map((mib) =>
     watch.look(mib * MIB, 0)
@@ -52,7 +52,7 @@ function burst(): number {
   return files.length > 0 ? heapTotal : 0;
 }
 
-Deno.test("giveBackMemory() lets go what a burst left in the heap", async () => {
+Deno.test("giveBackMemory() releases the heap left over from a burst", async () => {
   const before = Deno.memoryUsage().heapTotal;
   const grown = burst() - before;
   await giveBackMemory();
@@ -80,7 +80,7 @@ function mappedKib(): number {
   return Number(kib);
 }
 
-Deno.test("giveBackMemory() lets the program's file go, and all of it comes back", async () => {
+Deno.test("giveBackMemory() drops the program's mapped pages, which reload unchanged", async () => {
   const digest = digestOfProgram();
   const before = mappedKib();
   await giveBackMemory();

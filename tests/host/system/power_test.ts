@@ -1,4 +1,4 @@
-/** What drives and management boards remember of a power cut. */
+/** What drives and management boards record about a power cut. */
 import assert from "node:assert/strict";
 import { ArchivePool } from "../../../mod/daemon/history/worker_pool.ts";
 import { powerCause, type PowerNote } from "../../../mod/daemon/incarnation/power.ts";
@@ -52,8 +52,8 @@ function record(
   return answer;
 }
 
-Deno.test("events of a management board that explain the end of a host", () => {
-  // Sensor type, event type and offset, with the words of `ipmitool sel list`.
+Deno.test("management board events that explain why a host went down are recognized", () => {
+  // Sensor type, event type and offset, as named by `ipmitool sel list`.
   const cases: [readonly [number, number, number], BoardEvent | null][] = [
     [[0x07, 0x6f, 0x01], "overheated"], // Processor, Thermal Trip
     [[0x01, 0x01, 0x5b], "overheated"], // Temperature, Upper Non-recoverable going high
@@ -77,7 +77,7 @@ Deno.test("events of a management board that explain the end of a host", () => {
   assert.equal(decodeRecord(record([0x09, 0x6f, 0x04]).subarray(0, 18)), null);
 });
 
-Deno.test("a board that logs for ever, or goes round in circles, holds up nothing", () => {
+Deno.test("a board with an endless or circular log does not block", () => {
   let asked = 0;
   const news = readNews(() => {
     asked++;
@@ -91,7 +91,7 @@ const MISSING = boardMissing();
 if (MISSING !== null) console.log(`skipped: the log of a management board: ${MISSING}`);
 
 Deno.test({
-  name: "what is new in the log of a management board, as the board itself answers",
+  name: "new log entries are read from a management board's actual replies",
   ignore: MISSING !== null,
   fn: async () => {
     const board = new IpmiBoard("echo power:1");
@@ -139,7 +139,7 @@ function hex(text: string): number {
 
 const BEFORE: PowerNote = { form: 1, cycles: { a: 7, b: 9 }, board: 3 };
 
-Deno.test("powerCause() tells a power cut from a reset", () => {
+Deno.test("powerCause() distinguishes a power cut from a reset", () => {
   const silence = 100_000;
   const drives = (cycles: Record<string, number>) =>
     powerCause(BEFORE, { cycles, board: null }, silence);
@@ -158,7 +158,7 @@ Deno.test("powerCause() tells a power cut from a reset", () => {
   assert.match(board(["watchdog", 4000]) ?? "", /drives recorded/, "that was long before");
 });
 
-Deno.test("what is noted for the next start outlasts a drive that does not answer", async () => {
+Deno.test("values saved for the next start are kept when a drive does not respond", async () => {
   const state = Deno.makeTempDirSync({ prefix: "pentad-power-" });
   try {
     assert.equal(readPowerNote(state), null);
@@ -186,7 +186,7 @@ Deno.test("the daemon's Worker answers on any host, with or without such hardwar
   }
 });
 
-Deno.test("only drives inside the host are asked, not those that it reaches over a network", () => {
+Deno.test("only local drives are queried, not network-attached ones", () => {
   const sys = Deno.makeTempDirSync({ prefix: "pentad-sys-" });
   const write = (path: string, text: string) => {
     Deno.mkdirSync(`${sys}/${path.slice(0, path.lastIndexOf("/"))}`, { recursive: true });

@@ -34,7 +34,7 @@ async function withSocket(
   }
 }
 
-Deno.test("ServiceNotifier says each thing in systemd's words, and a status once", async () => {
+Deno.test("ServiceNotifier uses systemd's notification format, and sends each status only once", async () => {
   await withSocket(async (path, next) => {
     const folder = path.slice(0, path.lastIndexOf("/"));
     const notifier = new ServiceNotifier(folder, path);
@@ -52,7 +52,7 @@ Deno.test("ServiceNotifier says each thing in systemd's words, and a status once
   });
 });
 
-Deno.test("ServiceNotifier without systemd, or with one that does not listen, does nothing", async () => {
+Deno.test("ServiceNotifier does nothing if systemd is absent or not listening", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-notify-" });
   try {
     for (const target of [undefined, "", `${folder}/nobody`]) {
@@ -68,7 +68,7 @@ Deno.test("ServiceNotifier without systemd, or with one that does not listen, do
   }
 });
 
-Deno.test("ServiceNotifier.close() succeeds without the directory in which it began", async () => {
+Deno.test("ServiceNotifier.close() succeeds after its initial directory has been removed", async () => {
   await withSocket(async (path) => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-run-" });
     const notifier = new ServiceNotifier(folder, path);
@@ -77,7 +77,7 @@ Deno.test("ServiceNotifier.close() succeeds without the directory in which it be
   });
 });
 
-Deno.test("a daemon says that it is ready, how it is, that it lives, and that it stops", async () => {
+Deno.test("a daemon reports readiness, status, liveness and shutdown", async () => {
   await withSocket(async (path, next) => {
     Deno.env.set("NOTIFY_SOCKET", path);
     const cluster = new LocalCluster({ names: ["solo"], disk: false, watchdog: "none" });
@@ -101,7 +101,7 @@ Deno.test("a daemon says that it is ready, how it is, that it lives, and that it
   });
 });
 
-Deno.test("journalEntry() keeps each value in its field, whatever is in it", () => {
+Deno.test("journalEntry() keeps each value in its field, whatever it contains", () => {
   const text = (fields: Record<string, string>) =>
     [...journalEntry(fields)].map((byte) => String.fromCharCode(byte)).join("");
   assert.equal(
@@ -117,7 +117,7 @@ Deno.test("journalEntry() keeps each value in its field, whatever is in it", () 
   assert.equal(journalEntry({ MESSAGE: "x".repeat(100_000) }).length, 16 * 1024 + 9);
 });
 
-Deno.test("Journal sends entries in order, and tells how many it had to drop", async () => {
+Deno.test("Journal sends entries in order, and reports how many it had to drop", async () => {
   await withSocket(async (path, next) => {
     const folder = path.slice(0, path.lastIndexOf("/"));
     const journal = new Journal(folder, path);
@@ -139,11 +139,11 @@ Deno.test("Journal sends entries in order, and tells how many it had to drop", a
   });
 });
 
-Deno.test("a journal that takes nothing holds nobody up who ends", async () => {
+Deno.test("a journal that accepts nothing does not block shutdown", async () => {
   await withSocket(async (path) => {
     const folder = path.slice(0, path.lastIndexOf("/"));
     const journal = new Journal(folder, path);
-    // Much more than fits into a socket that nobody reads.
+    // Much more than fits into a socket that is never read.
     for (let at = 0; at < 256; at++) journal.write({ MESSAGE: "x".repeat(16_000) });
     await journal.close();
     assert.throws(() => Deno.statSync(`${folder}/journal.sock`), Deno.errors.NotFound);

@@ -45,14 +45,14 @@ function nameOf(letter: string): string {
   return letter.repeat(16);
 }
 
-/** The id of a process that has ended. */
+/** The id of a process that has exited. */
 async function deadPid(): Promise<number> {
   const child = new Deno.Command("/bin/true").spawn();
   await child.status;
   return child.pid;
 }
 
-Deno.test("clearUnpacked() leaves this version, the one before it, and each that runs", async () => {
+Deno.test("clearUnpacked() keeps this version, the previous one, and all running ones", async () => {
   await withCache(async ({ base, version, list }) => {
     version(OWN, 9);
     version(nameOf("a"), 3);
@@ -76,7 +76,7 @@ Deno.test("clearUnpacked() leaves this version, the one before it, and each that
   });
 });
 
-Deno.test("clearUnpacked() follows no link, and touches nothing that is not ours by name", async () => {
+Deno.test("clearUnpacked() does not follow symlinks, and ignores names that are not ours", async () => {
   await withCache(async ({ base, version, list }) => {
     const elsewhere = Deno.makeTempDirSync({ prefix: "pentad-elsewhere-" });
     try {
@@ -105,7 +105,7 @@ Deno.test("clearUnpacked() follows no link, and touches nothing that is not ours
   });
 });
 
-Deno.test("clearUnpacked() takes nothing away while a start is between its look and its runtime", async () => {
+Deno.test("clearUnpacked() removes nothing while a starting process holds the lock", async () => {
   await withCache(({ base, version, list }) => {
     for (const [at, letter] of [..."abc"].entries()) version(nameOf(letter), at);
     version(OWN, 3);
@@ -121,7 +121,7 @@ Deno.test("clearUnpacked() takes nothing away while a start is between its look 
   });
 });
 
-Deno.test("clearUnpacked() never leaves more than two that do not run, nor less than it must", async () => {
+Deno.test("clearUnpacked() keeps at most two idle versions, and all required ones", async () => {
   const days = fc.uniqueArray(fc.integer({ min: 0, max: 99 }), { minLength: 0, maxLength: 6 });
   await fc.assert(
     fc.asyncProperty(days, fc.integer({ min: 0, max: 99 }), async (others, own) => {
@@ -138,7 +138,7 @@ Deno.test("clearUnpacked() never leaves more than two that do not run, nor less 
   );
 });
 
-Deno.test("clearAllUnpacked() leaves what others run, what a start wants, and what is not ours", async () => {
+Deno.test("clearAllUnpacked() keeps running versions, starting versions and foreign files", async () => {
   await withCache(async ({ base, version, list }) => {
     version(nameOf("a"), 1);
     version(nameOf("b"), 2, "/bin/sleep");

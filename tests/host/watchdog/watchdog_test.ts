@@ -38,7 +38,7 @@ function countdown(device: SlowDevice): Countdown {
   return new Countdown(device, () => instant(device.now), 10);
 }
 
-Deno.test("a countdown ends in time after the decision, however late the device hears of it", () => {
+Deno.test("a countdown expires on time after the decision, however late the device gets it", () => {
   for (const delay of [0, 20, 100, 101, 700, 3000, 4900]) {
     for (const waited of [0, 50, 500, 5000]) {
       const device = new SlowDevice(delay);
@@ -52,7 +52,7 @@ Deno.test("a countdown ends in time after the decision, however late the device 
   }
 });
 
-Deno.test("a call that blocks makes the reset late by a second at most, however long it blocks", () => {
+Deno.test("a blocking call delays the reset by at most a second, however long it blocks", () => {
   for (const slow of [1, 2, 3]) {
     for (let delay = 0; delay < 10_000; delay += 100) {
       for (const waited of [0, 500, 5000]) {
@@ -66,14 +66,14 @@ Deno.test("a call that blocks makes the reset late by a second at most, however 
   }
 });
 
-Deno.test("a decision that is too old to be carried out is not", () => {
+Deno.test("a decision that is too old is not carried out", () => {
   const device = new SlowDevice(0);
   device.now = 9500;
   countdown(device).restart(instant(0), () => false);
   assert.deepEqual([device.calls, device.end], [0, Infinity]);
 });
 
-Deno.test("a slow device whose node decides again and again keeps its whole time", () => {
+Deno.test("a slow device keeps its full timeout while its node keeps renewing it", () => {
   const device = new SlowDevice(300);
   const steady = countdown(device);
   for (let turn = 0; turn < 20; turn++) {
@@ -87,7 +87,7 @@ Deno.test("a slow device whose node decides again and again keeps its whole time
   assert.equal(device.end, device.now + 10_000);
 });
 
-Deno.test("orders are seen by whoever shares their memory", () => {
+Deno.test("orders are visible to everyone who shares their memory", () => {
   const told = new WatchdogOrders();
   const heard = new WatchdogOrders(told.shared);
   assert.equal(heard.await(0, 0), 0);
@@ -130,7 +130,7 @@ function pathsOf(tree: Tree, timeoutMs = 10_000) {
   return below(tree, (root) => watchdogPaths(watchdogsBelow(root), timeoutMs));
 }
 
-Deno.test("watchdogPaths() names those that reset the host in time, and opens none", async () => {
+Deno.test("watchdogPaths() lists the watchdogs that reset the host in time, without opening any", async () => {
   assert.deepEqual(await pathsOf({}), ["/dev/watchdog"], "where nothing is known");
   assert.deepEqual(await pathsOf({ "sys/class/watchdog/watchdog0/identity": "iTCO_wdt" }), [
     ...["/dev/watchdog", "/dev/watchdog0"],
@@ -143,7 +143,7 @@ Deno.test("watchdogPaths() names those that reset the host in time, and opens no
   assert.deepEqual(await pathsOf({ ...MEI, ...TCO }, 1000), [], "its shortest time is too long");
 });
 
-Deno.test("watchdogPaths() prefers hardware to the kernel's own timer, whichever came first", async () => {
+Deno.test("watchdogPaths() prefers hardware to the kernel's software timer, in any order", async () => {
   const soft = { "sys/class/watchdog/watchdog0/identity": "Software Watchdog" };
   assert.deepEqual(await pathsOf({ ...soft, ...TCO }), [
     ...["/dev/watchdog1", "/dev/watchdog", "/dev/watchdog0"],
@@ -151,7 +151,7 @@ Deno.test("watchdogPaths() prefers hardware to the kernel's own timer, whichever
   assert.deepEqual(await pathsOf(soft), ["/dev/watchdog", "/dev/watchdog0"]);
 });
 
-Deno.test("watchdogsBelow() knows softdog where the kernel tells no identity", async () => {
+Deno.test("watchdogsBelow() recognizes softdog when the kernel reports no identity", async () => {
   const virtual = "-> ../../devices/virtual/watchdog/watchdog0";
   const tree = { "sys/class/watchdog/watchdog0": virtual, "sys/module/softdog/refcnt": "0" };
   const identities = (tree: Tree) =>
@@ -171,7 +171,7 @@ const FREE: Tree = {
 };
 const WANTS = "etc/systemd/system/multi-user.target.wants";
 
-Deno.test("softdog is loaded only where nobody else holds or wants the watchdog", async () => {
+Deno.test("softdog is loaded only if no other program holds or needs the watchdog", async () => {
   const refusal = (tree: Tree) => below({ ...FREE, ...tree }, softdogRefusal);
   assert.equal(await refusal({}), null);
   const others: readonly (readonly [Tree, RegExp])[] = [
@@ -194,7 +194,7 @@ Deno.test("softdog is loaded only where nobody else holds or wants the watchdog"
   assert.equal(await refusal({ "etc/systemd/system.conf": "RuntimeWatchdogSec=off" }), null);
 });
 
-Deno.test("where softdog cannot be loaded is known without trying it", async () => {
+Deno.test("whether softdog can be loaded is determined without trying", async () => {
   const refusal = (tree: Tree) => below({ ...FREE, ...tree }, softdogRefusal);
   assert.match(await below({}, softdogRefusal) ?? "", /cannot load modules/);
   assert.match(await refusal({ "run/systemd/container": "lxc" }) ?? "", /container/);

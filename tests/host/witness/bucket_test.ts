@@ -67,17 +67,17 @@ async function opened(home: BucketHome, more: Partial<BucketParts> = {}): Promis
   return hand;
 }
 
-test("finds its own change after the answer was lost", async (server) => {
+test("finds its own change after the reply was lost", async (server) => {
   const hand = await opened(server.home);
   const { generation } = await hand.state();
   server.faults.push({ method: "PUT", fault: "lost" });
   assert.equal(await hand.register(KEY), "ok");
-  // A second REGISTER would increase the generation again. (fetch() itself repeats a request whose
+  // A second REGISTER would increase the generation again. (fetch() itself retries a request whose
   // connection broke, and then gets a conflict with its own change.)
   assert.equal((await hand.state()).generation, generation + 1);
 });
 
-test("tries again where the server asks for fewer requests", async (server) => {
+test("retries when the server throttles requests", async (server) => {
   const hand = await opened(server.home);
   server.faults.push(
     { method: "PUT", fault: { status: 503, code: "SlowDown" } },
@@ -89,13 +89,13 @@ test("tries again where the server asks for fewer requests", async (server) => {
   assert.deepEqual(await hand.keys(), [KEY]);
 });
 
-test("gives up in time", async (server) => {
+test("times out when the server does not respond", async (server) => {
   server.faults.push({ method: "GET", fault: "held" });
   const late = await open(server.home, { callMs: 1 });
   assert.equal("failure" in late && late.failure, "hung");
 });
 
-test("is not changed by what was sent before a drain", async (server) => {
+test("is not changed by requests sent before a drain", async (server) => {
   const gone = await opened(server.home);
   const other = await opened(server.home, { nexus: "b".repeat(16) });
   server.faults.push({ method: "PUT", fault: "held" });
@@ -112,7 +112,7 @@ test("is not changed by what was sent before a drain", async (server) => {
   assert.deepEqual(await other.keys(), []);
 });
 
-test("is refused where it was put back to an older copy", async (server) => {
+test("is refused after being restored from an older copy", async (server) => {
   const seen = { revision: 0 };
   const memory = {
     load: () => seen.revision,
@@ -133,7 +133,7 @@ test("is refused where it was put back to an older copy", async (server) => {
   assert.ok(!(empty instanceof Hand) && empty.detail.includes("is empty"));
 });
 
-test("names what is wrong with the home", async (server) => {
+test("reports what is wrong with its configuration", async (server) => {
   const { home } = server;
   const wrong: [BucketHome, RegExp][] = [
     [{ ...home, region: "us-east-1" }, /is in region "eu-central-1"/],
@@ -151,7 +151,7 @@ test("names what is wrong with the home", async (server) => {
   assert.match(skewed.detail, /node's clock differs from the object store's by 3(599|600) s/);
 });
 
-test("can be tried once, and leaves nothing there", async (server) => {
+test("can be tested without leaving anything behind", async (server) => {
   const trial = await tryHome(server.home, NO_DISKS);
   assert.ok("changeMs" in trial, JSON.stringify(trial));
   assert.equal(server.objects.size, 0);
@@ -175,7 +175,7 @@ function judged(status: number, code: string, headers: HeadersInit = {}): string
   return result.answer === "failed" ? result.failure.detail : result.answer;
 }
 
-Deno.test("judge() knows the answers of S3", () => {
+Deno.test("judge() interprets S3's replies", () => {
   assert.equal(judged(200, ""), "done");
   assert.equal(judged(200, "InternalError"), "lost");
   assert.equal(judged(404, "NoSuchKey"), "conflict");

@@ -1,4 +1,4 @@
-/** What a folder stores of a witness, and which folders are refused. @module */
+/** How a witness is stored in a directory, and which directories are refused. @module */
 import assert from "node:assert/strict";
 import { openWorkerDisk } from "../../../mod/host/linux/disk/block_device.ts";
 import { parseMounts } from "../../../mod/host/linux/fuse/mountinfo.ts";
@@ -15,7 +15,7 @@ const KEY = "00000000000000a1";
 const ROOT = Deno.uid() === 0;
 if (!ROOT) console.log("skipped: a witness on a full or read-only file system: not root");
 
-/** Runs a test with a temporary folder for the witness's own. */
+/** Runs a test with a temporary parent directory for the witness. */
 async function around(body: (folder: string) => void | Promise<void>): Promise<void> {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-folder-" });
   try {
@@ -43,7 +43,7 @@ function replace(home: FolderHome, over: number): HomeAnswer {
   return home.perform({ step: "swap", over: over === 0 ? null : String(over), revision, bytes });
 }
 
-Deno.test("a change to a folder that comes after its successors were removed does not count", () =>
+Deno.test("a change that arrives after its successors were removed does not take effect", () =>
   around((folder) => {
     const home = new FolderHome(`${folder}/${NAME}`, 2);
     for (let over = 0; over < 10; over++) assert.equal(replace(home, over).answer, "done");
@@ -57,7 +57,7 @@ Deno.test("a change to a folder that comes after its successors were removed doe
     assert.equal(found.answer === "found" && found.version, "10");
   }));
 
-Deno.test("a witness's folder loses what killed processes left, and nothing of anybody else", () =>
+Deno.test("only leftovers of killed processes are removed from a witness directory", () =>
   around((folder) => {
     const disk = opened(`${folder}/${NAME}`);
     assert.equal(disk.drain(), null);
@@ -70,7 +70,7 @@ Deno.test("a witness's folder loses what killed processes left, and nothing of a
     for (const name of others) assert.ok(names.has(name), name);
   }));
 
-Deno.test("a folder that cannot be a witness says why", async () => {
+Deno.test("a directory that cannot be a witness is refused with the reason", async () => {
   await around((folder) => {
     const missing = openWorkerDisk(`${folder}/nas/${NAME}`, KEY);
     assert.ok(isFailure(missing));
@@ -90,7 +90,7 @@ Deno.test("a folder that cannot be a witness says why", async () => {
 });
 
 Deno.test({
-  name: "a witness on a full or read-only file system names that",
+  name: "a witness on a full or read-only file system reports the cause",
   ignore: !ROOT,
   fn: () =>
     around((folder) => {
@@ -110,7 +110,7 @@ Deno.test({
     }),
 });
 
-Deno.test("localType() names a file system that only this node has", () => {
+Deno.test("localType() identifies a file system that is local to this node", () => {
   const mounts = parseMounts(
     "1 0 0:1 / / rw - ext4 /dev/vda rw\n2 1 0:2 / /mnt/nas rw - nfs4 nas:/votes rw\n",
   );

@@ -1,4 +1,4 @@
-/** A witness in a folder that the nodes share. @module */
+/** A witness in a directory that the nodes share. @module */
 import assert from "node:assert/strict";
 import { DiskProcessPort } from "../../../mod/host/linux/disk/port.ts";
 import type { Disk, DiskFailure } from "../../../mod/host/ports.ts";
@@ -32,7 +32,7 @@ diskSuite("a witness in a folder", folderWorld);
 const NAME = `pentad-${"c1".repeat(16)}`;
 const KEY = "00000000000000a1";
 
-/** Runs a test with a temporary folder for the witness's own. */
+/** Runs a test with a temporary parent directory for the witness. */
 async function around(body: (folder: string) => void | Promise<void>): Promise<void> {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-folder-" });
   try {
@@ -47,7 +47,7 @@ function run(program: string, ...args: string[]): void {
   assert.ok(success, new TextDecoder().decode(stderr));
 }
 
-Deno.test("a folder that was put back to an older copy is refused by the next process too", () =>
+Deno.test("a directory restored from an older copy is refused by the next process too", () =>
   around(async (folder) => {
     const path = `${folder}/${NAME}`;
     const port = new DiskProcessPort({ selfCommand: SELF, memory: `${folder}/state` });
@@ -70,7 +70,7 @@ Deno.test("a folder that was put back to an older copy is refused by the next pr
     await port.close();
   }));
 
-Deno.test("tryHome() makes a witness's folder, and no other", () =>
+Deno.test("tryHome() creates a witness directory, and refuses any other directory", () =>
   around(async (folder) => {
     const port = new DiskProcessPort({ selfCommand: SELF });
     const trial = await tryHome({ kind: "folder", path: `${folder}/${NAME}` }, port);

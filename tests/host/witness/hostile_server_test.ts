@@ -76,7 +76,7 @@ Deno.test("what a node recorded opens nothing and changes nothing when it is sai
   }
 });
 
-Deno.test("no bytes make either end of a handshake fail, or let anybody in", async () => {
+Deno.test("no input can crash either end of a handshake or gain access", async () => {
   const psk = new Uint8Array(32).fill(1);
   const secret = new Uint8Array(32).fill(2);
   const self = { machine: "00".repeat(16), start: "00".repeat(8) };
@@ -95,7 +95,7 @@ Deno.test("no bytes make either end of a handshake fail, or let anybody in", asy
   );
 });
 
-Deno.test("a node tells a server of another version from one with another secret", async () => {
+Deno.test("a node distinguishes a version mismatch from a wrong secret", async () => {
   const psk = new Uint8Array(32).fill(1);
   const id = "ab".repeat(16);
   /** Answers a hello like version 7, whose answer is longer than this version's. */
@@ -127,7 +127,7 @@ Deno.test("a node tells a server of another version from one with another secret
   assert.deepEqual(other, { kind: "closed" });
 });
 
-Deno.test("who says nothing is sent away, though nobody else needs the place", async () => {
+Deno.test("a silent client is disconnected, even if its slot is not needed", async () => {
   const world = new ServerWorld();
   try {
     const silent = await Deno.connect(parseAddress(world.server.address) ?? assert.fail());
@@ -158,7 +158,7 @@ Deno.test("a flood of connections pushes out its own, and nobody else's", () => 
   room.leave("10.0.0.1", "first");
   assert.equal(room.enter("10.0.0.2", "third"), null);
   assert.equal(room.enter("10.0.0.1", "fourth"), "second");
-  // All addresses of an IPv6 network count as one, because whoever has one can use them all.
+  // All addresses of an IPv6 network count as one, because a host that has one can use them all.
   room.leave("10.0.0.2", "third");
   room.leave("10.0.0.1", "fourth");
   room.enter("2001:db8::1", "a");
@@ -166,7 +166,7 @@ Deno.test("a flood of connections pushes out its own, and nobody else's", () => 
   assert.equal(room.enter("2001:db8::ffff", "c"), "a");
 });
 
-Deno.test("a ticket comes back whole from its text, and from no other", () => {
+Deno.test("a ticket round-trips through its text, and any other text is rejected", () => {
   const ticket = { id: "ab".repeat(16), secret: "cd".repeat(32), addresses: ["w.example:5407"] };
   const text = printWitnessTicket(ticket);
   assert.deepEqual(parseWitnessTicket(` ${text}\n`), ticket);

@@ -29,7 +29,7 @@ Deno.test("a revision is remembered by the next process, and can be forgotten", 
   });
 });
 
-Deno.test("a power loss undoes what was only noted, and no more", () => {
+Deno.test("a power loss discards only revisions that were noted but not saved", () => {
   inFolder((folder) => {
     const memory = fileMemory(folder, "a");
     memory.save(5);

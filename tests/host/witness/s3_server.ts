@@ -34,7 +34,7 @@ export class S3Server {
   aheadMs = 0;
   readonly #server: Server;
   readonly #held: (() => void)[] = [];
-  /** Callers that wait for a request to be held. */
+  /** Callers that are waiting for a request to be held. */
   readonly #waits: (() => void)[] = [];
   #count = 0;
 

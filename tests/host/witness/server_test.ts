@@ -79,7 +79,7 @@ Deno.test("a ticket binds one cluster, and is worth nothing afterwards", async (
   });
 });
 
-Deno.test("a claim whose answer was lost succeeds when it is repeated, and only that one", () => {
+Deno.test("a claim whose reply was lost succeeds on retry, but no other claim does", () => {
   const files = new VolumeFiles(Deno.makeTempDirSync({ prefix: "pentad-witness-" }));
   try {
     const at = new Date("2026-01-01T10:00:00Z");
@@ -106,7 +106,7 @@ Deno.test("a claim whose answer was lost succeeds when it is repeated, and only 
   }
 });
 
-Deno.test("what the server's user has put in the place of a lock is neither opened nor given away", () => {
+Deno.test("a symlink that the server's user put in place of a lock is not opened or chowned", () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-witness-" });
   try {
     const files = new VolumeFiles(`${folder}/state`);
@@ -158,7 +158,7 @@ Deno.test("connections that are silent or talk nonsense keep no node out", async
   });
 });
 
-Deno.test("a restart of the server costs a node neither its disk nor its registration", async () => {
+Deno.test("a node keeps its disk and its registration across a server restart", async () => {
   await inWorld(async (world) => {
     const hand = opened(await openHome(await world.home()));
     assert.equal(await hand.register(KEY), "ok");
@@ -166,13 +166,13 @@ Deno.test("a restart of the server costs a node neither its disk nor its registr
     await world.restart();
     assert.equal(await drained(hand), null);
     assert.deepEqual(await hand.keys(), [KEY]);
-    // When the server stops in order, it writes what was only in memory.
+    // When the server shuts down cleanly, it writes out the data that was only in memory.
     assert.deepEqual(await hand.read(17), new Uint8Array(BLOCK).fill(5));
     hand.disk.close();
   });
 });
 
-Deno.test("of two connections of a nexus the newer is served, and the older does nothing more", async () => {
+Deno.test("if a nexus has two connections, only the newer one is served", async () => {
   await inWorld(async (world) => {
     const home = await world.home();
     const dial = (number: number) =>
@@ -235,7 +235,7 @@ Deno.test("a witness that was put back to an older copy is believed by nobody un
   });
 });
 
-Deno.test("a node says why it has no witness", async () => {
+Deno.test("a node reports why it has no witness", async () => {
   await inWorld(async (world) => {
     const home = await world.home();
     const self = detailOf(await openHome(home, { self: ELSEWHERE }));
@@ -256,7 +256,7 @@ Deno.test("a node says why it has no witness", async () => {
   });
 });
 
-Deno.test("slots stay in memory, but for the first that a life of a node writes", async () => {
+Deno.test("slot writes stay in memory, except for the first of each incarnation", async () => {
   await inWorld(async (world) => {
     const home = await world.home();
     const hand = opened(await openHome(home));
@@ -272,7 +272,7 @@ Deno.test("slots stay in memory, but for the first that a life of a node writes"
   });
 });
 
-Deno.test("slots are written now and then, so that every node knows an old copy", async () => {
+Deno.test("slots are flushed periodically, so that every node can detect an old copy", async () => {
   const files = new VolumeFiles(Deno.makeTempDirSync({ prefix: "pentad-witness-" }));
   try {
     const { id } = makeTicket(files, { addresses: ["h:1"], minutes: 30, at: new Date() });
@@ -297,7 +297,7 @@ Deno.test("slots are written now and then, so that every node knows an old copy"
   }
 });
 
-Deno.test("a killed server has every write that it acknowledged", async () => {
+Deno.test("a killed server retains every write that it acknowledged", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-witness-" });
   const files = new VolumeFiles(folder);
   const { ticket, id } = makeTicket(files, { addresses: ["h:1"], minutes: 30, at: new Date() });

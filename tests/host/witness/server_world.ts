@@ -27,7 +27,7 @@ export function memory(revision = 0): RevisionMemory & { revision: number } {
   };
 }
 
-/** A server in this process, with its own folder. */
+/** A server in this process, with its own directory. */
 export class ServerWorld {
   readonly files = new VolumeFiles(Deno.makeTempDirSync({ prefix: "pentad-witness-" }));
   readonly lines: string[] = [];
@@ -60,7 +60,7 @@ export class ServerWorld {
   }
 }
 
-/** Opens the witness as a node; returns why if that fails. */
+/** Opens the witness as a node; returns the reason if that fails. */
 export async function openHome(
   home: ServerHome,
   { nexus = NEXUS[0], seen = memory(), self = CLUSTER.self, accepts = false }: {

@@ -1,5 +1,5 @@
 /**
- * Several nodes use one volume, which is always replaced as a whole: no change is lost or made
+ * Several nodes use one volume, which is always replaced as a whole: no change is lost or applied
  * twice.
  *
  * @module
@@ -29,7 +29,7 @@ interface Home {
   perform(step: Exclude<HomeStep, { step: "pause" }>): HomeAnswer;
 }
 
-/** A storage with compare-and-swap, like a bucket. */
+/** A store with compare-and-swap, like a bucket. */
 class Register implements Home {
   #held: { readonly bytes: Uint8Array; readonly version: string } | null = null;
 
@@ -52,11 +52,11 @@ interface Made {
   readonly call: VolumeCall;
 }
 
-/** Nodes whose steps run in any order, on a storage whose answers may be late or lost. */
+/** Nodes whose steps run in any order, on a store whose answers may be late or lost. */
 class Race {
   readonly #prng: Prng;
   readonly #home: Home;
-  /** Swaps that their nodes have given up, but that may still arrive. */
+  /** Swaps that their nodes have abandoned, but that may still arrive. */
   readonly #late: Swap[] = [];
   readonly made = new Map<string, Made>();
   /** The changes that were answered, and how. */
@@ -151,7 +151,7 @@ function check(race: Race, home: Home, seed: number): void {
   assert.deepEqual(volume, again, `seed ${seed}: what lies there is what the changes make`);
 }
 
-Deno.test("no change of several nodes is lost or made twice, whatever becomes of answers", () => {
+Deno.test("no concurrent change is lost or applied twice, even with late or lost replies", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const home = new Register();
     const race = new Race(seed, home);
@@ -160,7 +160,7 @@ Deno.test("no change of several nodes is lost or made twice, whatever becomes of
   }
 });
 
-Deno.test("a folder keeps that too, where requests come after their successors are removed", () => {
+Deno.test("a directory neither loses nor repeats a change, even with very late requests", () => {
   for (let seed = 1; seed <= 6; seed++) {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-folder-" });
     const home = new FolderHome(`${folder}/pentad`, 3);
@@ -171,7 +171,7 @@ Deno.test("a folder keeps that too, where requests come after their successors a
   }
 });
 
-Deno.test("what was seen of a witness is remembered, though only a slot differs", () => {
+Deno.test("the last seen revision is remembered, even if only a slot changed", () => {
   const seen: string[] = [];
   const sight = new Sight({
     load: () => 0,

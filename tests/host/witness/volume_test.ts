@@ -24,7 +24,7 @@ function register(key: string): VolumeCall {
   return { kind: "command", command: { kind: "register", old: null, key, ...NOBODY } };
 }
 
-Deno.test("who was ejected from a witness writes nothing there any more", () => {
+Deno.test("a node ejected from a witness can no longer write to it", () => {
   const type = 5 as const;
   const reserve: VolumeCall = { kind: "command", command: { kind: "reserve", key: A, type } };
   let volume = run(EMPTY_VOLUME, A, [register(A), reserve]);
@@ -39,7 +39,7 @@ Deno.test("who was ejected from a witness writes nothing there any more", () => 
   assert.deepEqual(late.volume, volume);
 });
 
-Deno.test("a witness volume comes back whole from its bytes, and not from damaged ones", () => {
+Deno.test("a witness volume round-trips through its bytes, and damaged bytes are rejected", () => {
   const block = new Uint8Array(4096);
   block.set([1, 2, 3], 5);
   block.set([9, 8], 4093);
