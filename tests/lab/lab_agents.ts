@@ -1,4 +1,4 @@
-/** The drivers of resources on a lab host, without a daemon. @module */
+/** The resource drivers on a lab host, without a daemon. @module */
 import assert from "node:assert/strict";
 import type { LabHost } from "../../scripts/lab/host.ts";
 import type { Lab } from "../../scripts/lab/lab.ts";
@@ -24,7 +24,7 @@ export class LabAgents {
     this.host = lab.host(number);
   }
 
-  /** Starts the drivers; `programs` come first in the PATH of what they run. */
+  /** Starts the drivers; `programs` come first in the PATH of the commands that they run. */
   async start(programs: Readonly<Record<string, string>>): Promise<void> {
     const command = await this.#lab.program(PROGRAM);
     const folder = `${RUN}/stand-ins`;
@@ -56,7 +56,7 @@ export class LabAgents {
     try {
       this.#child?.kill("SIGKILL");
     } catch {
-      // It ended with its host.
+      // It died with its host.
     }
     await this.#child?.status;
     await this.#reading;

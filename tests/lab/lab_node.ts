@@ -28,7 +28,7 @@ export class LabNode {
     return this.host.name;
   }
 
-  /** Everything that its boot script and its daemon have printed so far. */
+  /** All output of its boot script and its daemon so far. */
   log(): string {
     try {
       return Deno.readTextFileSync(`${this.#lab.share}/${this.name}.log`);
@@ -62,12 +62,12 @@ export class LabNode {
       `exec ${command} daemon --settings /lab/${this.name}.json`,
     ];
     await Deno.writeTextFile(`${place}.boot`, `${boot.join("\n")}\n`);
-    // A power cut may come at once, and must not leave the script empty.
+    // A power cut may follow immediately, and must not leave the script empty.
     const path = "/disk/boot.sh";
     await this.host.must(`cp /lab/${this.name}.boot ${path} && chmod +x ${path} && sync ${path}`);
   }
 
-  /** Starts the node without a boot. */
+  /** Starts the node without rebooting its host. */
   async start(): Promise<void> {
     await this.host.must("setsid /disk/boot.sh < /dev/null > /dev/null 2>&1 &");
   }
@@ -133,7 +133,7 @@ export class LabNode {
 
   /**
    * Waits until its status satisfies `wanted`; throws with the last status after `seconds`. Calls
-   * `meanwhile` again and again until then.
+   * `meanwhile` repeatedly while waiting.
    */
   async until(
     what: string,

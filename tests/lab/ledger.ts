@@ -1,6 +1,6 @@
 /**
- * The ledger that a service on a replicated disk keeps: numbered blocks, each of which is noted once its
- * write was acknowledged.
+ * The ledger that a service on a replicated disk keeps: numbered blocks, each recorded once its
+ * write has been acknowledged.
  *
  * @module
  */
@@ -45,8 +45,8 @@ export class Ledger {
   }
 
   /**
-   * Waits until some more writes were acknowledged; returns the first of them. Calls `meanwhile` again and
-   * again until then.
+   * Waits for some more acknowledged writes; returns the first of them. Calls `meanwhile`
+   * repeatedly while waiting.
    */
   async goesOn(
     seconds: number,

@@ -1,6 +1,6 @@
 /**
  * Bare machines in the lab: each has its own kernel, sshd and host keys, and pentad's executable,
- * but nothing to run its sources with.
+ * but no runtime for its sources.
  *
  * @module
  */
@@ -15,18 +15,18 @@ const SERVER = new URL("./programs/server.sh", import.meta.url).pathname;
 /** Path of the executable on each machine. */
 export const FILE = "/disk/pentad";
 const MEMORY = "512M";
-/** What a bare machine must not have, even if this machine has it. */
+/** Software that a bare machine must not have, even if this machine does. */
 const NOT_BARE = [
   ...["$(which -a deno node npm npx)", "/usr/local/bin/pentad", "/opt/pentad", "/etc/pentad"],
   ...["/var/lib/pentad", "/var/cache/pentad", "/etc/ssh/ssh_host_*", "/etc/ssh/ssh_config.d/*"],
   "/etc/systemd/system/*",
 ].join(" ");
 
-/** How a command ended, and how long it took. */
+/** The result and duration of a command. */
 export interface Timed extends Ran {
   readonly seconds: number;
   /**
-   * Processor time that all lab machines used meanwhile: other load on this machine hardly changes
+   * CPU time used by all lab machines in the meantime: other load on this machine hardly affects
    * it.
    */
   readonly work: number;
@@ -78,7 +78,7 @@ export class Machines implements SshRoots {
     return { ...result, seconds, work: this.#work() - before };
   }
 
-  /** Waits until the first `count` machines are a cluster in which all are online and vote. */
+  /** Waits until the first `count` machines form a cluster and are all online voters. */
   async whole(count: number): Promise<void> {
     for (const node of this.nodes.slice(0, count)) {
       await node.until(

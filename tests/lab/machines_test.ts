@@ -21,7 +21,7 @@ const missing = labMissing();
 if (missing !== null) console.log(`lab tests are skipped: ${missing}`);
 
 Deno.test({
-  name: "the one file on lab hosts",
+  name: "the single executable on lab hosts",
   ignore: missing !== null,
   ...{ sanitizeOps: false, sanitizeResources: false },
   fn: async (t) => {
@@ -38,9 +38,9 @@ Deno.test({
       assert.ok(went, "each step goes on from the one before");
     };
     try {
-      await step("two commands make a pair of bare machines", pair);
-      await step("a third one joins with a ticket", third);
-      await step("a rolling reboot under a client", rolling);
+      await step("two commands form a pair from bare machines", pair);
+      await step("a third machine joins with a ticket", third);
+      await step("a rolling reboot while a client uses a service", rolling);
     } finally {
       await machines.close();
     }
@@ -88,9 +88,9 @@ async function rolling(machines: Machines): Promise<void> {
   const attendance = new Attendance(machines.nodes);
   try {
     await polling.answered();
-    // The node that runs the command reboots last, which ends the command.
+    // The node that runs the command reboots last, which terminates the command.
     const drain = machines.shell(0, "pentad node drain --all --reboot");
-    // A command that has given up reboots nobody, and only it can say why.
+    // A command that has given up reboots no host, and only its output shows why.
     const gaveUp = new AbortController();
     drain.then(({ code, err }) => {
       if (err.includes(`"${machines.node(0).name}" will be drained`) || code === SSH_LOST) return;

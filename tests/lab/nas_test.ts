@@ -1,4 +1,4 @@
-/** A witness in a folder on a NAS: two hosts use it, and a third one serves it by NFS. */
+/** A witness in a directory on a NAS: two hosts use it, and a third serves it over NFS. */
 import assert from "node:assert/strict";
 import { DiskProcessPort } from "../../mod/host/linux/disk/port.ts";
 import type { Disk, DiskFailure } from "../../mod/host/ports.ts";
@@ -41,9 +41,12 @@ Deno.test({
         hand(open, 1, `/mnt/nas/${NAME}`),
         hand(open, 2, `/mnt/nas/${NAME}`),
       ]);
-      await t.step("lets one of two racing nodes win, and both see at once who", () => race(hands));
+      await t.step(
+        "lets one of two racing nodes win, and both see the winner immediately",
+        () => race(hands),
+      );
       await t.step("loses nothing when the NAS loses power", () => powerCut(lab, hands));
-      await t.step("is refused where the file system has no hard links", () => fat(lab, open));
+      await t.step("is rejected if the file system has no hard links", () => fat(lab, open));
     } finally {
       for (const port of ports) await port.close();
       await lab.close();
@@ -99,8 +102,8 @@ async function race([a, b]: readonly [Hand, Hand]): Promise<void> {
 }
 
 /**
- * Calls wait for the NAS. The kernel repeats those that may not have arrived, yet each must take
- * effect exactly once.
+ * Calls wait for the NAS. The kernel retransmits those that may not have arrived, yet each must
+ * take effect exactly once.
  */
 async function powerCut(lab: Lab, [a, b]: readonly [Hand, Hand]): Promise<void> {
   await a.register(KEYS[0]);

@@ -1,5 +1,5 @@
 /**
- * Two pentad nodes on hosts with their own kernels, a LUN of a real target between them, and two
+ * Two pentad nodes on hosts with their own kernels, a shared LUN on a real target, and two
  * resources that write to it: 0 is recovered on storage proof, 1 only when the node is known to be
  * dead.
  *
@@ -16,7 +16,7 @@ import { assertAlone, DISK_BYTES, newest } from "./records.ts";
 export const TIMING = timingOf("standard");
 /** A starting node loads its keeper and its disk process: half a minute on a slow machine. */
 const BEGIN_SECONDS = 240;
-/** 256 MiB are too few for a daemon with its database, archive, keeper and disk process. */
+/** 256 MiB is not enough for a daemon with its database, archive, keeper and disk process. */
 const MEMORY = "512M";
 const WRITER = new URL("./programs/writer.pl", import.meta.url).pathname;
 /** The resources; each writes to the area of its index. */
@@ -119,7 +119,7 @@ export class Pair {
     return { owner, other: owner === a ? b : a };
   }
 
-  /** Cuts the nodes from each other; both still reach the array. */
+  /** Partitions the network between the nodes; both still reach the array. */
   async cutNetwork(): Promise<void> {
     const [a, b] = this.nodes;
     await this.lab.network.block(a.name, b.name);

@@ -12,11 +12,11 @@ import type { Poll } from "./programs/poller_main.ts";
 const PROGRAM = new URL("./programs/poller_main.ts", import.meta.url).pathname;
 /** Time for the server to start and become reachable. */
 const ANSWER_SECONDS = 60;
-/** Longer than the interval between requests and a normal answer together. */
+/** Longer than the request interval plus a normal response time. */
 const GAP_MS = 500;
 
 /**
- * The client, a process on this machine with access to the lab's network. The caller must end it.
+ * The client, a process on this machine with access to the lab's network. The caller must stop it.
  */
 export class Polling {
   readonly polls: Poll[] = [];
@@ -38,7 +38,7 @@ export class Polling {
     );
   }
 
-  /** Waits for the answer to a request that is sent from now on. */
+  /** Waits for the response to a request sent after this call. */
   async answered(): Promise<void> {
     const from = Date.now();
     await until("the server answers", ANSWER_SECONDS, () => {
@@ -62,7 +62,7 @@ export class Polling {
   }
 }
 
-/** Describes each move of the server and each other gap in the answers, one per line. */
+/** Describes each move of the server and any other gap in the responses, one per line. */
 export function downtimes(polls: readonly Poll[]): readonly string[] {
   const answers = polls.filter(({ text }) => text !== null)
     .sort((a, b) => a.answered - b.answered);

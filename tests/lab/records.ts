@@ -1,6 +1,6 @@
 /**
- * Checks what the writers (`writer.pl`) left: the records on the disk, and their log of every
- * attempt. Both must show that two of them never wrote to one area at once.
+ * Checks what the writers (`writer.pl`) left behind: the records on the disk, and their log of
+ * every attempt. Both must show that no two writers ever wrote to one area at once.
  *
  * @module
  */

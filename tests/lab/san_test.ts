@@ -1,4 +1,4 @@
-/** All tests of the storage network share one lab, because hosts take long to boot. */
+/** All storage network tests share one lab, because hosts are slow to boot. */
 import "./san/contract.ts";
 import "./san/agreement.ts";
 import "./san/nexuses.ts";

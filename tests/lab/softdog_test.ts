@@ -1,4 +1,7 @@
-/** The kernel's software watchdog, on a real kernel: loaded, stopped, and kept if it cannot be. */
+/**
+ * The kernel's software watchdog, on a real kernel: loaded, stopped, and kept running if it cannot
+ * be stopped.
+ */
 import assert from "node:assert/strict";
 import { Lab } from "../../scripts/lab/lab.ts";
 import { labMissing } from "../../scripts/lab/missing.ts";
@@ -44,7 +47,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a watchdog that cannot be stopped resets no host on which nothing runs",
+  name: "a watchdog that cannot be stopped does not reset an idle host",
   ignore: missing !== null,
   ...{ sanitizeOps: false, sanitizeResources: false },
   fn: async () => {

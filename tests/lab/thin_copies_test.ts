@@ -1,6 +1,6 @@
 /**
  * A scheduled copy of a thin logical volume: what one host does with it, and a transfer between two volume
- * groups in place of two hosts. `tests/daemon/copies/scheduled_test.ts` plays whole takeovers.
+ * groups in place of two hosts. `tests/daemon/copies/scheduled_test.ts` covers complete takeovers.
  */
 import assert from "node:assert/strict";
 import type { ScheduledCopy } from "../../mod/base/cluster/scheduled_copy.ts";
@@ -22,7 +22,7 @@ const POOLS = "mkdir -p /etc/lvm && " +
 const [FIRST, SECOND] = ["1-1", "1-2"] as const;
 
 Deno.test({
-  name: "a thin volume is sent, first whole and then its changes, and kept, closed and restored",
+  name: "a thin volume is sent in full, then incrementally, and is kept, closed and restored",
   ignore: missing !== null,
   ...{ sanitizeOps: false, sanitizeResources: false },
   fn: async () => {

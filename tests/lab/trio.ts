@@ -17,7 +17,7 @@ export const ROUNDS = Number(Deno.env.get("PENTAD_LAB_ROUNDS") || 1);
 export const PROFILE = Deno.env.get("PENTAD_LAB_PROFILE") === "fast" ? "fast" : "standard";
 export const TIMING = timingOf(PROFILE);
 const BEACON = new URL("./programs/beacon.sh", import.meta.url).pathname;
-/** How late a lab host may be with anything when this machine is loaded. */
+/** Maximum delay of a lab host when this machine is under load. */
 export const LATE_SECONDS = 90;
 export const BEGIN_SECONDS = 240;
 const PORT = 5407;
@@ -84,7 +84,7 @@ export class Trio {
    */
   async whole({ votes = true } = {}): Promise<void> {
     await this.lab.network.unblock();
-    // Its watchdog may reset a host that is late, and then only this starts it again.
+    // Its watchdog may reset a host that is late, and nothing else would start it again.
     const bootAll = async () => {
       for (const node of this.nodes) if (node.host.pid() === null) await node.boot();
     };

@@ -10,7 +10,7 @@ import { BEGIN_SECONDS, LATE_SECONDS, phasesOf, ROUNDS, TIMING, trioTests } from
 
 const lab = trioTests("two machines and a witness", labMissing());
 
-lab("one that serves loses power, and the other one serves", async (trio) => {
+lab("the active node loses power, and the other node takes over", async (trio) => {
   for (let round = 1; round <= ROUNDS; round++) {
     await trio.whole();
     const owner = await trio.serving();
@@ -26,8 +26,8 @@ lab("one that serves loses power, and the other one serves", async (trio) => {
 });
 
 /**
- * Of two nodes that are cut off from each other, the one that runs more resources claims the vote
- * first, so it usually goes on.
+ * If the two nodes lose contact, the one that runs more resources claims the vote first, so it
+ * usually continues.
  */
 const MANY = ["exec:a", "exec:b", "exec:c"];
 
@@ -38,7 +38,7 @@ async function weigh(node: LabNode): Promise<void> {
     const running = resources.filter(({ id, state }) => MANY.includes(id) && state === "started");
     for (const { id, node: place } of running) {
       if (place === node.name) continue;
-      // An order that got no answer is given again, if it had no effect.
+      // An unanswered order is sent again if it had no effect.
       await node.api("POST", `/v1/ha/resources/${id}/migrate`, { node: node.name }).catch(() => {});
     }
     return running.filter((each) => each.node === node.name).length === MANY.length;
@@ -48,7 +48,7 @@ async function weigh(node: LabNode): Promise<void> {
 }
 
 lab(
-  "the network between the two is cut: one goes on, the other one ends what it runs",
+  "the pair is partitioned: one node continues, and the other stops its resources",
   async (trio) => {
     const [first] = trio.nodes;
     for (const id of MANY) {
@@ -61,7 +61,7 @@ lab(
       const names = trio.nodes.map(({ name }) => name) as [string, string];
       await trio.lab.network.block(...names);
       await trio.lab.network.block(names[1], names[0]);
-      // Until the nodes notice the cut, both of them or neither can write.
+      // Until the nodes notice the partition, either both can write or neither can.
       const goesOn = async (node: LabNode) => {
         const status = await node.status();
         return status?.config.writable === true &&
@@ -86,7 +86,7 @@ lab(
 );
 
 lab(
-  "the witness dies, and a minute later a node: the other one's service runs on",
+  "the witness dies, and a node a minute later: the survivor's service keeps running",
   async (trio) => {
     const owner = await trio.serving();
     const before = trio.beacons.lives.length;
@@ -96,7 +96,7 @@ lab(
         return (await node.ask("GET", "/v1/storage/witness")).votes === false;
       });
     }
-    // Until a beat has said that the other node goes by the new spec too, the witness still counts.
+    // The witness still counts until a heartbeat shows that the other node uses the new spec too.
     await new Promise((done) => setTimeout(done, 5 * TIMING.beatMs));
     await trio.other(owner).host.cut();
     await owner.until("it is alone", ({ config }) => !config.writable, LATE_SECONDS);

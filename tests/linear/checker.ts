@@ -26,11 +26,11 @@ export interface Operation<Input, Output> {
 export interface Model<State, Input, Output> {
   readonly initial: State;
   /**
-   * The state after `input` was answered by `output` (null: by anything); undefined if that is
+   * The state after `input` returned `output` (null: any result); undefined if that is
    * impossible.
    */
   step(state: State, input: Input, output: Output | null): State | undefined;
-  /** Equal texts for equal states. */
+  /** Equal states must give equal strings. */
   key(state: State): string;
 }
 
@@ -133,8 +133,7 @@ class Search<State, Input, Output> {
   }
 
   /**
-   * The set of operations that are already in the order, as text: up to where it has all of them,
-   * and which others.
+   * The operations already in the order, as a string: the complete prefix, and those beyond it.
    */
   #chosen(): string {
     const first = this.#done.indexOf(false);

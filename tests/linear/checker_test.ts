@@ -20,7 +20,7 @@ function fine(history: readonly FileOp[]): boolean {
   return checkHistory(history, FILE).linearizable;
 }
 
-Deno.test("checkHistory() accepts what a register could have answered", () => {
+Deno.test("checkHistory() accepts valid register histories", () => {
   assert.ok(fine([]));
   assert.ok(fine([write("a", 0, 1), read("a", 2, 3)]));
   // They overlap, so either order is possible.
@@ -33,7 +33,7 @@ Deno.test("checkHistory() accepts what a register could have answered", () => {
   assert.ok(fine([write("a", 0, 1), write("c", 1, 4), swap, read("c", 5, 6)]));
 });
 
-Deno.test("checkHistory() refuses stale reads, lost writes, and values that come back", () => {
+Deno.test("checkHistory() rejects stale reads, lost writes, and values that reappear", () => {
   assert.ok(!fine([write("a", 0, 1), read(null, 2, 3)]), "stale");
   assert.ok(!fine([write("a", 0, 1), write("b", 2, 3), read("a", 4, 5)]), "lost");
   const unknown = op({ op: "write", value: "u" }, null, 0, Infinity);
@@ -46,7 +46,7 @@ Deno.test("checkHistory() refuses stale reads, lost writes, and values that come
   assert.ok(!fine([late, write("a", 2, 3)]), "removed before it was there");
 });
 
-Deno.test("checkFiles() looks at each file by itself and names the bad one", () => {
+Deno.test("checkFiles() checks each file separately and names the bad one", () => {
   const on = (path: string, each: FileOp) => ({ ...each, path });
   const history = [on("x", write("a", 0, 1)), on("y", read("a", 2, 3)), on("x", read("a", 4, 5))];
   const faults = checkFiles(history);
@@ -54,7 +54,7 @@ Deno.test("checkFiles() looks at each file by itself and names the bad one", () 
   assert.match(faults[0] ?? "", /^"y"/);
 });
 
-Deno.test("checkHistory() of a directory: a listing shows what was there at one moment", () => {
+Deno.test("checkHistory() requires a directory listing to reflect a single moment", () => {
   const list = (names: string[], called: number, returned: number) => ({
     ...{ input: { op: "list" as const }, output: { names }, called, returned },
   });
@@ -68,7 +68,7 @@ Deno.test("checkHistory() of a directory: a listing shows what was there at one 
   assert.ok(!checkHistory([...both, list(["b"], 3, 4)], DIRECTORY).linearizable);
 });
 
-Deno.test("checkHistory() accepts every history that a real register made, however it overlaps", () => {
+Deno.test("checkHistory() accepts every history of a real register, however operations overlap", () => {
   // Each operation takes effect at a random moment between call and return, so the history is
   // linearizable.
   const span = fc.record({ at: fc.nat(60), before: fc.nat(6), behind: fc.nat(6), kind: fc.nat(3) });
@@ -93,7 +93,7 @@ Deno.test("checkHistory() accepts every history that a real register made, howev
     });
     assert.ok(fine(history));
     if (!spoil || history.length === 0) return;
-    // A value that nobody wrote cannot be explained by any order.
+    // No order can explain a value that was never written.
     assert.ok(!fine([...history, read("never written", 100, 101)]));
   }));
 });

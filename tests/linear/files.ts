@@ -16,7 +16,7 @@ export type FileInput =
   /** Only if the file still contains `expect`. */
   | { readonly op: "remove"; readonly expect: string };
 
-/** `value` answers a read; `done` says whether the condition was true. */
+/** `value` is the result of a read; `done` is true if the condition held. */
 export type FileOutput = { readonly value: string | null } | { readonly done: boolean };
 
 /** A file. */

@@ -12,7 +12,7 @@ function recorded(
   return { key, input, output, called, returned };
 }
 
-Deno.test("checkRecorded() judges each file and the names apart, and says which it cannot explain", () => {
+Deno.test("checkRecorded() checks each file and the directory separately, and names those that fail", () => {
   const good = [
     recorded("x0", { op: "write", value: "a" }, { done: true }, [0, 1]),
     recorded("x0", { op: "read" }, { value: "a" }, [2, 3]),
@@ -30,7 +30,7 @@ Deno.test("checkRecorded() judges each file and the names apart, and says which 
   assert.match(faults[1] ?? "", /^names/);
 });
 
-Deno.test("a run records operations of every kind, and an order explains them", () => {
+Deno.test("a run records operations of every kind, and its history is linearizable", () => {
   const shape = { nodes: 3, witness: false, profile: "fast" } as const;
   const histories = [5, 6, 7].map((seed) => play(drawPlan(seed, shape)).history);
   const kinds = new Set(histories.flat().map(({ input }) => input.op));

@@ -63,7 +63,7 @@ function facts(effects: ReturnType<NodeCore["start"]>) {
   );
 }
 
-Deno.test("the wiring names only streams, and nobody hears its own fact", () => {
+Deno.test("the wiring names only streams, and no stream receives its own facts", () => {
   for (const [fact, hearers] of Object.entries(HEARD_BY)) {
     const teller = fact.split(".")[0];
     assert.ok(!hearers.some((stream) => stream === teller), `${fact} comes back to its teller`);
@@ -72,7 +72,7 @@ Deno.test("the wiring names only streams, and nobody hears its own fact", () => 
   for (const servers of Object.values(SERVED_BY)) assert.ok(servers.length > 0);
 });
 
-Deno.test("a beat that is due while a large file is read goes out then, and nothing else", () => {
+Deno.test("a beat that is due while a large file is read is sent on time, and nothing else is", () => {
   const sections = Array.from({ length: 2000 }, (_, at) => `exec: r${at}\n\tcommand /bin/r\n`);
   const common = { version: 1, mtime: 0, writer: 1 };
   const rows: readonly StoredRow[] = [
@@ -93,7 +93,7 @@ Deno.test("a beat that is due while a large file is read goes out then, and noth
   assert.ok(sent.every((each) => each.stream === "heartbeat" || each.effect.kind === "saying"));
 });
 
-Deno.test("NodeCore.start() counts votes by the newest description that its log holds", () => {
+Deno.test("NodeCore.start() counts votes by the newest cluster spec in its log", () => {
   const alone = facts(node([]).start(instant(1000)));
   assert.ok(alone.some((fact) => fact.fact === "heartbeat.view" && fact.view.quorate));
   const body = encodeEntry({ kind: "spec", spec: TWO, highest: nodeId(2) });
@@ -140,7 +140,7 @@ Deno.test("overviewOf() counts the links that both nodes have", () => {
   assert.deepEqual(overviewOf(source, head).nodes.map((each) => each.links), ["self", "0/2"]);
 });
 
-Deno.test("overviewOf() of a host that is no member says so and nothing else", () => {
+Deno.test("overviewOf() of a non-member host reports only that it is not a member", () => {
   const status = overviewOf(null, {
     name: "nodeA",
     at: "2026-01-01T00:00:00Z",
@@ -153,7 +153,7 @@ Deno.test("overviewOf() of a host that is no member says so and nothing else", (
   assert.deepEqual(status.nodes, []);
 });
 
-Deno.test("overviewOf() of a member whose node does not run says whose member it is", () => {
+Deno.test("overviewOf() of a member whose daemon is not running names its cluster", () => {
   const cluster = { name: "prod", id: "00".repeat(16), profile: "fast" };
   const mount = { path: null, state: "off", why: null } as const;
   const status = overviewOf(null, { name: "nodeA", at: "2026-01-01T00:00:00Z", mount, cluster });

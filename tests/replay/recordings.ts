@@ -6,7 +6,7 @@ import { SimCluster } from "../../mod/sim/cluster.ts";
 
 const WEB = resourceId("exec:web");
 
-/** Records each daemon of a cluster in which a node loses its power, and one is cut off. */
+/** Records each daemon of a cluster in which a node loses power and one is cut off. */
 export function recordings(seed: number): readonly (readonly string[])[] {
   const all: string[][] = [];
   const nodes = 2 + seed % 2;

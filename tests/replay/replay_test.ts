@@ -1,4 +1,4 @@
-/** A node that takes in the same again decides the same, whatever happened to it. */
+/** Given the same inputs, a node makes the same decisions, whatever happened to it. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { parseData, printData } from "../../mod/replay/plain_data.ts";
@@ -31,7 +31,7 @@ Deno.test("a replay notices if the node decides differently", () => {
   assert.ok(rest.some((line) => replay.next(line)?.same === false));
 });
 
-Deno.test("plain data survives as a line", () => {
+Deno.test("plain data survives a round trip through one line of text", () => {
   const data = fc.anything({
     ...{ withBigInt: true, withMap: true, withSet: true, withTypedArray: false, maxDepth: 3 },
     ...{ withNullPrototype: false, withObjectString: false },

@@ -24,7 +24,7 @@ const built = {
   },
 };
 
-Deno.test("what is in the file is in the bill, with hashes, licences and who needs whom", () => {
+Deno.test("the bill lists every bundled package with hash, licence and dependencies", () => {
   const packages = new Map([["c@4.0.0-rc.1", "MIT"], ["@scope/a_b@1.2.3_c@4.0.0-rc.1", "SEE IT"]]);
   const text = billOfMaterials({ ...built, packages });
   // The order in which the packages were found does not matter.
@@ -41,7 +41,7 @@ Deno.test("what is in the file is in the bill, with hashes, licences and who nee
   assert.ok(!text.includes("only-tests"));
 });
 
-Deno.test("what the lock does not know is not made up", () => {
+Deno.test("data that is missing from the lock file is not invented", () => {
   for (const key of ["c@9.9.9", "weak@1.0.0", "only-tests@1.0.0"]) {
     assert.throws(() => billOfMaterials({ ...built, packages: new Map([[key, "MIT"]]) }), key);
   }

@@ -1,4 +1,4 @@
-/** The bundled program does the same as its sources. */
+/** The bundled program behaves like its sources. */
 import assert from "node:assert/strict";
 import { bundle, compacted } from "../../scripts/build/bundle.ts";
 import { listSources } from "../../scripts/checks/imports.ts";
@@ -23,7 +23,7 @@ function partsOf(text: string): Map<string, string> {
   return parts;
 }
 
-Deno.test("bundle() keeps every declaration that closes something", async () => {
+Deno.test("bundle() keeps every `using` declaration", async () => {
   const files = (await bundled).map(({ data }) => partsOf(new TextDecoder().decode(data)));
   let seen = 0;
   for (const path of listSources(`${ROOT}/mod`)) {
@@ -37,7 +37,7 @@ Deno.test("bundle() keeps every declaration that closes something", async () => 
   assert.ok(seen > 5);
 });
 
-Deno.test("compacted() keeps these declarations too, and leaves only ASCII", async () => {
+Deno.test("compacted() keeps `using` declarations, and emits only ASCII", async () => {
   const closed = (data: Uint8Array) =>
     [...new TextDecoder().decode(data).matchAll(/\busing [a-z]\w* ?=/g)].length;
   const files = await bundled;
@@ -48,7 +48,7 @@ Deno.test("compacted() keeps these declarations too, and leaves only ASCII", asy
   }
 });
 
-Deno.test("bundle() tells nothing of the machine it was made on", async () => {
+Deno.test("bundle() leaks nothing about the build machine", async () => {
   for (const { path, data } of await bundled) {
     const text = new TextDecoder().decode(data);
     const places = text.split("\n").filter((line) => /^\/\/ \S+\.[cm]?[jt]s$/.test(line));
@@ -58,7 +58,7 @@ Deno.test("bundle() tells nothing of the machine it was made on", async () => {
   }
 });
 
-/** The modules of Node.js that a bundled file imports, by itself or through another. */
+/** The Node.js modules that a bundled file imports, directly or indirectly. */
 function builtinsOf(files: ReadonlyMap<string, string>, start: string): string[] {
   const paths = new Set([start]);
   const found: string[] = [];
@@ -72,7 +72,7 @@ function builtinsOf(files: ReadonlyMap<string, string>, start: string): string[]
   return found;
 }
 
-Deno.test("the usual commands load no modules of Node.js, which would take longer than they do", async () => {
+Deno.test("common commands load no Node.js modules, which would dominate their run time", async () => {
   const files = new Map(
     (await bundled).map(({ path, data }) => [path, new TextDecoder().decode(data)]),
   );

@@ -20,7 +20,7 @@ const sealing = fc.record({
   clear: fc.uint8Array({ maxLength: 40 }),
 });
 
-Deno.test("seal() of both opens to the same text, has the same length and leaves the same room", () => {
+Deno.test("both versions of seal() round-trip, with the same length and the same headroom", () => {
   fc.assert(fc.property(
     sealing,
     fc.uint8Array({ maxLength: 300 }),
@@ -36,7 +36,7 @@ Deno.test("seal() of both opens to the same text, has the same length and leaves
   ));
 });
 
-Deno.test("open() of both refuses every other key, nonce, clear part, length and bit", () => {
+Deno.test("both versions of open() reject any change of key, nonce, clear part, length or bit", () => {
   fc.assert(fc.property(
     sealing,
     fc.uint8Array({ minLength: 1, maxLength: 60 }),
@@ -74,7 +74,7 @@ async function run(...args: readonly string[]): Promise<string> {
   return text;
 }
 
-Deno.test("a seed has one history with either seal, in one process or in several", async () => {
+Deno.test("a seed gives the same history with either seal, in one process or in several", async () => {
   // For seeds like 12, the simulator also runs the real encryption, and compares.
   const seeds = ["scripts/sim.ts", "--seed", "12", "--count", "2", "--nodes", "2", "--witness"];
   const without = await run("run", "-A", "--no-check", ...seeds);
@@ -88,7 +88,7 @@ function counts(text: string): string {
   return text.replace(/ in [\d.]+ m?s( \(\d+ x\))?/g, "");
 }
 
-Deno.test("the import map puts the light seal into everybody's place, and into nothing else", async () => {
+Deno.test("the light seal replaces the real one only with the import map", async () => {
   const file = await Deno.makeTempFile({ prefix: "pentad-seal-", suffix: ".ts" });
   try {
     const seal = new URL("mod/base/codec/seal.ts", ROOT).href;

@@ -4,7 +4,7 @@ import { MUTANTS } from "../../scripts/mutants/list.ts";
 
 const MOD = new URL("../../mod/", import.meta.url);
 
-Deno.test("every mutant's text stands exactly once in its file, and is changed", () => {
+Deno.test("every mutant's text occurs exactly once in its file, and differs from its replacement", () => {
   const stale: string[] = [];
   for (const { name, ...mutant } of MUTANTS) {
     for (const { file, find, put } of [mutant, ...mutant.aids ?? []]) {
@@ -16,7 +16,7 @@ Deno.test("every mutant's text stands exactly once in its file, and is changed",
   assert.deepEqual(stale, []);
 });
 
-Deno.test("every mutant has a name of its own, and the test that tells its story is there", () => {
+Deno.test("every mutant has a unique name, and its test file exists", () => {
   assert.equal(new Set(MUTANTS.map(({ name }) => name)).size, MUTANTS.length);
   for (const { name, shape, seeds } of MUTANTS) {
     assert.ok(seeds > 0, name);

@@ -1,4 +1,4 @@
-/** The packages for both architectures: their names, what they say of themselves, the same bytes. */
+/** The packages for both architectures: names, metadata and reproducibility. */
 import assert from "node:assert/strict";
 import { gunzipSync } from "node:zlib";
 import { packagesOf } from "../../scripts/build/packages/packages.ts";
@@ -18,7 +18,7 @@ function make(machine: string): ReadonlyMap<string, Uint8Array> {
   return packagesOf({ version: "1.2.3", machine, program, papers, ...rest });
 }
 
-/** The second file of an archive of ar(5), which in a Debian package is control.tar.gz. */
+/** The second member of an ar(5) archive, which in a Debian package is control.tar.gz. */
 function controlOf(deb: Uint8Array): string {
   const first = 8;
   const sizeAt = (at: number) =>
@@ -29,7 +29,7 @@ function controlOf(deb: Uint8Array): string {
 }
 
 for (const { machine } of TARGETS) {
-  Deno.test(`the packages for ${machine} name it, and are always the same bytes`, () => {
+  Deno.test(`the packages for ${machine} name their architecture, and are reproducible`, () => {
     const made = make(machine);
     const names = NAMES[machine] ?? assert.fail(`${machine} has no names`);
     const of = (name: string) => made.get(name) ?? assert.fail([...made.keys()].join(" "));

@@ -7,7 +7,7 @@ function lint(file: string, source: string): string[] {
   return Deno.lint.runPlugin(plugin, `/repo/${file}`, source).map((found) => found.id);
 }
 
-Deno.test("the lint plugin refuses the outside in pure code", () => {
+Deno.test("the lint plugin rejects I/O, clocks and randomness in pure code", () => {
   const violations = [
     "export const at = Date.now();",
     "export const x = Math.random();",
@@ -26,7 +26,7 @@ Deno.test("the lint plugin refuses the outside in pure code", () => {
   }
 });
 
-Deno.test("the lint plugin leaves properties and keys of the same name alone", () => {
+Deno.test("the lint plugin ignores properties and keys named like forbidden globals", () => {
   const fine = [
     "export const x = { Date: 1, process: 2 };",
     "export const at = Date.parse('2026-11-22T09:00:00Z');",
@@ -35,7 +35,7 @@ Deno.test("the lint plugin leaves properties and keys of the same name alone", (
   for (const source of fine) assert.deepEqual(lint("mod/ha/core.ts", source), [], source);
 });
 
-Deno.test("the lint plugin lets only the two doors import from the runtime", () => {
+Deno.test("the lint plugin lets only two exempt pure files import from the runtime", () => {
   const source = 'import { crc32 } from "node:zlib"; crc32(new Uint8Array());';
   assert.deepEqual(lint("mod/base/codec/checksum.ts", source), []);
   assert.deepEqual(lint("mod/base/codec/bytes.ts", source), ["pentad/pure"]);
@@ -43,7 +43,7 @@ Deno.test("the lint plugin lets only the two doors import from the runtime", () 
   assert.ok(!mustBePure("/repo/scripts/ok.ts"));
 });
 
-Deno.test("the lint plugin wants declared functions and plain error messages", () => {
+Deno.test("the lint plugin requires function declarations and plain error messages", () => {
   assert.deepEqual(lint("mod/cli/x.ts", "export const f = () => 1;"), [
     "pentad/no-top-level-arrow",
   ]);
@@ -52,7 +52,7 @@ Deno.test("the lint plugin wants declared functions and plain error messages", (
   ]);
 });
 
-Deno.test("checkImports() refuses what the table does not allow", () => {
+Deno.test("checkImports() rejects imports that the table does not allow", () => {
   const faults = checkImports([
     { file: "heartbeat/core.ts", imports: ["ha/core.ts", "base/time.ts", "streams.ts"] },
     { file: "ha/core.ts", imports: ["host/linux/process/port.ts"] },
@@ -67,7 +67,7 @@ Deno.test("checkImports() refuses what the table does not allow", () => {
   ]);
 });
 
-Deno.test("checkImports() refuses a cycle", () => {
+Deno.test("checkImports() rejects a cycle", () => {
   const faults = checkImports([
     { file: "base/a.ts", imports: ["base/b.ts"] },
     { file: "base/b.ts", imports: ["base/a.ts"] },
@@ -91,7 +91,7 @@ Deno.test("importsOf() reads imports, re-exports and dynamic imports", () => {
   ]);
 });
 
-Deno.test("checkTidy() refuses long lines, dead files and unfinished work", () => {
+Deno.test("checkTidy() rejects long lines, dead files and unfinished work", () => {
   const head = "/** What it is for. @module */\n";
   const faults = checkTidy([
     { path: "mod/base/wide.ts", text: `${head}// ${"word ".repeat(30)}\n` },
@@ -111,7 +111,7 @@ Deno.test("checkTidy() refuses long lines, dead files and unfinished work", () =
   ]);
 });
 
-Deno.test("checkTidy() refuses a folder of more than 25 files", () => {
+Deno.test("checkTidy() rejects a directory with more than 25 files", () => {
   const files = (count: number) =>
     Array.from({ length: count }, (_, at) => ({ path: `tests/ha/${at}_test.ts`, text: "" }));
   assert.deepEqual(checkTidy(files(25)), []);

@@ -1,4 +1,4 @@
-/** Which failed tests are repeated, and which never are. */
+/** Which failed tests are retried, and which never are. */
 import assert from "node:assert/strict";
 import { promised } from "../support/promised.ts";
 import { againOf } from "../../scripts/checks/retry_flaky.ts";
@@ -20,12 +20,12 @@ function output(...names: readonly string[]): string {
     .join("\n");
 }
 
-/** The filter that chooses the tests to repeat. */
+/** The filter that selects the tests to retry. */
 function again(text: string, step = STEP): string | undefined {
   return againOf(step, text)?.arguments[2];
 }
 
-Deno.test("againOf() repeats the tests that failed, each once", () => {
+Deno.test("againOf() retries each failed test once", () => {
   assert.equal(
     again(output("10 % lost (a => b)", "10 % lost (a => b)", "it holds")),
     "/^(?:10 % lost \\(a => b\\)|it holds)$/",
@@ -35,7 +35,7 @@ Deno.test("againOf() repeats the tests that failed, each once", () => {
   ]);
 });
 
-Deno.test("againOf() takes as final: what computes, a broken promise, many failures, a death", () => {
+Deno.test("againOf() never retries a compute-only step, a broken guarantee, many failures or a crash", () => {
   assert.equal(again(output("ha"), { ...STEP, clock: false }), undefined);
   assert.throws(() => promised(false, "x runs twice"), ({ message }: Error) => {
     assert.equal(again(`${message}\n${output("ha")}`), undefined);
@@ -45,12 +45,12 @@ Deno.test("againOf() takes as final: what computes, a broken promise, many failu
   assert.equal(again("error: out of memory"), undefined);
 });
 
-Deno.test("againOf() plays a step that is no list of tests as a whole", () => {
+Deno.test("againOf() retries a step without tests as a whole", () => {
   const demo = { name: "demo", arguments: ["run", "scripts/demo.ts"], clock: true };
   assert.equal(againOf(demo, "error"), demo);
 });
 
-Deno.test("failureLines() gives each failed test with its cause, and a step without tests by its name", () => {
+Deno.test("failureLines() lists each failed test with its cause, and a step without tests by name", () => {
   const result = { passed: 0, failed: 2, skipped: 0, seconds: 1, step: STEP };
   assert.deepEqual(failureLines({ ...result, output: output("a (b => c)", "it holds") }), [
     "whole daemons: a (b => c): error: Error: not in 30000 ms",

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 const ROOT = new URL("../..", import.meta.url).pathname;
 
-Deno.test("every test that the security review names is there, under that name", () => {
+Deno.test("every test named in the security review exists", () => {
   const text = Deno.readTextFileSync(`${ROOT}docs/security.md`);
   const claims = text.split("\n`").join(" `").split(/(?=`tests\/)/).slice(1);
   let named = 0;

@@ -16,7 +16,7 @@ const ROOT = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");
 
 const [X86, ARM] = [62, 183];
 
-Deno.test("runtimeFault() takes a 64-bit executable of the target, and nothing else", () => {
+Deno.test("runtimeFault() accepts only a 64-bit executable for the target", () => {
   const target = targetNamed("aarch64-unknown-linux-gnu");
   for (
     const [head, wanted] of [
@@ -32,14 +32,14 @@ Deno.test("runtimeFault() takes a 64-bit executable of the target, and nothing e
       [new Uint8Array(0), "it is not an ELF file"],
     ] as const
   ) assert.equal(runtimeFault(head, target), wanted);
-  // With a part of a larger buffer, it must read only that part.
+  // Given a slice of a larger buffer, it must read only that slice.
   const inside = new Uint8Array(200);
   inside.set(header({ elf: ARM }), 100);
   assert.equal(runtimeFault(inside.subarray(100), target), null);
   assert.equal(runtimeFault(Deno.readFileSync(Deno.execPath()).subarray(0, 64), ownTarget()), null);
 });
 
-Deno.test("isVersion() finds the version that a runtime says it is, and no other", () => {
+Deno.test("isVersion() matches only the version that a runtime reports", () => {
   const said = (text: string) => new TextEncoder().encode(text);
   assert.ok(isVersion(said("DDeno/2.9.6\0"), "2.9.6"));
   assert.ok(isVersion(said("xDeno/2.9.60 Deno/2.9.6"), "2.9.6"));
@@ -48,7 +48,7 @@ Deno.test("isVersion() finds the version that a runtime says it is, and no other
   }
 });
 
-Deno.test("targetNamed() names the machines there are", () => {
+Deno.test("targetNamed() finds each target, and lists them all for an unknown name", () => {
   assert.deepEqual(TARGETS.map(({ name }) => targetNamed(name).name), TARGETS.map((t) => t.name));
   assert.throws(
     () => targetNamed("riscv64gc-unknown-linux-gnu"),
@@ -56,7 +56,7 @@ Deno.test("targetNamed() names the machines there are", () => {
   );
 });
 
-Deno.test("a file for another machine: script, runtime and program, byte for byte", () => {
+Deno.test("a cross-built file contains script, runtime and program, byte for byte", () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-target-" });
   try {
     const runtime = new Uint8Array(5000).fill(0xa5);

@@ -1,4 +1,4 @@
-/** The simulated world fulfils the contracts of `host/ports.ts`, like the Linux ports. @module */
+/** The simulated world satisfies the contracts of `host/ports.ts`, like the Linux ports. @module */
 import type { DatabasePort, DiskPort, Ports, ProcessPort } from "../../mod/host/ports.ts";
 import { type SimHost, SimSite, World, type WorldOptions } from "../../mod/sim/mod.ts";
 import { databaseSuite, type DatabaseWorld } from "../contract/database_suite.ts";

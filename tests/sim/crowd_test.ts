@@ -1,5 +1,5 @@
 /**
- * Simulations with many resources under rules: the random rules can be fulfilled, violations are
+ * Simulations with many resources under rules: the random rules can be satisfied, violations are
  * detected, and faults really hit the managers.
  */
 import assert from "node:assert/strict";
@@ -37,7 +37,7 @@ function watched(...rules: readonly CrowdRule[]) {
   return { begin, found: () => checks.violations.map(({ what }) => what), cluster, admin, crowd };
 }
 
-Deno.test("a start on a node that a strict rule closes is seen, and one of a mere wish is not", () => {
+Deno.test("a start on an excluded node is a violation only if the rule is strict", () => {
   for (const strict of [true, false]) {
     const { begin, found } = watched({ rule: "on", resources: [0, 1], nodes: [0, 1], strict });
     begin(0, 1);
@@ -48,7 +48,7 @@ Deno.test("a start on a node that a strict rule closes is seen, and one of a mer
   }
 });
 
-Deno.test("two that are to be apart are seen on one node", () => {
+Deno.test("two resources that must be apart are detected on the same node", () => {
   const { begin, found } = watched({ rule: "apart", resources: [0, 1] });
   begin(0, 0);
   begin(2, 0);
@@ -60,7 +60,7 @@ Deno.test("two that are to be apart are seen on one node", () => {
   ]);
 });
 
-Deno.test("calm() ends maintenance that an older order begins after all was well", () => {
+Deno.test("calm() ends maintenance that a late order starts after the cluster has settled", () => {
   const { cluster, admin, crowd } = watched({ rule: "apart", resources: [0, 1] });
   cluster.bootAll();
   cluster.world.runUntil(3000);
@@ -75,7 +75,7 @@ Deno.test("calm() ends maintenance that an older order begins after all was well
   assert.equal(inMaintenance(), false);
 });
 
-Deno.test("forbidden() sees what is decided, long before it comes true or not", () => {
+Deno.test("forbidden() detects decisions that break a rule before they take effect", () => {
   const ids = [0, 1, 2].map(drawnResource);
   const nodes = [1, 2, 3].map((each) => nodeId(each));
   const entry = (state: ServiceEntry["state"], node: number, target: number | null = null) => ({
@@ -105,7 +105,7 @@ Deno.test("forbidden() sees what is decided, long before it comes true or not", 
   assert.equal(judge({ ...on, strict: false }, entry("started", 3)), null);
 });
 
-Deno.test("drawCrowd() puts no resource under two rules of a kind, and apart only who fits", () => {
+Deno.test("drawCrowd() gives a resource one rule of each kind at most, and its apart rules fit the nodes", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const { rules, resources } = drawCrowd(seed, THREE);
     for (const kind of ["on", "together", "apart", "after"]) {
@@ -120,7 +120,7 @@ Deno.test("drawCrowd() puts no resource under two rules of a kind, and apart onl
   }
 });
 
-Deno.test("crowds come to rest under their rules, with managers struck on the way", () => {
+Deno.test("crowds settle within their rules, although faults hit the managers", () => {
   let struck = 0;
   for (const seed of [2, 3]) {
     const result = play(drawCrowd(seed, THREE));

@@ -1,6 +1,6 @@
 /**
- * Drills in simulated clusters: a node is cut off, hangs or plays dead with the means of the daemon.
- * Its resource moves, the node returns by itself, and no rule is ever broken.
+ * Drills in simulated clusters: a node is cut off, hangs or plays dead, using the daemon's own
+ * mechanisms. Its resource moves, the node returns automatically, and no rule is ever broken.
  */
 import assert from "node:assert/strict";
 import { resourceId } from "../../mod/base/id.ts";
@@ -26,7 +26,7 @@ interface Means {
   readonly watchdog: ArmedWatchdog;
 }
 
-/** A cluster whose daemons run behind the means of a drill, as real ones do. */
+/** A cluster whose daemons use the ports that a drill wraps, as real ones do. */
 class Stage {
   readonly cluster: SimCluster;
   readonly checks: Checks;

@@ -6,7 +6,7 @@ const PATH = "/dev/shared";
 const KEY_A = "00000000000000a1";
 const KEY_B = "00000000000000b2";
 
-Deno.test("SimDisks tears a write in flight at a power cut by whole 512-byte sectors", () => {
+Deno.test("SimDisks tears an in-flight write at 512-byte sector boundaries on a power cut", () => {
   let mixed = 0;
   for (let seed = 0; seed < 20; seed++) {
     const site = makeSite(seed, { diskCrashExecuted: 1, diskCrashTorn: 1, diskCallMs: [10, 10] });
@@ -28,7 +28,7 @@ Deno.test("SimDisks tears a write in flight at a power cut by whole 512-byte sec
   assert.ok(mixed > 10, `${mixed} of 20 are torn`);
 });
 
-Deno.test("SimDisks draws at a daemon's crash how much of what it asked is still done", () => {
+Deno.test("SimDisks completes a random prefix of a crashed daemon's pending writes", () => {
   const counts = new Set<number>();
   for (let seed = 0; seed < 20; seed++) {
     const site = makeSite(seed);
@@ -44,7 +44,7 @@ Deno.test("SimDisks draws at a daemon's crash how much of what it asked is still
   assert.deepEqual([...counts].sort(), [0, 1, 2, 3, 4]);
 });
 
-Deno.test("SimDisks answers a call of a hung path when it is mended: late, or as lost", () => {
+Deno.test("SimDisks answers a call on a hung path after the repair: late, or as lost", () => {
   const ends = new Set<string>();
   for (let seed = 0; seed < 20; seed++) {
     const site = makeSite(seed);
@@ -63,7 +63,7 @@ Deno.test("SimDisks answers a call of a hung path when it is mended: late, or as
   assert.deepEqual([...ends].sort(), ["io 0", "ok 1"]);
 });
 
-Deno.test("SimDisks refuses a late write of a dead host whose key was ejected meanwhile", () => {
+Deno.test("SimDisks refuses a late write from a dead host whose key has been ejected", () => {
   for (let seed = 0; seed < 20; seed++) {
     const site = makeSite(seed, { diskHungExecuted: 1 });
     const disk = site.disks.make(PATH, 4 * BLOCK);
@@ -84,7 +84,7 @@ Deno.test("SimDisks refuses a late write of a dead host whose key was ejected me
   }
 });
 
-Deno.test("SimDisks fails calls over a failing path, and answers everything at close", () => {
+Deno.test("SimDisks fails calls over a failing path, and answers all pending calls on close", () => {
   const site = makeSite(1);
   site.disks.make(PATH, 4 * BLOCK);
   const open = openDisk(site, host(site, 0).boot(), PATH);
@@ -131,7 +131,7 @@ function content(seed: number, crash: "crash" | "power") {
   return { durable, again };
 }
 
-Deno.test("SimDatabase keeps what was durable, and of the rest whole commits in order", () => {
+Deno.test("SimDatabase keeps durable data, and beyond that only whole commits, in order", () => {
   const surplus = new Set<number>();
   for (let seed = 0; seed < 40; seed++) {
     const { durable, again } = content(seed, seed % 2 === 0 ? "crash" : "power");
@@ -145,7 +145,7 @@ Deno.test("SimDatabase keeps what was durable, and of the rest whole commits in 
   assert.ok(surplus.has(0) && surplus.has(1), [...surplus].join());
 });
 
-Deno.test("SimDatabase truncates, replaces, applies and removes as a batch says", () => {
+Deno.test("SimDatabase truncates, replaces, applies and removes as a batch specifies", () => {
   const site = makeSite(2);
   const a = host(site, 0);
   const row = (ino: number, name: string) => ({
@@ -196,7 +196,7 @@ Deno.test("SimDatabase truncates, replaces, applies and removes as a batch says"
   assert.deepEqual(again.requests.length, 1);
 });
 
-Deno.test("DatabaseStore tells damage and failure in words", () => {
+Deno.test("DatabaseStore describes damage and failures in its messages", () => {
   const site = makeSite(3);
   const a = host(site, 0);
   const failures: (string | null)[] = [];

@@ -58,7 +58,7 @@ export function block(byte: number): Uint8Array {
   return new Uint8Array(BLOCK).fill(byte);
 }
 
-/** Event handlers of a connection that only count. */
+/** Connection handlers that only count events. */
 export interface Counted extends TcpEvents {
   opens: number;
   closes: number;

@@ -1,4 +1,4 @@
-/** The simulated kernel fulfils the contract of `FusePort`, like the Linux port. @module */
+/** The simulated kernel satisfies the contract of `FusePort`, like the Linux port. @module */
 import assert from "node:assert/strict";
 import { type Done, HostFuse, SimFuse, SimProgram } from "../../mod/sim/mod.ts";
 import { type Files, fuseSuite, type FuseWorld, mount } from "../contract/fuse_suite.ts";
@@ -92,14 +92,14 @@ Deno.test("SimFuse leaves a dead mount after a crash, and the next daemon takes 
   assert.deepEqual(await world.files().read("a"), new Uint8Array([2]));
 });
 
-Deno.test("SimFuse refuses to touch what somebody else has mounted", async () => {
+Deno.test("SimFuse refuses to touch another program's mount", async () => {
   const world = new SimFuseWorld();
   world.host.occupy("/etc/pve", "/dev/fuse");
   const result = await mount(world, new MemoryFiles());
   assert.ok("failure" in result && result.failure === "occupied");
 });
 
-Deno.test("SimProgram.die() closes what is open, as the kernel does for a killed process", async () => {
+Deno.test("SimProgram.die() closes open files, as the kernel does for a killed process", async () => {
   const world = new SimFuseWorld();
   const files = new MemoryFiles();
   await mount(world, files);

@@ -26,7 +26,7 @@ function call(disk: Disk, prng: Prng, done: () => void): void {
   }
 }
 
-Deno.test("SimDisks answers each call of a living daemon exactly once, whatever happens", () => {
+Deno.test("SimDisks answers each call of a live daemon exactly once, whatever happens", () => {
   for (let seed = 0; seed < SEEDS; seed++) {
     const prng = new Prng(seed);
     const site = makeSite(seed);
@@ -54,7 +54,7 @@ Deno.test("SimDisks answers each call of a living daemon exactly once, whatever 
   }
 });
 
-Deno.test("SimDisks tells a dead daemon nothing, and ends what it left", () => {
+Deno.test("SimDisks never answers a dead daemon, and finishes its pending calls", () => {
   for (let seed = 0; seed < SEEDS; seed++) {
     const prng = new Prng(seed);
     const site = makeSite(seed);
@@ -74,14 +74,14 @@ Deno.test("SimDisks tells a dead daemon nothing, and ends what it left", () => {
   }
 });
 
-/** The numbers from 0 were written; what was read must be the first part of them. */
+/** Consecutive numbers from 0 were written; the data read must be a prefix of them. */
 function assertBeginning(events: Counted, sent: number, seed: number): void {
   assert.ok(events.bytes.length <= sent, `seed ${seed}`);
   assert.ok(events.bytes.every((byte, i) => byte === i % 251), `seed ${seed}: in order`);
   assert.ok(events.closes <= 1, `seed ${seed}: closed at most once`);
 }
 
-Deno.test("SimTcp leaves no connection half open, and loses only the end of what was sent", () => {
+Deno.test("SimTcp leaves no connection half open, and loses only the tail of the sent data", () => {
   for (let seed = 0; seed < SEEDS; seed++) {
     const prng = new Prng(seed);
     const site = makeSite(seed, { netLoss: 0.05, tcpSplit: 0.3, tcpJoin: 0.3 });

@@ -6,7 +6,7 @@ import type { SimSite, WorldOptions } from "../../mod/sim/mod.ts";
 import { ask, host, makeSite, SPEC, WEB } from "./fixture.ts";
 
 const GUARD_MS = 1000;
-/** How late the keeper and its kill may be. */
+/** Maximum delay of the keeper and its kill. */
 const LATE_MS = 100;
 
 function runs(site: SimSite): number {
@@ -31,7 +31,7 @@ function start(site: SimSite, ports: Ports): string {
   return ask(site, (done) => ports.process.start(SPEC, (failure) => done(String(failure))));
 }
 
-Deno.test("HostKeeper refuses a start before a first guard, and after the last one's end", () => {
+Deno.test("HostKeeper refuses a start before the first guard, and after the last one expires", () => {
   const site = makeSite(1);
   const a = host(site, 0);
   const ports = a.boot();
@@ -44,7 +44,7 @@ Deno.test("HostKeeper refuses a start before a first guard, and after the last o
   assert.equal(start(site, ports), "null");
 });
 
-Deno.test("HostKeeper kills at the end of the guard while the daemon is stopped or dead", () => {
+Deno.test("HostKeeper kills when the guard expires while the daemon is paused or dead", () => {
   for (const how of ["paused", "dead", "silent"]) {
     for (let seed = 0; seed < 10; seed++) {
       const { site, a, exits } = guarded(seed);
@@ -61,7 +61,7 @@ Deno.test("HostKeeper kills at the end of the guard while the daemon is stopped 
   }
 });
 
-Deno.test("HostKeeper heeds a guard that was told in time, and kills for one that was not", () => {
+Deno.test("HostKeeper honours a guard that is renewed in time, and kills if the renewal is late", () => {
   const { site, ports, until } = guarded(2, { keeperLateMs: [20, 20] });
   const { clock, process: port } = ports;
   site.world.runUntil(900);
@@ -78,7 +78,7 @@ Deno.test("HostKeeper heeds a guard that was told in time, and kills for one tha
   assert.equal(start(site, ports), "null");
 });
 
-Deno.test("HostKeeper measures the guard in the host's own time", () => {
+Deno.test("HostKeeper measures the guard by the host's own clock", () => {
   const ends: number[] = [];
   for (const seed of [1, 2, 3]) {
     const site = makeSite(seed, { clockRate: 0.2, keeperLateMs: [0, 0], processKillMs: [0, 0] });
@@ -97,7 +97,7 @@ Deno.test("HostKeeper measures the guard in the host's own time", () => {
   assert.equal(new Set(ends.map(Math.round)).size, 3);
 });
 
-Deno.test("SimPlant tells two hosts that run one resource", () => {
+Deno.test("SimPlant reports both hosts if two run the same resource", () => {
   const site = makeSite(3);
   const changes: string[] = [];
   site.plant.onChange((id, each, running) => changes.push(`${id} ${each} ${running}`));
@@ -112,7 +112,7 @@ Deno.test("SimPlant tells two hosts that run one resource", () => {
   assert.deepEqual(changes, [`${WEB} 0 true`, `${WEB} 1 true`, `${WEB} 0 false`]);
 });
 
-Deno.test("SimPlant.crashProcess() ends a process, and the daemon hears of it", () => {
+Deno.test("SimPlant.crashProcess() terminates a process, and the daemon is notified", () => {
   const { site, exits } = guarded(4);
   site.plant.crashProcess(WEB);
   assert.equal(runs(site), 0);
@@ -120,7 +120,7 @@ Deno.test("SimPlant.crashProcess() ends a process, and the daemon hears of it", 
   assert.deepEqual(exits, [`${WEB} SIGSEGV`]);
 });
 
-Deno.test("SimProcesses kills what heeds no SIGTERM at the end of the grace", () => {
+Deno.test("SimProcesses kills a process that ignores SIGTERM when the grace period ends", () => {
   const { site, ports, exits } = guarded(5, { processStopHangs: 1 });
   ports.process.guardUntil(NEVER);
   const begin = site.world.now;
@@ -133,7 +133,7 @@ Deno.test("SimProcesses kills what heeds no SIGTERM at the end of the grace", ()
   assert.ok(took >= 4990 && took <= 5100, `${took}`);
 });
 
-Deno.test("SimProcesses launches nothing that was asked before a kill of everything", () => {
+Deno.test("SimProcesses drops launches that were requested before all processes were killed", () => {
   const { site, ports } = guarded(6, { processStartMs: [40, 40] });
   const mail = { ...SPEC, id: resourceId("exec:mail") };
   const answers: (string | null)[] = [];
@@ -147,7 +147,7 @@ Deno.test("SimProcesses launches nothing that was asked before a kill of everyth
   assert.deepEqual(list, []);
 });
 
-Deno.test("SimProcesses tells a monitor's failure while the resource is sick", () => {
+Deno.test("SimProcesses reports a monitor failure while the resource is unhealthy", () => {
   const { site, ports } = guarded(7);
   const health = () =>
     ask(

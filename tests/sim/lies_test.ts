@@ -31,7 +31,7 @@ function damaged(content: DatabaseContent | DatabaseDamage): string | null {
   return "damaged" in content ? `${content.kind}: ${content.damaged}` : null;
 }
 
-Deno.test("a commit that was dropped is found once something was written behind it", () => {
+Deno.test("a dropped commit is detected once a later one is written", () => {
   const one = store(batch(1, 10));
   one.lie("dropped");
   assert.ok(!one.isWhole, "it is about to happen");
@@ -46,7 +46,7 @@ Deno.test("a commit that was dropped is found once something was written behind 
   assert.ok(rescued.known, "the seal is another file");
 });
 
-Deno.test("an older row in its own place is found, and what is written anew is right", () => {
+Deno.test("a stale row is detected, and rewriting it repairs it", () => {
   const one = store(batch(1, 10), batch(2, 11));
   one.lie("dropped");
   one.apply({ ...batch(3, 10), entries: [] });
@@ -60,7 +60,7 @@ Deno.test("an older row in its own place is found, and what is written anew is r
   assert.ok(two.isWhole, "that is compacted away");
 });
 
-Deno.test("a verification finds what a lie damaged, and lets the end of the log grow", () => {
+Deno.test("verification detects a dropped log entry, but only once another follows it", () => {
   const one = store(batch(1, 10));
   one.lie("dropped");
   one.apply(batch(2));
@@ -71,7 +71,7 @@ Deno.test("a verification finds what a lie damaged, and lets the end of the log 
   assert.equal(damaged(one.content()), "damaged: log entry 2 is missing");
 });
 
-Deno.test("a row in another's place spoils both", () => {
+Deno.test("a misdirected write damages both rows", () => {
   const one = store(batch(1, 10), batch(2, 11));
   one.lie("misdirected");
   one.apply(batch(3, 10));
@@ -84,7 +84,7 @@ Deno.test("a row in another's place spoils both", () => {
   assert.ok(!alone.isWhole, "so it is still to come");
 });
 
-Deno.test("a sync that fails once is told once; a device with errors cannot be opened", () => {
+Deno.test("a single failed sync is reported once; a device with errors cannot be opened", () => {
   const site = makeSite(3);
   const a = host(site, 0);
   const failures: (string | null)[] = [];

@@ -73,8 +73,8 @@ class Stage {
   }
 
   /**
-   * Adds the spare host as a member, and continues until `until` returns true, which is checked all
-   * the time.
+   * Adds the spare host as a member, and continues until `until` returns true, checking it
+   * continuously.
    */
   join(spare: SimNode, until: () => boolean): void {
     const at = this.cluster.all.indexOf(spare);
@@ -121,7 +121,7 @@ function votes(at: SimNode, of: SimNode): boolean {
 }
 
 for (const seed of [1, 2, 3]) {
-  Deno.test(`a third votes in place of the witness, and who does not know has the disk: ${seed}`, () => {
+  Deno.test(`a third voter replaces the witness, and only the unaware node reaches the disk: ${seed}`, () => {
     const stage = new Stage(seed, { nodes: 2, witness: true, spares: 1 });
     const { cluster, leader } = stage;
     const blind = cluster.nodes.find((node) => node !== leader);
@@ -143,7 +143,7 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
-Deno.test("three become five while one does not hear the leader: by the votes of before it goes on no more", () => {
+Deno.test("three nodes become five: a node that missed the change cannot continue on the old votes", () => {
   const stage = new Stage(1, { nodes: 3, witness: false, spares: 2 });
   const { cluster, leader } = stage;
   const [friend, behind] = cluster.nodes.filter((node) => node !== leader);
@@ -166,7 +166,7 @@ Deno.test("three become five while one does not hear the leader: by the votes of
   assert.ok(owner && owner !== behind && owner !== friend);
 });
 
-Deno.test("a lone node gets a second one and a witness, and that one dies just then: it goes on", () => {
+Deno.test("a lone node continues if its new partner dies just as it is added with a witness", () => {
   const stage = new Stage(1, { nodes: 1, witness: true, spares: 1 });
   const { cluster, leader } = stage;
   const [second] = cluster.spares;
@@ -185,7 +185,7 @@ Deno.test("a lone node gets a second one and a witness, and that one dies just t
   assert.deepEqual(stage.checks.violations, []);
 });
 
-Deno.test("half of them do not hear that a member is removed: its death is believed a lease after they do", () => {
+Deno.test("half of the nodes miss a member's removal: its death counts a lease after they learn of it", () => {
   const stage = new Stage(1, { nodes: 5, witness: false, spares: 0 });
   const { cluster, leader } = stage;
   const [owner, friend, ...others] = cluster.nodes.filter((node) => node !== leader);
@@ -220,7 +220,7 @@ function letThirdIn(until: (stage: Stage, third: SimNode) => boolean) {
   return { stage, leader, owner, third };
 }
 
-Deno.test("a pair gets a third voter and its network is cut at any moment of that: nothing runs twice", () => {
+Deno.test("nothing runs twice if a pair is partitioned at any point while gaining a third voter", () => {
   // The same seed always produces the same history, so a first run finds out when the change is
   // committed.
   const { stage: { cluster: { world: { now: commitAt } } } } = letThirdIn((stage, third) =>
@@ -243,7 +243,7 @@ Deno.test("a pair gets a third voter and its network is cut at any moment of tha
   }
 });
 
-Deno.test("of four nodes two are cut off: each half keeps what it runs, and no half gains anything", () => {
+Deno.test("four nodes split in half: each half keeps its resources, and neither takes over any", () => {
   const stage = new Stage(1, { nodes: 4, witness: false, spares: 0 });
   const { cluster, leader } = stage;
   const [owner, friend, other] = cluster.nodes.filter((node) => node !== leader);
@@ -259,7 +259,7 @@ Deno.test("of four nodes two are cut off: each half keeps what it runs, and no h
   assert.deepEqual(stage.checks.violations, []);
 });
 
-Deno.test("only one of a pair holds that the other is removed, and restarts: the other takes over", () => {
+Deno.test("if only one of a pair holds the other's removal in its log and restarts, the other takes over", () => {
   // The daemon is back before its lease ends, and adopts what still runs.
   const stage = new Stage(1, { nodes: 2, witness: true, spares: 0, profile: "standard" });
   const { cluster, leader } = stage;
@@ -280,7 +280,7 @@ Deno.test("only one of a pair holds that the other is removed, and restarts: the
 });
 
 /**
- * Four nodes, of which one reaches only a friend, and a fifth that joins; stops when `until`
+ * Four nodes, one of which reaches only a friend, and a fifth that joins; stops when `until`
  * returns true.
  */
 function letFifthIn(until: (stage: Stage, fifth: SimNode) => boolean) {
@@ -295,7 +295,7 @@ function letFifthIn(until: (stage: Stage, fifth: SimNode) => boolean) {
   return { stage, leader, owner, friend, other, fifth };
 }
 
-Deno.test("half of four is not enough once one of them holds that there are five", () => {
+Deno.test("two of four nodes are not enough once one of them knows of a fifth", () => {
   const { stage: { cluster: { world: { now: commitAt } } } } = letFifthIn((stage, fifth) =>
     votes(stage.leader, fifth)
   );

@@ -58,7 +58,7 @@ class Mounts {
     return this.cluster.node(at).runtime ?? assert.fail();
   }
 
-  /** Runs the world until a program's call has ended. */
+  /** Runs the world until a program's call has returned. */
   run<T>(at: number, begin: (program: SimProgram, done: Done<T>) => void): Outcome<T> {
     const kernel = this.hosts[at]?.kernel(TARGET) ?? assert.fail();
     const outcomes: Outcome<T>[] = [];
@@ -73,7 +73,7 @@ class Mounts {
   }
 }
 
-Deno.test("NodeRuntime.mount(): what is written on one host is read on the others", () => {
+Deno.test("NodeRuntime.mount(): data written on one host can be read on the others", () => {
   const mounts = new Mounts(3);
   for (const at of [0, 1, 2]) assert.equal(mounts.mount(at), null);
   const text = encodeText("exec: web\n\tcommand true\n");
@@ -89,7 +89,7 @@ Deno.test("NodeRuntime.mount(): what is written on one host is read on the other
   assert.deepEqual([members.cluster.quorate, online], [1, [1, 1, 1]]);
 });
 
-Deno.test("NodeRuntime.unmount() lets programs end, and the node goes on without a mount", () => {
+Deno.test("NodeRuntime.unmount() lets programs finish, and the node continues without a mount", () => {
   const mounts = new Mounts(3);
   assert.equal(mounts.mount(0), null);
   assert.ok(
@@ -107,7 +107,7 @@ Deno.test("NodeRuntime.unmount() lets programs end, and the node goes on without
   assert.ok(unmounted, "where nothing is mounted it is over at once");
 });
 
-Deno.test("NodeRuntime.mount() tells why not, and stop() leaves nothing mounted", () => {
+Deno.test("NodeRuntime.mount() reports why it failed, and stop() leaves nothing mounted", () => {
   const mounts = new Mounts(3);
   mounts.hosts[0]?.occupy(TARGET, "pmxcfs");
   assert.equal(mounts.mount(0)?.failure, "occupied");
@@ -116,7 +116,7 @@ Deno.test("NodeRuntime.mount() tells why not, and stop() leaves nothing mounted"
   assert.deepEqual(mounts.hosts[1]?.targets(), []);
 });
 
-Deno.test("NodeRuntime.mount(): a node whose disk is full still shows the tree, and takes no write", () => {
+Deno.test("NodeRuntime.mount(): a node with a full disk still shows the tree, but rejects writes", () => {
   const mounts = new Mounts(3);
   assert.equal(mounts.mount(0), null);
   const write = (text: string) =>
@@ -124,7 +124,7 @@ Deno.test("NodeRuntime.mount(): a node whose disk is full still shows the tree, 
   assert.ok(write("one").ok);
   const node = mounts.cluster.node(0);
   node.host.store.failCommits("database or disk is full");
-  // What was under way ends in time, though nobody will ever tell its outcome.
+  // The pending call returns in time, although its outcome will never be known.
   const cut = write("two");
   assert.deepEqual([cut.ok, node.runtime], [false, null]);
   // The others may have committed it while this node tried to store it.

@@ -13,7 +13,7 @@ function pair(seed: number, options = {}) {
   return { site, got, send };
 }
 
-Deno.test("SimUdp tells the sender's address of the link that was used", () => {
+Deno.test("SimUdp reports the sender's address on the link that was used", () => {
   const { site, got, send } = pair(1);
   send(0, "10.0.0.2:700", 1);
   site.world.runUntil(100);
@@ -25,7 +25,7 @@ Deno.test("SimUdp tells the sender's address of the link that was used", () => {
   assert.deepEqual(got, [[], ["10.0.0.1:700 1", "10.1.0.1:700 2"]]);
 });
 
-Deno.test("SimUdp refuses addresses of others and those in use", () => {
+Deno.test("SimUdp refuses to bind another host's address or one in use", () => {
   const { site } = pair(2);
   host(site, 0).crashDaemon();
   const { udp } = host(site, 0).boot();
@@ -36,7 +36,7 @@ Deno.test("SimUdp refuses addresses of others and those in use", () => {
   udp.open("0.0.0.0:700", () => {});
 });
 
-Deno.test("SimNetwork cuts one direction and one link alone, and heals all", () => {
+Deno.test("SimNetwork cuts a single direction or link, and heals all cuts", () => {
   const { site, got, send } = pair(3);
   const all = () => {
     got[0].length = 0;
@@ -58,7 +58,7 @@ Deno.test("SimNetwork cuts one direction and one link alone, and heals all", () 
   assert.equal(all(), "1 2");
 });
 
-Deno.test("SimNetwork loses what is under way when the path is cut", () => {
+Deno.test("SimNetwork drops packets in flight when the path is cut", () => {
   const { site, got, send } = pair(4, { netDelayMs: [10, 10] });
   send(0, "10.0.0.2:700", 1);
   site.world.runUntil(5);
@@ -67,7 +67,7 @@ Deno.test("SimNetwork loses what is under way when the path is cut", () => {
   assert.deepEqual(got[1], []);
 });
 
-Deno.test("SimNetwork loses, doubles, replays and reorders as often as it is told", () => {
+Deno.test("SimNetwork drops, duplicates, replays and reorders at the configured rates", () => {
   const { site, got, send } = pair(5, {
     netLoss: 0.2,
     netDuplicate: 0.1,
@@ -113,7 +113,7 @@ function assertInOrder(events: Counted, length: number): void {
   assert.ok(events.bytes.every((byte, i) => byte === i % 251));
 }
 
-Deno.test("SimTcp carries bytes in order through loss, splitting and joining", () => {
+Deno.test("SimTcp delivers bytes in order despite loss, splitting and coalescing", () => {
   const wild = { netLoss: 0.1, tcpSplit: 0.5, tcpJoin: 0.5, netDelayMs: [0, 30] };
   const { site, far, connection } = connected(6, wild);
   let sent = 0;
@@ -128,7 +128,7 @@ Deno.test("SimTcp carries bytes in order through loss, splitting and joining", (
   assert.equal(connection.queued(), 0);
 });
 
-Deno.test("SimTcp stalls in a cut that is short, and goes on", () => {
+Deno.test("SimTcp stalls during a short cut, and then resumes", () => {
   const { site, near, far, connection } = connected(7);
   site.network.partition([[0], [1]]);
   connection.write(stream(0, 300_000));
@@ -141,7 +141,7 @@ Deno.test("SimTcp stalls in a cut that is short, and goes on", () => {
   assert.deepEqual([near.closes, far.closes, connection.queued()], [0, 0, 0]);
 });
 
-Deno.test("SimTcp closes each side exactly once in a cut that lasts, even one-way", () => {
+Deno.test("SimTcp closes each side exactly once during a long cut, even a one-way cut", () => {
   for (const way of [{ from: 0, to: 1 }, { from: 1, to: 0 }]) {
     const { site, near, far, connection } = connected(8);
     site.network.cut(way);
@@ -156,7 +156,7 @@ Deno.test("SimTcp closes each side exactly once in a cut that lasts, even one-wa
   }
 });
 
-Deno.test("SimTcp tells a refusal and an absent host by onClose, once and later", () => {
+Deno.test("SimTcp reports a refusal or an absent host through onClose, once and asynchronously", () => {
   const site = makeSite(9);
   const a = host(site, 0).boot();
   host(site, 1).powerCut(null);
@@ -173,7 +173,7 @@ Deno.test("SimTcp tells a refusal and an absent host by onClose, once and later"
   assert.deepEqual([refused, absent, nowhere].map(({ closes }) => closes), [1, 1, 1]);
 });
 
-Deno.test("SimTcp closes both sides when one closes, and tells the closer too", () => {
+Deno.test("SimTcp closes both sides when one closes, and also notifies the closing side", () => {
   const { site, near, far, connection, accepted } = connected(10, { tcpCloseLoses: 0 });
   connection.write(stream(0, 1000));
   connection.close();
@@ -187,7 +187,7 @@ Deno.test("SimTcp closes both sides when one closes, and tells the closer too", 
   assert.deepEqual([near.closes, far.closes, near.bytes.length], [1, 1, 0]);
 });
 
-Deno.test("SimTcp closes a peer's side at once when a daemon dies, late when a host does", () => {
+Deno.test("SimTcp closes the peer's side immediately when a daemon dies, and late when a host does", () => {
   const daemon = connected(11);
   host(daemon.site, 1).crashDaemon();
   daemon.site.world.runUntil(200);
@@ -200,7 +200,7 @@ Deno.test("SimTcp closes a peer's side at once when a daemon dies, late when a h
   assert.deepEqual([power.near.closes, power.far.closes], [1, 0]);
 });
 
-Deno.test("SimTcp keeps bytes and the end for a daemon that is stopped, in order", () => {
+Deno.test("SimTcp queues data and the close for a paused daemon, in order", () => {
   const { site, far, connection } = connected(12, { tcpCloseLoses: 0 });
   host(site, 1).pauseDaemon(3000);
   connection.write(stream(0, 100));

@@ -1,4 +1,4 @@
-/** Hosts on two networks, of which the first one fails: the one with the peer addresses. */
+/** Hosts on two networks; the first network, which has the peer addresses, fails. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../mod/base/id.ts";
 import { Admin } from "../../mod/sim/admin.ts";
@@ -9,7 +9,7 @@ import { CALM } from "../../mod/sim/options.ts";
 const WEB = resourceId("exec:web");
 
 for (const nodes of [2, 3]) {
-  Deno.test(`${nodes} nodes go on and take over when the first of two networks is dead`, () => {
+  Deno.test(`${nodes} nodes continue and take over when the first of two networks is down`, () => {
     const cluster: SimCluster = new SimCluster(nodes, {
       shape: { nodes, witness: nodes === 2, profile: "fast", networks: 2 },
       options: CALM,

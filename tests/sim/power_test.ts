@@ -1,4 +1,4 @@
-/** Hosts lose power and get it back, by their fence devices and otherwise. @module */
+/** Hosts lose and regain power, through their fence devices and otherwise. @module */
 import assert from "node:assert/strict";
 import type { OperationResult } from "../../mod/host/ports.ts";
 import type { SimSite } from "../../mod/sim/mod.ts";
@@ -10,7 +10,7 @@ function fence(site: SimSite, plug: string, action: string): number | null {
   return ask<OperationResult>(site, (done) => site.power.run(call, done)).status;
 }
 
-Deno.test("SimHost.powerCut() without a reboot keeps a host off that was about to boot", () => {
+Deno.test("SimHost.powerCut() without a reboot cancels a pending boot", () => {
   const site = makeSite(1);
   const a = host(site, 0);
   a.shutDown(5000);

@@ -37,7 +37,7 @@ class Site {
     this.admin.set(WEB, {});
     this.admin.apply();
     this.until("it runs", () => this.hosts().length === 1);
-    // Each seed changes the profile at another moment between two heartbeats.
+    // Each seed changes the profile at a different moment between two heartbeats.
     this.pass(3000 + 137 * seed % 1000);
     this.said.length = 0;
   }
@@ -64,7 +64,7 @@ class Site {
     this.until(verb, () => node.runtime?.node.ha.view().mode === `${verb}ed`);
   }
 
-  /** Asks for a profile through a node; repeats that while the leader is busy. */
+  /** Requests a profile through a node; retries while the leader is busy. */
   change(node: SimNode, profile: ProfileName): Outcome {
     const [tag, outcomes] = [`profile ${++this.#tags}`, [] as Outcome[]];
     node.answers.set(tag, (outcome) => outcomes.push(outcome));
@@ -76,7 +76,7 @@ class Site {
     return isBusy ? this.change(node, profile) : outcome;
   }
 
-  /** Lets the resource's node fail, and waits until the resource has been taken over. */
+  /** Fails the resource's node, and waits until the resource has been taken over. */
   takeOver(fail: (owner: SimNode) => void): number {
     const [owner] = this.hosts();
     assert.ok(owner);
@@ -88,7 +88,7 @@ class Site {
   }
 }
 
-Deno.test("the leader refuses another profile while HA is armed", () => {
+Deno.test("the leader refuses a profile change while HA is armed", () => {
   const site = new Site(1, 3, "standard");
   for (const node of site.cluster.nodes) {
     const outcome = site.change(node, "fast");
@@ -126,7 +126,7 @@ for (const [from, to] of CHANGES) {
   });
 }
 
-/** Failures after which only one of the two timeouts ends the resource. */
+/** Failures after which only one of the two timeouts stops the resource. */
 const FAILURES: Readonly<Record<string, (site: Site, owner: SimNode) => void>> = {
   lease: ({ cluster }, owner) => {
     const others = cluster.nodes.filter((each) => each !== owner).map(({ host }) => host.index);
@@ -136,7 +136,7 @@ const FAILURES: Readonly<Record<string, (site: Site, owner: SimNode) => void>> =
 };
 
 for (const [timeout, fail] of Object.entries(FAILURES)) {
-  Deno.test(`a node that learns of the change only after the arming shortens its ${timeout}`, () => {
+  Deno.test(`a node that learns of the change only after HA is armed shortens its ${timeout}`, () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const site = new Site(seed, 3, "standard");
       const { nodes } = site.cluster;

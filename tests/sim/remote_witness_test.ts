@@ -41,7 +41,7 @@ function planOf(seed: number, first: number): TieBreakPlan {
   };
 }
 
-Deno.test("a witness that was restored from a copy elects nobody who lacks what was committed", () => {
+Deno.test("a witness restored from a copy elects no node that lacks committed entries", () => {
   for (const seed of [1, 2]) {
     for (const first of [0, 1]) {
       const { violations, struck } = playTieBreak(planOf(seed, first));

@@ -122,7 +122,7 @@ class Renewed {
   }
 }
 
-Deno.test("a key is renewed without a beat that is missed, a session that is missed, an election", () => {
+Deno.test("a key is renewed without a missed beat, a lost session or an election", () => {
   const renewed = new Renewed(1, 3);
   renewed.until("all are there", () => renewed.quiet());
   const { term } = renewed.leader()?.runtime?.node.config.view() ?? assert.fail();
@@ -148,7 +148,7 @@ Deno.test("a key is renewed without a beat that is missed, a session that is mis
   assert.ok(renewed.settled(third));
 });
 
-Deno.test("who has the old key only is heard by nobody once it is done, and says why", () => {
+Deno.test("after the renewal, a node with only the old key is rejected by all, and reports why", () => {
   const renewed = new Renewed(2, 3);
   renewed.until("all are there", () => renewed.quiet());
   const stale = renewed.cluster.node(2);
@@ -166,7 +166,7 @@ Deno.test("who has the old key only is heard by nobody once it is done, and says
   assert.equal(first?.runtime?.board.view?.quorate, true, "the others go on");
 });
 
-Deno.test("a member that is off keeps the renewal waiting, and the old key is good until it is back", () => {
+Deno.test("an offline member delays the renewal, and the old key stays valid until it is back", () => {
   const renewed = new Renewed(3, 3);
   renewed.until("all are there", () => renewed.quiet());
   const off = renewed.cluster.node(2);
@@ -181,7 +181,7 @@ Deno.test("a member that is off keeps the renewal waiting, and the old key is go
   renewed.until("all are there again", () => renewed.quiet());
 });
 
-Deno.test("crashes, power cuts and cut links at any time: the renewal ends, and everybody is there", () => {
+Deno.test("the renewal completes with all members despite crashes, power cuts and cut links", () => {
   for (let seed = 100; seed < 140; seed++) {
     const nodes = seed % 2 === 0 ? 3 : 2;
     const renewed = new Renewed(seed, nodes);

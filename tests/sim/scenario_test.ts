@@ -5,7 +5,7 @@ import { tellStories } from "./stories.ts";
 
 tellStories(0);
 
-Deno.test("playScenario() names the line that cannot be read or did not come true", () => {
+Deno.test("playScenario() names the line that cannot be parsed or whose expectation fails", () => {
   assert.throws(() => playScenario("at 1 heal\n"), /Line 1: a scenario begins/);
   assert.throws(() => playScenario("cluster nodes=2\nsoon heal\n"), /Line 2: "soon heal"/);
   assert.throws(() => playScenario("cluster\n\nat 1 dance nodeA\n"), /Line 3: "dance"/);

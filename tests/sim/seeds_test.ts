@@ -1,4 +1,4 @@
-/** Seeds that once broke a guarantee, each with its cause; they are repeated in every run. */
+/** Seeds that once broke a guarantee, each with its cause; they are replayed in every run. */
 import assert from "node:assert/strict";
 import {
   drawCopies,
@@ -18,13 +18,13 @@ const KEPT = [
   {
     seed: 2172,
     shape: THREE,
-    was: "a snapshot of many chunks over a lossy way began anew whenever the leader was not heard",
+    was: "a large snapshot over a lossy link started over whenever the leader was not heard from",
   },
   {
     seed: 1200111,
     shape: THREE,
     was:
-      "a true proof was called none, for one who had seen it left and came back under another number",
+      "the checker rejected a valid proof, because a node that got the beat rejoined with a new id",
   },
 ] as const;
 
@@ -34,7 +34,7 @@ for (const { seed, shape, was } of KEPT) {
   });
 }
 
-Deno.test("crowd 10730 of 5 nodes: a manager that lacked the newest decisions kept itself from them", () => {
+Deno.test("crowd 10730 of 5 nodes: a manager that lacked the newest decisions blocked itself from getting them", () => {
   const shape = { nodes: 5, witness: false, profile: "fast" } as const;
   assert.deepEqual(play(drawCrowd(10730, shape)).violations, []);
 });
@@ -43,37 +43,37 @@ const KEPT_GROUPS = [
   {
     seed: 2597,
     shape: THREE,
-    was: "what a start needs ended while the daemon was paused",
+    was: "a starting resource's dependency exited while the daemon was paused",
   },
   {
     seed: 5002,
     shape: THREE,
-    was: "a resource started although what it needs was on a dead node",
+    was: "a resource started although its dependency was on a dead node",
   },
   {
     seed: 5156,
     shape: THREE,
-    was: "one failed migration kept a machine away from its group",
+    was: "one failed migration kept a VM away from its group",
   },
   {
     seed: 6994,
     shape: THREE,
-    was: "a node that came back counted as running what its last report named",
+    was: "a node that returned was assumed to run the resources in its last report",
   },
   {
     seed: 20230,
     shape: PAIR,
-    was: "a start no longer waited for what it needs on a node that was silent",
+    was: "a start no longer waited for its dependency on a silent node",
   },
   {
     seed: 50377,
     shape: THREE,
-    was: "a resource stopped while the machine that needs it was migrating",
+    was: "a resource stopped while the VM that depends on it was migrating",
   },
   {
     seed: 6245,
     shape: THREE,
-    was: "a stop did not wait for what ran on a node that was cut off",
+    was: "a stop did not wait for a resource on a node that was cut off",
   },
 ] as const;
 
@@ -90,17 +90,17 @@ const KEPT_DISKS = [
   {
     seed: 5074,
     shape: TRIO,
-    was: "a daemon that began anew was not let in again on a disk whose target forgot it",
+    was: "a restarted daemon could not re-register on a disk whose target had forgotten it",
   },
   {
     seed: 3085,
     shape: TRIO,
-    was: "a node that came late to a disk was not let in again, for what it ran since",
+    was: "a node that reached a disk late could not re-register, because it ran new resources",
   },
   {
     seed: 120,
     shape: MOVED,
-    was: "a node went by a description that another leader had dropped",
+    was: "a node used a cluster spec that another leader had dropped",
   },
 ] as const;
 
@@ -110,22 +110,22 @@ for (const { seed, shape, was } of KEPT_DISKS) {
   });
 }
 
-Deno.test("copies 10067 of 2 nodes: a writer that had lost its lease stayed frozen, and kept the copies apart", () => {
+Deno.test("copies 10067 of 2 nodes: a writer without a lease stayed frozen, so the copies never reconnected", () => {
   assert.deepEqual(playCopies(drawCopies(10067, PAIR)).violations, []);
 });
 
-Deno.test("copies 30884 of 2 nodes: DRBD's events came after its question, and an old copy counted as current", () => {
+Deno.test("copies 30884 of 2 nodes: DRBD's events came after its request, so an old copy counted as current", () => {
   assert.deepEqual(playCopies(drawCopies(30884, PAIR)).violations, []);
 });
 
-Deno.test("copies 34125 of 3 nodes: the target's handler was killed, and the source waited for ever", () => {
+Deno.test("copies 34125 of 3 nodes: the target's handler was killed, and the source waited forever", () => {
   assert.deepEqual(
     playCopies(drawCopies(34125, { ...PAIR, nodes: 3, witness: false })).violations,
     [],
   );
 });
 
-Deno.test("a writer that somebody has replaced by hand is reported, and the copies meet again", () => {
+Deno.test("a writer that was replaced by hand is reported, and the copies reconnect", () => {
   const times = Array.from({ length: 9 }, (_, index) => 8200 + 200 * index);
   const plan = {
     ...drawCopies(4, PAIR),

@@ -1,6 +1,6 @@
 /**
- * Every scenario in tests/scenarios must end as its log says. `deno test -A
- * tests/sim/scenario_test.ts tests/sim/scenario_rest_test.ts -- --update` writes the logs again:
+ * Every scenario in tests/scenarios must reproduce its recorded log. `deno test -A
+ * tests/sim/scenario_test.ts tests/sim/scenario_rest_test.ts -- --update` regenerates the logs:
  * never commit a difference that you cannot explain.
  */
 import assert from "node:assert/strict";
@@ -9,7 +9,7 @@ import { FEWER_RUNS } from "../support/runs.ts";
 import { standIn } from "../../scripts/sim/fast_crypto.ts";
 
 const FOLDER = new URL("../scenarios/", import.meta.url);
-/** `deno task ok` leaves out longer stories: together they take as long as all others. */
+/** `deno task ok` skips longer scenarios: together they take as long as all the others. */
 const SECONDS_MAX = Deno.env.has(FEWER_RUNS) ? 100 : Infinity;
 const update = Deno.args.includes("--update");
 const all = [...Deno.readDirSync(FOLDER)].map(({ name }) => name)
@@ -21,7 +21,7 @@ const all = [...Deno.readDirSync(FOLDER)].map(({ name }) => name)
  */
 export function tellStories(rest: 0 | 1): void {
   const names = all.filter((name) => Number.parseInt(name) % 2 === rest);
-  Deno.test("there are stories", () => {
+  Deno.test("at least one scenario exists", () => {
     assert.ok(names.length > 0);
   });
   for (const name of names) {
@@ -29,7 +29,7 @@ export function tellStories(rest: 0 | 1): void {
     const title = story.split("\n")[0]?.replace(/^#\s*/, "") ?? name;
     const isLong = Number(/^end (\S+)$/m.exec(story)?.[1]) > SECONDS_MAX;
     Deno.test({ name: `${name}: ${title}`, ignore: isLong }, () => {
-      // With a stand-in for encryption, a renewed key would have another id than in the log.
+      // With a stand-in for encryption, a renewed key would have a different id than in the log.
       standIn.on = !/^at \S+ key$/m.test(story);
       const played = playScenario(story);
       if (update) {

@@ -18,7 +18,7 @@ function arrows(turns: Readonly<Record<string, readonly string[]>>): string[] {
 }
 
 /**
- * What a log says of a resource or node: the manager's decisions, and an administrator's wishes.
+ * What a log records about a resource or node: the manager's decisions, and the requested states.
  */
 function* linesOf(log: string): Generator<{ readonly what: string; readonly state: string }> {
   for (const line of log.split("\n")) {
@@ -36,7 +36,7 @@ function* linesOf(log: string): Generator<{ readonly what: string; readonly stat
   }
 }
 
-/** All state changes in the logs, and each wish with the state in which it was made. */
+/** All state changes in the logs, and each request with the state in which it was made. */
 function seen(): { readonly turns: Set<string>; readonly wishes: Set<string> } {
   const [turns, wishes] = [new Set<string>(), new Set<string>()];
   for (const log of LOGS) {
@@ -59,12 +59,12 @@ function seen(): { readonly turns: Set<string>; readonly wishes: Set<string> } {
 
 const { turns, wishes } = seen();
 
-Deno.test("every turn of a resource and of a node is in a story", () => {
+Deno.test("the scenarios cover every state change of resources and nodes", () => {
   const all = [...arrows(TURNS), ...arrows(NODE_TURNS)];
   assert.deepEqual(all.filter((turn) => !turns.has(turn)), []);
 });
 
-Deno.test("a person asks everything in every state, in some story", () => {
+Deno.test("the scenarios cover every administrator request in every state", () => {
   const states = Object.keys(TURNS).filter((state) =>
     state !== "request_start" && state !== "forgotten"
   );
@@ -105,12 +105,12 @@ const ORDERS: readonly RegExp[] = [
   /> shutdown \w+ restart/,
 ];
 
-Deno.test("every kind of rule and of order is in a story", () => {
+Deno.test("the scenarios cover every kind of rule and order", () => {
   const log = LOGS.join("\n");
   assert.deepEqual([...RULES, ...ORDERS].filter((each) => !each.test(log)), []);
 });
 
-Deno.test("leap() names a decision that does not follow from the one before it", () => {
+Deno.test("leap() reports an illegal state transition", () => {
   const entry = (state: ServiceEntry["state"]): ServiceEntry => ({
     ...{ state, node: nodeId(1), target: null, home: null, tried: [], why: null },
   });

@@ -1,7 +1,7 @@
 /**
- * Somebody makes a mistake in `ha/resources.cfg`; then nodes die, daemons crash and the power
- * fails, in a random order. Nobody corrects the file, yet everything that was defined before must
- * run in the end.
+ * An administrator makes a mistake in `ha/resources.cfg`; then nodes die, daemons crash and the
+ * power fails, in a random order. The file is never corrected, yet everything that was defined
+ * before must run in the end.
  */
 import { Prng } from "../../mod/base/prng.ts";
 import { playScenario } from "../../mod/sim/mod.ts";
@@ -56,7 +56,7 @@ function storyOf(seed: number): string {
 for (let seed = 1; seed <= SEEDS; seed++) {
   const story = storyOf(seed);
   const [mistake = ""] = story.split("\n").filter((line) => /write|set|erase/.test(line));
-  Deno.test(`seed ${seed}: ${mistake.replace(/^at \S+ /, "")}, and everything runs on`, () => {
+  Deno.test(`seed ${seed}: ${mistake.replace(/^at \S+ /, "")}, and everything keeps running`, () => {
     playScenario(story);
   });
 }

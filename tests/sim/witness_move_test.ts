@@ -7,7 +7,7 @@ import { drawTieBreak, playTieBreak, type TieBreakPlan } from "../../mod/sim/mod
 
 const MOVED_MS = 8000;
 const CUT_MS = 7000;
-/** How long after the order the network is cut, in turn. */
+/** The delays between the order and the network cut, tried in turn. */
 const LATE_MS = Array.from({ length: 9 }, (_, at) => 4 * at);
 
 function planOf(seed: number, { late, first }: { readonly late: number; readonly first: number }) {
@@ -31,7 +31,7 @@ function planOf(seed: number, { late, first }: { readonly late: number; readonly
 
 for (const first of [0, 1]) {
   const blind = first === 0 ? "nodeA" : "nodeB";
-  Deno.test(`the witness moves, the pair is cut, and ${blind} does not reach the old one`, () => {
+  Deno.test(`the witness moves, the pair is partitioned, and ${blind} cannot reach the old witness`, () => {
     for (const seed of [1, 2]) {
       for (const late of LATE_MS) {
         const { violations } = playTieBreak(planOf(seed, { late, first }));

@@ -5,7 +5,7 @@ import type { Ports } from "../../mod/host/ports.ts";
 import { type SimSite, World } from "../../mod/sim/mod.ts";
 import { block, host, makeSite, SPEC, WEB } from "./fixture.ts";
 
-Deno.test("World runs events by time, and those of one time in the order of their making", () => {
+Deno.test("World runs events by time, and simultaneous events in order of creation", () => {
   const world = new World(1);
   const seen: string[] = [];
   world.at(5, () => seen.push("5a"));
@@ -107,7 +107,7 @@ function history(seed: number): { trace: number; events: number } {
   return { trace: world.trace, events: world.events };
 }
 
-Deno.test("World gives one history for one seed, and others for others", () => {
+Deno.test("World gives the same history for the same seed, and different ones for different seeds", () => {
   const first = history(7);
   assert.ok(first.events > 1000, `${first.events} events`);
   assert.deepEqual(history(7), first);
@@ -140,7 +140,7 @@ Deno.test("SimClock fires timers late by at most the drawn lateness, and never e
   assert.equal(fired, before);
 });
 
-Deno.test("HostClock runs at a rate of its own within the drift allowed", () => {
+Deno.test("HostClock runs at its own rate, within the allowed drift", () => {
   const rates = new Set<number>();
   for (let seed = 0; seed < 20; seed++) {
     const { clock } = host(makeSite(seed), 0);
@@ -152,7 +152,7 @@ Deno.test("HostClock runs at a rate of its own within the drift allowed", () => 
   assert.equal(rates.size, 20);
 });
 
-Deno.test("SimHost tells a stopped daemon everything afterwards, and a dead one nothing", () => {
+Deno.test("SimHost delivers all events to a paused daemon afterwards, and none to a dead one", () => {
   const site = makeSite(6);
   const ports = host(site, 0).boot();
   const fired: number[] = [];
@@ -169,7 +169,7 @@ Deno.test("SimHost tells a stopped daemon everything afterwards, and a dead one 
   assert.deepEqual(fired, [500]);
 });
 
-Deno.test("SimHost.crashDaemonAfter() lets a crash fall between two effects", () => {
+Deno.test("SimHost.crashDaemonAfter() crashes the daemon between two effects", () => {
   const site = makeSite(7);
   const a = host(site, 0);
   const ports = a.boot();
@@ -185,7 +185,7 @@ Deno.test("SimHost.crashDaemonAfter() lets a crash fall between two effects", ()
   assert.deepEqual(got.sort(), [0, 1]);
 });
 
-Deno.test("HostWatchdog resets the host of a daemon that stands still, and no other", () => {
+Deno.test("HostWatchdog resets only the host whose daemon hangs", () => {
   const site = makeSite(8, { watchdogLateMs: [0, 0], rebootMs: [5000, 5000] });
   const a = host(site, 0);
   const ends: string[] = [];
@@ -217,7 +217,7 @@ Deno.test("HostWatchdog resets the host of a daemon that stands still, and no ot
   assert.deepEqual([a.powered, a.alive, ups], [true, false, 1]);
 });
 
-Deno.test("HostWatchdog bites after the daemon's death, but not once it was disarmed", () => {
+Deno.test("HostWatchdog fires after the daemon dies, unless it was disarmed", () => {
   const site = makeSite(9);
   const ends: string[] = [];
   for (const [index, each] of site.hosts.entries()) {
@@ -232,7 +232,7 @@ Deno.test("HostWatchdog bites after the daemon's death, but not once it was disa
   assert.deepEqual(ends, ["a crash", "b crash", "a watchdog"]);
 });
 
-Deno.test("SimWatchdog gives null on a host without a watchdog", () => {
+Deno.test("SimWatchdog returns null on a host without a watchdog", () => {
   const site = makeSite(10, { watchdogPresent: false });
   const got: unknown[] = [];
   host(site, 0).boot().watchdog.open(1000, (dog) => got.push(dog));

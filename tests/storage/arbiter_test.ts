@@ -15,7 +15,7 @@ const A = nodeId(1);
 const B = nodeId(2);
 const CLUSTER = clusterId("c0ffee00112233445566778899aabbcc");
 
-Deno.test("judge() weighs the vote in hand, then disk locks, then node ids", () => {
+Deno.test("judge() ranks by the vote already held, then disk locks, then node ids", () => {
   const table = [
     { ours: 1, theirs: 0, held: false, first: A, why: "locks" },
     { ours: 0, theirs: 1, held: false, first: B, why: "locks" },
@@ -27,7 +27,7 @@ Deno.test("judge() weighs the vote in hand, then disk locks, then node ids", () 
   }
 });
 
-Deno.test("judge() gives both sides one and the same answer", () => {
+Deno.test("judge() gives both sides the same answer", () => {
   for (let ours = 0; ours < 3; ours++) {
     for (let theirs = 0; theirs < 3; theirs++) {
       const here = judge({ self: A, peer: B, ours, theirs, held: false });
@@ -50,13 +50,13 @@ Deno.test("verdictText() is a sentence with names and numbers", () => {
   );
 });
 
-Deno.test("claimAt() makes only the second side wait", () => {
+Deno.test("claimAt() delays only the side that goes second", () => {
   const scales = { self: A, peer: B, theirs: 1, held: false };
   assert.equal(claimAt({ ...scales, ours: 2 }, instant(10), 300), 10);
   assert.equal(claimAt({ ...scales, ours: 0 }, instant(10), 300), 310);
 });
 
-Deno.test("makeKey() and parseKey() agree, and parseKey() refuses what is no key of pentad", () => {
+Deno.test("makeKey() and parseKey() round-trip, and parseKey() rejects foreign keys", () => {
   const key = makeKey(CLUSTER, nodeId(0x102), 7);
   assert.equal(key, "c0ffee0001020007");
   assert.deepEqual(parseKey(key), { cluster: "c0ffee00", node: 0x102, generation: 7 });
@@ -67,7 +67,7 @@ Deno.test("makeKey() and parseKey() agree, and parseKey() refuses what is no key
   }
 });
 
-Deno.test("classifyKeys() tells ours, our former lives', others' and strangers' keys apart", () => {
+Deno.test("classifyKeys() distinguishes own, earlier, other members' and foreign keys", () => {
   const own = makeKey(CLUSTER, A, 5);
   const former = makeKey(CLUSTER, A, 4);
   const other = makeKey(CLUSTER, B, 5);
@@ -81,14 +81,14 @@ Deno.test("classifyKeys() tells ours, our former lives', others' and strangers' 
   assert.equal(classifyKeys([former], { cluster: CLUSTER, self: A, key: null }).own, false);
 });
 
-Deno.test("nextGeneration() wraps and leaves out what is taken", () => {
+Deno.test("nextGeneration() wraps around and skips generations in use", () => {
   assert.equal(nextGeneration(1, A, []), 2);
   assert.equal(nextGeneration(0xffff, A, []), 1);
   assert.equal(nextGeneration(1, A, [makeKey(CLUSTER, A, 2), makeKey(CLUSTER, A, 3)]), 4);
   assert.equal(nextGeneration(1, A, [makeKey(CLUSTER, B, 2)]), 2);
 });
 
-Deno.test("isProtected() needs our key and a reservation of type 5", () => {
+Deno.test("isProtected() requires this node's key and a type 5 reservation", () => {
   const key = makeKey(CLUSTER, A, 5);
   const good = { generation: 1, keys: [key], holder: key, type: 5 } as const;
   assert.equal(isProtected(good, key), true);

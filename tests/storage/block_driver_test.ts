@@ -6,7 +6,7 @@ import type { DiskCall, DiskResult, StorageEvent } from "../../mod/storage/event
 
 type Read = (result: Uint8Array | DiskFailure) => void;
 
-/** A driver whose disk answers when the test says so, with a clock that the test controls. */
+/** A driver whose disk responds only when the test lets it, with a clock that the test controls. */
 class Bench {
   readonly answers: [number, DiskResult][] = [];
   readonly opens: ((result: Disk | DiskFailure) => void)[] = [];
@@ -86,7 +86,7 @@ Deno.test("DiskDriver answers a hung call at its deadline, and drops the late an
   assert.equal(bench.at, NEVER);
 });
 
-Deno.test("DiskDriver passes on what the disk answers", () => {
+Deno.test("DiskDriver passes on the disk's responses", () => {
   const bench = new Bench();
   bench.open(1);
   bench.call(2, READ);
@@ -119,7 +119,7 @@ Deno.test("DiskDriver closes the old disk and fails its calls when it is opened 
 const OPEN: DiskCall = { call: "open", path: "/lun", anew: false };
 const OPENED: DiskResult = { result: "opened", kind: "file", sizeBytes: 8192 };
 
-Deno.test("DiskDriver gives a disk that opened after the deadline to the next opening", () => {
+Deno.test("DiskDriver hands a disk that opened after the deadline to the next open call", () => {
   const bench = new Bench();
   bench.call(1, OPEN);
   bench.pass(100);
@@ -131,7 +131,7 @@ Deno.test("DiskDriver gives a disk that opened after the deadline to the next op
   assert.equal(bench.reads.length, 1);
 });
 
-Deno.test("DiskDriver starts no second opening while one hangs, however often it is asked", () => {
+Deno.test("DiskDriver starts no second open while one hangs, however often it is asked", () => {
   const bench = new Bench();
   for (const tag of [1, 2, 3]) {
     bench.call(tag, OPEN);
@@ -146,7 +146,7 @@ Deno.test("DiskDriver starts no second opening while one hangs, however often it
   assert.deepEqual([bench.opens.length, bench.answers[4]], [2, [5, OPENED]]);
 });
 
-Deno.test("DiskDriver closes what opens too late for itself, or for another path", () => {
+Deno.test("DiskDriver closes a disk that opens after the driver has closed or changed paths", () => {
   const bench = new Bench();
   bench.call(1, OPEN);
   bench.call(2, { call: "open", path: "/other", anew: false });

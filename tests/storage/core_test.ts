@@ -45,7 +45,7 @@ Deno.test("StorageCore.step() registers both nodes under one reservation of type
   assert.ok(a.said.some((text) => /^scsi_res: key=0x[0-9a-f]{16}, owner=node[AB]/.test(text)));
 });
 
-Deno.test("StorageCore.step() tells a peer's pulse and its echo, but no first sight", () => {
+Deno.test("StorageCore.step() reports a peer's pulse and echo, but not the first pulse it reads", () => {
   const world = new World(2);
   const b = world.boot(2);
   world.run(SETTLE);
@@ -65,7 +65,7 @@ Deno.test("StorageCore.step() tells a peer's pulse and its echo, but no first si
   assert.ok(again.told("storage.echo").length >= 5);
 });
 
-Deno.test("StorageCore.step() ejects the key of its own former life", () => {
+Deno.test("StorageCore.step() ejects the key of its own previous incarnation", () => {
   const world = new World(3);
   const old = world.boot(1);
   world.run(SETTLE);
@@ -100,7 +100,7 @@ Deno.test("StorageCore.step() touches no disk of another cluster or without a la
   }
 });
 
-Deno.test("StorageCore.step() claims the vote when the peer is down, and proves by pulses", () => {
+Deno.test("StorageCore.step() claims the vote when the peer is down, and uses its pulses as proof", () => {
   const { world, a, b } = pair(5);
   b.dead = true;
   world.member(a, 2, "down");
@@ -121,7 +121,7 @@ Deno.test("StorageCore.step() claims the vote when the peer is down, and proves 
   assert.equal(a.told("storage.witness").at(-1)?.held, false);
 });
 
-Deno.test("StorageCore.step() claims alone where nobody else is registered", () => {
+Deno.test("StorageCore.step() claims alone if no other node is registered", () => {
   const world = new World(5);
   const a = world.boot(1);
   world.run(SETTLE);
@@ -147,7 +147,7 @@ Deno.test("StorageCore.step() lets the node with more disk locks go first", () =
   assert.ok(a.held, "and goes on where nodeB does not move");
 });
 
-Deno.test("StorageCore.step() of the node with more disk locks claims at once", () => {
+Deno.test("StorageCore.step() claims immediately on the node with more disk locks", () => {
   const { world, a, b } = pair(7);
   world.vitals(b, 3);
   world.run(SETTLE);
@@ -158,7 +158,7 @@ Deno.test("StorageCore.step() of the node with more disk locks claims at once", 
   assert.equal(a.told("storage.lost").length, 1);
 });
 
-Deno.test("StorageCore.step() does not claim where the register names another set", () => {
+Deno.test("StorageCore.step() does not claim if the register names another set", () => {
   const world = new World(7, { set: [1] });
   const a = world.boot(1);
   const b = world.boot(2);
@@ -171,7 +171,7 @@ Deno.test("StorageCore.step() does not claim where the register names another se
   assert.ok(b.said.some((text) => text.includes("only nodeA may commit")));
 });
 
-Deno.test("StorageCore.step() of a race: exactly one wins, whatever the interleaving", () => {
+Deno.test("StorageCore.step() lets exactly one node win a race, whatever the interleaving", () => {
   const winners = new Set<number>();
   for (let seed = 0; seed < 300; seed++) {
     const { world, a, b } = pair(seed);
@@ -194,7 +194,7 @@ Deno.test("StorageCore.step() of a race: exactly one wins, whatever the interlea
   assert.deepEqual([...winners].sort(), [1, 2], "both are seen to win");
 });
 
-Deno.test("StorageCore.step() after a loss writes nothing until nothing runs here", () => {
+Deno.test("StorageCore.step() writes nothing after losing until all local resources have stopped", () => {
   const { world, a, b } = pair(8);
   world.member(a, 2, "down");
   world.run(SETTLE);
@@ -213,7 +213,7 @@ Deno.test("StorageCore.step() after a loss writes nothing until nothing runs her
   assert.ok((pulseOf(world, 2)?.seq ?? 0) > (slot?.seq ?? 0));
 });
 
-Deno.test("StorageCore.step() of a node that lost unseen does not come back by itself", () => {
+Deno.test("StorageCore.step() does not register again automatically after losing while cut off", () => {
   for (let seed = 0; seed < 50; seed++) {
     const { world, a, b } = pair(seed);
     b.cut = true;
@@ -229,7 +229,7 @@ Deno.test("StorageCore.step() of a node that lost unseen does not come back by i
   }
 });
 
-Deno.test("StorageCore.step() comes back to a disk that hung where it was not ejected", () => {
+Deno.test("StorageCore.step() returns to a disk that hung, unless it was ejected", () => {
   const { world, b } = pair(9);
   b.cut = true;
   world.run(3 * TIMING.diskCallMs);
@@ -248,7 +248,7 @@ Deno.test("StorageCore.step() loses no node when the disk forgets every registra
   assert.equal(a.told("storage.lost").length + b.told("storage.lost").length, 0);
 });
 
-Deno.test("StorageCore.step() does not lose over one missing look", () => {
+Deno.test("StorageCore.step() does not give up because its key is missing in a single poll", () => {
   const { world, a } = pair(11);
   const kept = world.state;
   world.state = {
@@ -262,7 +262,7 @@ Deno.test("StorageCore.step() does not lose over one missing look", () => {
   assert.equal(a.core.view().disks[0]?.state, "ready");
 });
 
-Deno.test("StorageCore.step() swaps by version, and with the vote only where held", () => {
+Deno.test("StorageCore.step() swaps only the expected version, and checks that a required vote is held", () => {
   const { world, a } = pair(12);
   const there = registerOf(world);
   const next = { ...there, version: there.version + 1, set: [nodeId(1)], subterm: 1 };
@@ -302,7 +302,7 @@ Deno.test("StorageCore.step() writes no register without a live registration", (
   assert.equal(b.told("storage.swapped")[0]?.ok, false);
 });
 
-Deno.test("StorageCore.step() fences a node: its keys are gone before it is told", () => {
+Deno.test("StorageCore.step() reports a node as fenced only after its keys are gone", () => {
   const { world, a } = pair(14);
   world.request(a, { request: "storage.fence", node: nodeId(2), disks: null });
   world.run(BEAT);
@@ -310,7 +310,7 @@ Deno.test("StorageCore.step() fences a node: its keys are gone before it is told
   assert.deepEqual(nodesOf(world), [1]);
 });
 
-Deno.test("StorageCore.step() leaves last words only when nothing runs here", () => {
+Deno.test("StorageCore.step() writes a shutdown marker only when no resource runs locally", () => {
   const { world, a } = pair(15);
   world.lease(a, "held");
   world.lease(a, "lapsed");
@@ -331,7 +331,7 @@ Deno.test("StorageCore.step() leaves last words only when nothing runs here", ()
   assert.equal(pulseOf(world, 1)?.words, "clean-stop");
 });
 
-Deno.test("StorageCore.step() tells words found at the start late, and as old as they are", () => {
+Deno.test("StorageCore.step() reports a shutdown marker found at startup late, with its true age", () => {
   const { world, b } = pair(16);
   world.request(b, { request: "ha.shutdown", tag: "api:1" });
   world.empty(b, "2".repeat(16));
@@ -348,7 +348,7 @@ Deno.test("StorageCore.step() tells words found at the start late, and as old as
   assert.ok((told[0]?.seenAt ?? Infinity) < instant(start + SETTLE));
 });
 
-Deno.test("StorageCore.step() without disks is quiet and refuses swaps", () => {
+Deno.test("StorageCore.step() is idle without disks, and refuses swaps", () => {
   const options = { self: nodeId(1), boot: bootId("1".repeat(16)), spec: pairSpec(), disks: [] };
   const core = new StorageCore({ ...options, seed: 1 }, instant(0));
   assert.equal(core.deadline(), NEVER);
@@ -359,7 +359,7 @@ Deno.test("StorageCore.step() without disks is quiet and refuses swaps", () => {
   ]);
 });
 
-Deno.test("StorageCore.view() says beforehand who would win, and why", () => {
+Deno.test("StorageCore.view() predicts which node would win, and why", () => {
   const { a, b } = pair(18);
   const tie = "nodeA goes first: both hold 0 disk locks, and it has the lower node id";
   assert.equal(a.core.view().verdict, tie);

@@ -1,4 +1,6 @@
-/** What a node in trouble leaves on the disk for the others: complete cores on shared disks. */
+/**
+ * Distress messages that a node leaves on the disk for the others: complete cores on shared disks.
+ */
 import assert from "node:assert/strict";
 import { encodeText } from "../../mod/base/codec/bytes.ts";
 import { nodeId } from "../../mod/base/id.ts";
@@ -44,12 +46,12 @@ function trio(seed: number): { world: World; a: Host; b: Host } {
   return { world, a, b };
 }
 
-/** True if nobody has left anything. */
+/** True if no node has left a message. */
 function isSilent(world: World): boolean {
   return isBlank(world.data.subarray(DISTRESS_BLOCK * BLOCK_BYTES, SLOT_BLOCK * BLOCK_BYTES));
 }
 
-Deno.test("a node leaves its last words when its lease runs short, and the others read them once", () => {
+Deno.test("a node writes a distress message when its lease runs short, and the others read it once", () => {
   for (let seed = 0; seed < 20; seed++) {
     const { world, a, b } = trio(seed);
     keep(world, b, WORDS);
@@ -72,7 +74,7 @@ Deno.test("a node leaves its last words when its lease runs short, and the other
   }
 });
 
-Deno.test("after its return, a node reads its own last words, and removes them", () => {
+Deno.test("after its return, a node reads and removes its own distress message", () => {
   const { world, b } = trio(1);
   keep(world, b, WORDS);
   lease(world, b, 1);
@@ -89,7 +91,7 @@ Deno.test("after its return, a node reads its own last words, and removes them",
   assert.ok(isSilent(world));
 });
 
-Deno.test("what an older incarnation left is no news when its node falls silent again", () => {
+Deno.test("an older incarnation's message is not reported when its node falls silent again", () => {
   const { world, a } = trio(1);
   const old = { boot: "7".repeat(16) as never, words: WORDS };
   world.data.set(encodeDistress(nodeId(2), UUID, old), distressOffset(2));
@@ -98,7 +100,7 @@ Deno.test("what an older incarnation left is no news when its node falls silent 
   assert.equal(a.told("storage.distress").length, 0);
 });
 
-Deno.test("the loser of a tie-break has left its last words before it", () => {
+Deno.test("the loser of a tie-break has written its distress message beforehand", () => {
   let left = 0;
   for (let seed = 0; seed < 40; seed++) {
     const world = new World(seed);
@@ -124,7 +126,7 @@ Deno.test("the loser of a tie-break has left its last words before it", () => {
   assert.ok(left >= 36, `${left} of 40 losers were heard`);
 });
 
-Deno.test("a distress message is no pulse, and only its own node's is read", () => {
+Deno.test("a distress message is not a pulse, and is read only for the node that wrote it", () => {
   const value = { boot: "0123456789abcdef" as never, words: new Uint8Array(DISTRESS_BYTES_MAX) };
   const block = encodeDistress(nodeId(5), UUID, value);
   assert.deepEqual(decodeDistress(block, nodeId(5), UUID), { found: "ok", value });

@@ -5,7 +5,7 @@ import { busyPair as pair, nodesOf, SETTLE, TIMING, UUIDS, World } from "./world
 
 const BEAT = TIMING.beatMs;
 
-Deno.test("a fence tells each disk by itself, and a disk that is not there not at all", () => {
+Deno.test("fencing is reported per disk, and never for a missing disk", () => {
   const world = new World(7, { disks: 3, data: 2 });
   const a = world.boot(1);
   world.boot(2);
@@ -27,7 +27,7 @@ Deno.test("a fence tells each disk by itself, and a disk that is not there not a
   assert.deepEqual(world.disk(0).state.registrations.length, 2);
 });
 
-Deno.test("a fence of all disks names them, and ends in nothing where its node is heard", () => {
+Deno.test("fencing on all disks names them, and is abandoned if the node is heard from again", () => {
   for (const heard of [false, true]) {
     const world = new World(7, { disks: 2, data: 1 });
     const a = world.boot(1);
@@ -43,7 +43,7 @@ Deno.test("a fence of all disks names them, and ends in nothing where its node i
   }
 });
 
-Deno.test("of two that fence each other one is told, and it is the one that is left", () => {
+Deno.test("if two nodes fence each other, only the one that stays registered reports success", () => {
   const left = new Set<number>();
   for (let seed = 0; seed < 60; seed++) {
     const { world, a, b } = pair(seed);
@@ -60,7 +60,7 @@ Deno.test("of two that fence each other one is told, and it is the one that is l
   assert.equal(left.size, 2, "either may be left");
 });
 
-Deno.test("a key that is gone proves nothing while the disk may still be aborting the node's writes", () => {
+Deno.test("a missing key proves nothing while the disk may still be aborting the node's writes", () => {
   const { world, a, b } = pair(8);
   b.dead = true;
   a.hangsPreempt = true;
@@ -92,7 +92,7 @@ Deno.test("a claim whose PREEMPT AND ABORT was not answered wins only after a wa
   assert.ok(a.held);
 });
 
-Deno.test("a repeated PREEMPT AND ABORT that is answered is proof at once", () => {
+Deno.test("a retried PREEMPT AND ABORT that is answered is immediate proof", () => {
   const { world, a, b } = pair(10);
   b.dead = true;
   const ask = { request: "storage.fence", node: nodeId(2), disks: null } as const;

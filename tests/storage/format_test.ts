@@ -31,7 +31,7 @@ function nameOf(offset: number, magic: string, inTail = false): string {
   return content.content === "foreign" ? content.name : content.content;
 }
 
-Deno.test("inspect() names what a disk carries", () => {
+Deno.test("inspect() identifies the content of a disk", () => {
   const table: readonly (readonly [string, number, string])[] = [
     ["ext2/3/4", 1080, "\x53\xef"],
     ["XFS", 0, "XFSB"],
@@ -53,14 +53,14 @@ Deno.test("inspect() names what a disk carries", () => {
   assert.equal(nameOf(0, "PENT"), "a damaged or newer pentad label");
 });
 
-Deno.test("inspect() calls only zeros empty, however short", () => {
+Deno.test("inspect() reports a disk as empty only if it is all zeros, however short", () => {
   assert.deepEqual(inspect(new Uint8Array(HEAD_BYTES), new Uint8Array(TAIL_BYTES)), {
     content: "empty",
   });
   assert.deepEqual(inspect(new Uint8Array(0), new Uint8Array(0)), { content: "empty" });
 });
 
-Deno.test("freshBlocks() makes a disk that inspect() knows, label last", () => {
+Deno.test("freshBlocks() produces a disk that inspect() recognizes, and writes the label last", () => {
   const disk = new Uint8Array(DISK_BYTES_MIN).fill(0xee);
   const writes = freshBlocks(INPUT);
   for (const { offset, bytes } of writes.slice(0, -1)) disk.set(bytes, offset);

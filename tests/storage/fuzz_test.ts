@@ -60,7 +60,7 @@ function sealed(block: Uint8Array): Uint8Array {
   return block;
 }
 
-Deno.test("storage decoders read back what was written, with group, ballot and mail", () => {
+Deno.test("storage decoders read back what was written, including group, ballot and mail", () => {
   const [grouped, alone, plain, balloted, mailed, empty] = BLOCKS.map(decodeAll);
   assert.deepEqual(grouped?.[0], { found: "ok", value: LABEL });
   assert.deepEqual(alone?.[0], { found: "ok", value: { ...LABEL, group: [] } });
@@ -81,7 +81,7 @@ Deno.test("storage decoders never throw, and take no random bytes for good", () 
   );
 });
 
-Deno.test("storage decoders never throw on a sound frame of anything", () => {
+Deno.test("storage decoders never throw on a valid frame with arbitrary content", () => {
   fc.assert(
     fc.property(
       fc.constantFrom(...BLOCKS),
@@ -97,7 +97,7 @@ Deno.test("storage decoders never throw on a sound frame of anything", () => {
   );
 });
 
-Deno.test("storage decoders take no mixture of two soundly written blocks for good", () => {
+Deno.test("storage decoders reject any mixture of two valid blocks", () => {
   const newer = [
     encodeLabel({ ...LABEL, clusterName: "other" }),
     encodeRegister({ ...FULL, version: 8 }, UUID, { ...BALLOT, epoch: 5 }),
@@ -123,13 +123,13 @@ Deno.test("storage decoders take no mixture of two soundly written blocks for go
   );
 });
 
-Deno.test("a label whose group is none of its own is no label", () => {
+Deno.test("a label with an invalid group counts as damaged", () => {
   for (const group of [["1".repeat(32)], [UUID, UUID]]) {
     assert.equal(decodeLabel(encodeLabel({ ...LABEL, group })).found, "damaged");
   }
 });
 
-Deno.test("a block of another disk or another place is misdirected, a stale one is older", () => {
+Deno.test("a block from another disk or position counts as misdirected", () => {
   const place = { node: nodeId(5), uuid: UUID };
   const pulse = BLOCKS[4] ?? new Uint8Array(0);
   assert.equal(decodePulse(pulse, { ...place, uuid: "f".repeat(32) }).found, "misdirected");

@@ -29,7 +29,7 @@ function busy(seed: number, habits: Partial<Habits>): { world: World; a: Host; b
 }
 
 for (const [name, habits] of Object.entries(HABITS)) {
-  Deno.test(`${name}: a disk that did not answer for a moment ends nothing`, () => {
+  Deno.test(`${name}: a disk that is briefly unresponsive stops no resource`, () => {
     for (let seed = 0; seed < 20; seed++) {
       const { world, a, b } = busy(seed, habits);
       const silent = seed % 2 === 0 ? [a] : [a, b];
@@ -42,7 +42,7 @@ for (const [name, habits] of Object.entries(HABITS)) {
     }
   });
 
-  Deno.test(`${name}: a daemon that begins anew takes over what runs`, () => {
+  Deno.test(`${name}: a restarted daemon adopts the running resources`, () => {
     for (let seed = 0; seed < 20; seed++) {
       const { world, a, b } = busy(seed, habits);
       a.dead = true;
@@ -57,7 +57,7 @@ for (const [name, habits] of Object.entries(HABITS)) {
     }
   });
 
-  Deno.test(`${name}: of two that race exactly one wins, and the other is gone`, () => {
+  Deno.test(`${name}: exactly one of two racing nodes wins, and the other is ejected`, () => {
     for (let seed = 0; seed < 20; seed++) {
       const { world, a, b } = busy(seed, habits);
       world.member(a, 2, "down");
@@ -69,7 +69,7 @@ for (const [name, habits] of Object.entries(HABITS)) {
     }
   });
 
-  Deno.test(`${name}: a node is told as fenced only once its key is gone`, () => {
+  Deno.test(`${name}: a node is reported as fenced only once its key is gone`, () => {
     for (const [from, to] of [[1, 2], [2, 1]] as const) {
       const { world, a, b } = busy(from, habits);
       const [winner, loser] = from === 1 ? [a, b] : [b, a];

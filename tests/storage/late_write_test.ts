@@ -12,7 +12,7 @@ function registerOf(world: World) {
   return found.value;
 }
 
-Deno.test("who was ejected is back only after its former write of the register was refused", () => {
+Deno.test("an ejected node registers again only after its pending register write was refused", () => {
   const world = new World(1);
   world.plain = true;
   world.ownNexuses = false;
@@ -43,7 +43,7 @@ Deno.test("who was ejected is back only after its former write of the register w
   assert.deepEqual(nodesOf(world), [1, 2]);
 });
 
-Deno.test("a late write of the register replaces nothing that this node wrote after it", () => {
+Deno.test("a late register write never overwrites this node's newer writes", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const world = new World(seed);
     world.plain = true;
@@ -76,7 +76,7 @@ Deno.test("a late write of the register replaces nothing that this node wrote af
   }
 });
 
-Deno.test("a key that a late REGISTER puts back is removed while what was ejected still runs", () => {
+Deno.test("a key restored by a late REGISTER is removed while the ejected node still runs resources", () => {
   const { world, a, b } = busyPair(3);
   const key = world.state.registrations.find(({ nexus }) => nexus === a.nexus)?.key;
   world.request(b, { request: "storage.fence", node: nodeId(1), disks: null });

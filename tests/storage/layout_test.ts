@@ -55,7 +55,7 @@ function decodeAll(block: Uint8Array): string[] {
   ];
 }
 
-Deno.test("layout decoders read what was encoded, and tell each other's blocks", () => {
+Deno.test("layout decoders read what was encoded, and recognize each other's blocks", () => {
   const label = encodeLabel(LABEL);
   const register = encodeRegister(REGISTER, UUID);
   const pulse = encodePulse(slot(1), UUID);
@@ -68,14 +68,14 @@ Deno.test("layout decoders read what was encoded, and tell each other's blocks",
   assert.deepEqual(decodeAll(pulse), ["misdirected", "misdirected", "ok"]);
 });
 
-Deno.test("decodePulse() tells another node's slot and another disk's slot from its own", () => {
+Deno.test("decodePulse() distinguishes its own slot from another node's or another disk's", () => {
   const block = encodePulse(slot(1), UUID);
   assert.equal(decodePulse(block, { node: nodeId(4), uuid: UUID }).found, "misdirected");
   assert.equal(decodePulse(block, { node: nodeId(5), uuid: OTHER }).found, "misdirected");
   assert.equal(decodeRegister(encodeRegister(REGISTER, OTHER), UUID).found, "misdirected");
 });
 
-Deno.test("encodePulse() bounds a margin that is none", () => {
+Deno.test("encodePulse() clamps an out-of-range margin", () => {
   for (const [margin, bounded] of [[-1, 0], [Infinity, 0xffffffff], [-Infinity, 0], [1.7, 1]]) {
     const block = encodePulse({ ...slot(1), guardMarginMs: margin ?? 0 }, UUID);
     const read = decodePulse(block, { node: nodeId(5), uuid: UUID });
@@ -84,7 +84,7 @@ Deno.test("encodePulse() bounds a margin that is none", () => {
   }
 });
 
-Deno.test("layout decoders call zeros blank, other bytes foreign, short ones damaged", () => {
+Deno.test("layout decoders classify zeros as blank, other bytes as foreign, short blocks as damaged", () => {
   assert.deepEqual(decodeAll(new Uint8Array(BLOCK_BYTES)), ["blank", "blank", "blank"]);
   fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: BLOCK_BYTES }), (bytes) => {
     const block = new Uint8Array(BLOCK_BYTES).fill(1);
@@ -95,7 +95,7 @@ Deno.test("layout decoders call zeros blank, other bytes foreign, short ones dam
   }));
 });
 
-Deno.test("layout decoders never take a flipped block for a good one", () => {
+Deno.test("layout decoders never accept a block with a flipped bit", () => {
   const blocks = [encodeLabel(LABEL), encodeRegister(REGISTER, UUID), encodePulse(slot(1), UUID)];
   fc.assert(
     fc.property(
@@ -112,7 +112,7 @@ Deno.test("layout decoders never take a flipped block for a good one", () => {
   );
 });
 
-Deno.test("decodePulse() never takes a torn block for a good one", () => {
+Deno.test("decodePulse() never accepts a torn block", () => {
   const before = encodePulse(slot(1), UUID);
   const after = encodePulse({ ...slot(2), words: "clean-stop", cause: "ha.clean-stop" }, UUID);
   const first = before.findIndex((byte, at) => byte !== after[at]);

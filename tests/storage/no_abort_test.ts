@@ -15,7 +15,7 @@ function pair(seed: number, shape: { readonly disks?: number } = {}) {
   return bothUp(world);
 }
 
-Deno.test("a disk without ABORT says so, and what its vote is worth", () => {
+Deno.test("a disk without ABORT is reported, along with the delay of its vote", () => {
   const { a } = pair(1);
   const { disks, verdict } = a.core.view();
   assert.equal(disks[0]?.state, "ready");
@@ -27,7 +27,7 @@ Deno.test("a disk without ABORT says so, and what its vote is worth", () => {
   assert.ok(a.said.some((text) => text === "/lun: no PREEMPT AND ABORT"));
 });
 
-Deno.test("a disk without ABORT takes over from the node's own former life", () => {
+Deno.test("on a disk without ABORT, a node takes over from its own previous incarnation", () => {
   const { world, a } = pair(2);
   a.dead = true;
   const again = world.boot(1, "ab".repeat(8));
@@ -36,7 +36,7 @@ Deno.test("a disk without ABORT takes over from the node's own former life", () 
   assert.deepEqual(nodesOf(world), [1, 2]);
 });
 
-Deno.test("a vote on a disk without ABORT counts only after the loser was gone long enough", () => {
+Deno.test("a vote on a disk without ABORT counts only once the loser has been gone long enough", () => {
   const { world, a, b } = pair(3);
   b.dead = true;
   world.member(a, 2, "down");
@@ -49,7 +49,7 @@ Deno.test("a vote on a disk without ABORT counts only after the loser was gone l
   assert.equal(a.told("storage.witness")[0]?.because.code, "storage.claimed-plain");
 });
 
-Deno.test("what the loser had sent before lands before the winner reads the register", () => {
+Deno.test("the loser's in-flight writes land before the winner reads the register", () => {
   const late = { version: 3, term: 2, vote: null, subterm: 1, set: [nodeId(1), nodeId(2)] };
   const bytes = encodeRegister({ ...late, lastTerm: 2, lastIndex: 9 }, UUID);
   fc.assert(
@@ -69,7 +69,7 @@ Deno.test("what the loser had sent before lands before the winner reads the regi
   );
 });
 
-Deno.test("a life that finds itself alone on a disk without ABORT waits all the same", () => {
+Deno.test("a new incarnation that is alone on a disk without ABORT still waits", () => {
   const { world, a, b } = pair(4);
   b.dead = true;
   world.member(a, 2, "down");
@@ -85,7 +85,7 @@ Deno.test("a life that finds itself alone on a disk without ABORT waits all the 
   assert.ok(again.held);
 });
 
-Deno.test("who is heard again during the wait is not ejected a second time", () => {
+Deno.test("a node that is heard from again during the wait is not ejected a second time", () => {
   const { world, a, b } = pair(5);
   b.dead = true;
   world.member(a, 2, "down");
@@ -116,7 +116,7 @@ Deno.test("an ejection without ABORT is no proof of death", () => {
   );
 });
 
-Deno.test("of two that race on disks without ABORT at most one wins", () => {
+Deno.test("at most one of two racing nodes wins on disks without ABORT", () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 9999 }),

@@ -1,4 +1,4 @@
-/** A host that writes through another path than the one through which it registered. */
+/** A host that writes through a different path than the one it registered on. */
 import assert from "node:assert/strict";
 import { REOPEN_BEATS } from "../../mod/storage/disk/enrol.ts";
 import { bothUp, busyPair, nodesOf, SETTLE, TIMING, World } from "./world.ts";
@@ -7,7 +7,7 @@ const BEAT = TIMING.beatMs;
 /** No key is registered for this path. */
 const OTHER_PATH = "f".repeat(16);
 
-Deno.test("who is refused though its key is there registers by the paths of now, whatever runs", () => {
+Deno.test("a node refused despite its key registers on its current paths, even with resources running", () => {
   const { world, a, b } = busyPair(1);
   const before = a.core.view().disks[0]?.detail;
   a.nexuses[0] = OTHER_PATH;
@@ -29,7 +29,7 @@ Deno.test("who is refused though its key is there registers by the paths of now,
   assert.ok(pulse !== undefined && pulse.ageMs < TIMING.deadMs, "its pulse is read again");
 });
 
-Deno.test("a survivor whose path changed has the vote before its lease is over", () => {
+Deno.test("a survivor whose path changed gets the vote before its lease expires", () => {
   for (let seed = 0; seed < 50; seed++) {
     const { world, a, b } = bothUp(new World(seed));
     a.nexuses[0] = OTHER_PATH;
@@ -42,7 +42,7 @@ Deno.test("a survivor whose path changed has the vote before its lease is over",
   }
 });
 
-Deno.test("a disk that refuses whichever path there is, is not opened with each beat", () => {
+Deno.test("a disk that refuses every path is not reopened on each beat", () => {
   const { world, a } = bothUp(new World(3));
   for (let beat = 0; beat < 50; beat++) {
     a.nexuses[0] = `${beat}`.padStart(16, "f");

@@ -10,7 +10,7 @@ function known(...labels: readonly string[]): KnownLabel[] {
   });
 }
 
-Deno.test("panelOf() seats the disks that were formatted with the named one, in one order", () => {
+Deno.test("panelOf() selects the disks that were formatted with the named one, in a fixed order", () => {
   const table: readonly (readonly [string | null, KnownLabel[], string, number])[] = [
     ["b", known("b", "a"), "b", 1],
     [null, known("b", "a"), "a", 1],
@@ -25,14 +25,14 @@ Deno.test("panelOf() seats the disks that were formatted with the named one, in 
   }
 });
 
-Deno.test("panelOf() seats nobody where it cannot be known who judges", () => {
+Deno.test("panelOf() returns null if the voting disks cannot be determined", () => {
   assert.equal(panelOf("x", known("a", "b:abc")), null);
   assert.equal(panelOf(null, []), null);
   assert.equal(panelOf("a", known("a:abc", "b:abd")), null, "labels that contradict each other");
   assert.equal(panelOf("a", known("a", "b:abc")), null);
 });
 
-Deno.test("panelOf() is the same for everybody, whichever disks they reach", () => {
+Deno.test("panelOf() is the same on all nodes, whichever disks they reach", () => {
   const group = [A, B, C, D, E].join("");
   const all = known(...group.split("").map((uuid) => `${uuid}:${group}`));
   for (let mask = 1; mask < 1 << all.length; mask++) {

@@ -18,7 +18,7 @@ function echo(seq: number, boot = "11111111"): Echo {
   return { node: SELF, boot, seq };
 }
 
-Deno.test("DiskPulse.read() tells a new seq once, and neither first sight nor an older one", () => {
+Deno.test("DiskPulse.read() reports a new seq once, but not the first one read or an older one", () => {
   const pulse = new DiskPulse(SELF, BOOT);
   const told = [5, 5, 6, 6, 4, 7].map((seq, at) =>
     pulse.read(theirs(seq), instant(at), SETTLE).length
@@ -27,7 +27,7 @@ Deno.test("DiskPulse.read() tells a new seq once, and neither first sight nor an
   assert.equal(pulse.movedAt(PEER), 5);
 });
 
-Deno.test("DiskPulse.read() dates an echo to when our pulse was issued", () => {
+Deno.test("DiskPulse.read() dates an echo to when this node's pulse was issued", () => {
   const pulse = new DiskPulse(SELF, BOOT);
   pulse.compose(CONTENT, instant(10));
   pulse.compose({ ...CONTENT, diskLocks: 3 }, instant(20));
@@ -38,7 +38,7 @@ Deno.test("DiskPulse.read() dates an echo to when our pulse was issued", () => {
   assert.deepEqual(pulse.read(theirs(1, [echo(1)]), instant(101), SETTLE), []);
 });
 
-Deno.test("DiskPulse.read() takes no echo of a former life, of the future, or too old to date", () => {
+Deno.test("DiskPulse.read() ignores echoes of an earlier incarnation, from the future, or too old to date", () => {
   const pulse = new DiskPulse(SELF, BOOT);
   pulse.compose(CONTENT, instant(10));
   assert.deepEqual(pulse.read(theirs(1, [echo(1, "22222222")]), instant(11), SETTLE), []);
@@ -48,14 +48,14 @@ Deno.test("DiskPulse.read() takes no echo of a former life, of the future, or to
   assert.equal(pulse.read(theirs(1, [echo(2)]), instant(22), SETTLE).length, 1);
 });
 
-Deno.test("DiskPulse.compose() echoes the newest seq of everyone who lives", () => {
+Deno.test("DiskPulse.compose() echoes the newest seq of every live node", () => {
   const pulse = new DiskPulse(SELF, BOOT);
   pulse.read(theirs(5), instant(1), SETTLE);
   pulse.read(theirs(6), instant(2), SETTLE);
   const slot = pulse.compose(CONTENT, instant(3));
   assert.deepEqual(slot.echoes, [{ node: PEER, boot: "99999999", seq: 6 }]);
   assert.equal(slot.seq, 1);
-  // A node that has ended everything must not take an echo as proof for a new lease.
+  // A node that has stopped all its resources must not take an echo as proof for a new lease.
   pulse.read({ ...theirs(7), words: "self-fenced" }, instant(4), SETTLE);
   assert.deepEqual(pulse.compose(CONTENT, instant(5)).echoes, []);
   pulse.read(theirs(8), instant(6), SETTLE);

@@ -17,7 +17,7 @@ function heard(world: World, hosts: readonly Host[], beats: number): void {
   }
 }
 
-Deno.test("a fresh life whose former key was ejected waits until nothing runs", () => {
+Deno.test("a restarted node whose old key was ejected waits until no resource runs", () => {
   const { world, a, b } = pair(1);
   a.dead = true;
   world.request(b, FENCE);
@@ -34,7 +34,7 @@ Deno.test("a fresh life whose former key was ejected waits until nothing runs", 
   assert.deepEqual(nodesOf(world), [1, 2]);
 });
 
-Deno.test("a fresh life whose former key was ejected ends what it took over, gone already or not", () => {
+Deno.test("a restarted node whose old key was ejected stops adopted resources, even if they have exited", () => {
   const world = new World(21);
   const b = world.boot(2);
   const a = world.boot(1);
@@ -44,7 +44,7 @@ Deno.test("a fresh life whose former key was ejected ends what it took over, gon
   world.request(b, { request: "storage.fence", node: nodeId(1), disks: null });
   world.run(SETTLE);
   const again = world.boot(1, "ab".repeat(8), { clear: false });
-  // The node took over a resource that ended again before the disk could report the ejection.
+  // The node adopted a resource that exited before the disk could report the ejection.
   world.vitals(again, 0, 1);
   world.vitals(again, 0, 0);
   world.run(SETTLE);
@@ -55,7 +55,7 @@ Deno.test("a fresh life whose former key was ejected ends what it took over, gon
   assert.equal(again.core.view().disks[0]?.state, "ready");
 });
 
-Deno.test("a fresh life whose former key is there takes it over at once, whatever runs", () => {
+Deno.test("a restarted node whose old key remains replaces it immediately, even with resources running", () => {
   const { world, a } = pair(2);
   a.dead = true;
   const again = world.boot(1, "ab".repeat(8), { clear: false });
@@ -65,7 +65,7 @@ Deno.test("a fresh life whose former key is there takes it over at once, whateve
   assert.equal(again.core.view().disks[0]?.state, "ready");
 });
 
-Deno.test("two that register again at the same time, each by its own nexus, take nothing from each other", () => {
+Deno.test("two nodes that re-register at the same time, each on its own nexus, do not eject each other", () => {
   for (let seed = 0; seed < 100; seed++) {
     const world = new World(seed);
     world.ownNexuses = false;
@@ -81,7 +81,7 @@ Deno.test("two that register again at the same time, each by its own nexus, take
   }
 });
 
-Deno.test("who registers again in the moment of its ejection knows that it was one", () => {
+Deno.test("a node that re-registers just as it is ejected still detects the ejection", () => {
   let ejected = 0;
   for (let seed = 0; seed < 300; seed++) {
     const world = new World(seed);
@@ -105,7 +105,7 @@ Deno.test("who registers again in the moment of its ejection knows that it was o
   assert.ok(ejected > 100, `${ejected} ejections`);
 });
 
-Deno.test("who was ejected registers again once nothing ran here, though something does by then", () => {
+Deno.test("an ejected node re-registers once it has been idle, even if it runs new resources by then", () => {
   const { world, a, b } = bothUp(new World(38));
   heard(world, [a, b], 5);
   world.vitals(a, 1, 1);
@@ -118,7 +118,7 @@ Deno.test("who was ejected registers again once nothing ran here, though somethi
   a.cutDisks.add(0);
   world.empty(a, "1".repeat(16));
   heard(world, [a, b], 1);
-  // A majority that hears this node has decided that since.
+  // A majority that hears from this node has placed this resource since then.
   world.vitals(a, 1, 1);
   heard(world, [a, b], 10);
   a.cutDisks.clear();
@@ -126,7 +126,7 @@ Deno.test("who was ejected registers again once nothing ran here, though somethi
   assert.deepEqual(nodesOf(world), [1, 2]);
 });
 
-Deno.test("who was ejected and then not heard for a while ends what runs by then, and is back", () => {
+Deno.test("a node that is ejected and then unheard for a while stops its new resources, and re-registers", () => {
   const { world, a, b } = bothUp(new World(40));
   heard(world, [a, b], 5);
   world.vitals(a, 1, 1);
@@ -145,12 +145,12 @@ Deno.test("who was ejected and then not heard for a while ends what runs by then
   assert.deepEqual(nodesOf(world), [1, 2]);
 });
 
-Deno.test("an ejection that is found out late ends nothing that was given to this node since", () => {
+Deno.test("an ejection that is detected late stops no resource assigned to the node since then", () => {
   const { world, a, b } = bothUp(new World(39));
   heard(world, [a, b], 5);
   world.vitals(a, 1, 1);
   a.cutDisks.add(0);
-  // The node is cut off and given up: its lease ends, and with it its resources.
+  // The node is cut off and given up: its lease expires, and its resources stop.
   heard(world, [b], 10);
   world.request(b, FENCE);
   heard(world, [b], 5);
@@ -183,7 +183,7 @@ function restarted(seed: number, ejectedFrom: readonly number[], spec = pairSpec
   return { world, again };
 }
 
-Deno.test("a fresh life takes over what runs: where its keys were left on a majority, it is let in again", () => {
+Deno.test("a restarted node with adopted resources re-registers if a majority of disks kept its keys", () => {
   const { world, again } = restarted(31, [0]);
   world.run(SETTLE);
   assert.deepEqual(nodesOf(world, 0), [2], "not before the others are known to hear it");
@@ -192,21 +192,21 @@ Deno.test("a fresh life takes over what runs: where its keys were left on a majo
   assert.deepEqual(again.told("storage.lost"), []);
 });
 
-Deno.test("a fresh life takes over what runs: where a majority took its keys, it waits until nothing does", () => {
+Deno.test("a restarted node with adopted resources waits until they stop if a majority of disks ejected it", () => {
   const { world, again } = restarted(32, [0, 1]);
   heard(world, [again], 10);
   assert.deepEqual([0, 1, 2].map((at) => nodesOf(world, at)), [[2], [2], [1, 2]]);
   assert.equal(again.told("storage.lost").length > 0, true);
 });
 
-Deno.test("a fresh life of three nodes waits: there its resources are given away without a vote", () => {
+Deno.test("with three nodes, a restarted node waits, because a takeover there needs no disk vote", () => {
   const { world, again } = restarted(33, [0], trioSpec());
   heard(world, [again], 10);
   assert.deepEqual([0, 1, 2].map((at) => nodesOf(world, at)), [[2], [1, 2], [1, 2]]);
   assert.equal(again.told("storage.lost").length, 1, "and what it runs must end");
 });
 
-Deno.test("one of three voters that was ejected from a disk waits until nothing runs there", () => {
+Deno.test("one of three voters that was ejected from a disk waits until it runs no resource", () => {
   // The disk contains only data, or votes together with two others when there are two voters.
   for (const data of [2, 0]) {
     const { world, a, b } = bothUp(new World(41, { disks: 3, data }));
@@ -225,7 +225,7 @@ Deno.test("one of three voters that was ejected from a disk waits until nothing 
   }
 });
 
-Deno.test("a fresh life comes late to a disk that its former one lost, and is let in with what it runs", () => {
+Deno.test("a restarted node that is late to reach a disk it had lost re-registers with its resources running", () => {
   for (const [kept, there] of [[true, [1, 2]], [false, [2]]] as const) {
     const { world, a, b } = bothUp(new World(34, { disks: 3 }));
     a.dead = true;
@@ -272,12 +272,12 @@ Deno.test("a key that a target forgot while its disk was lost does not count as 
   assert.deepEqual([0, 1, 2].map((at) => nodesOf(world, at)), [[2], [1, 2], [1, 2]]);
 });
 
-Deno.test("but it does where the others heard us all the while: nobody called us dead", () => {
+Deno.test("a forgotten key counts as kept if the other nodes heard from this one throughout", () => {
   const world = forgotten(37, { unheard: false });
   assert.deepEqual([0, 1, 2].map((at) => nodesOf(world, at)), [[1, 2], [1, 2], [1, 2]]);
 });
 
-Deno.test("a node that never was on a disk is there at once, unheard only where nothing runs", () => {
+Deno.test("a node that is new to a disk registers immediately, unless it is unheard and runs resources", () => {
   for (const [runs, isHeard, there] of [[0, false, true], [1, true, true], [1, false, false]]) {
     const world = new World(3);
     const a = world.boot(1, undefined, { clear: runs === 0 });
@@ -288,7 +288,7 @@ Deno.test("a node that never was on a disk is there at once, unheard only where 
   }
 });
 
-Deno.test("a registration that the target forgot is repaired, with everything running", () => {
+Deno.test("a registration that the target forgot is repaired while all resources keep running", () => {
   const { world, a, b } = pair(4);
   heard(world, [a, b], 5);
   world.state = FRESH;
@@ -300,7 +300,7 @@ Deno.test("a registration that the target forgot is repaired, with everything ru
   assert.ok(a.codes.has("storage.pulse-seen"));
 });
 
-Deno.test("a registration that the target forgot is not repaired by a node that nobody hears", () => {
+Deno.test("a registration that the target forgot is not repaired by a node that no peer hears from", () => {
   const { world, a, b } = pair(5);
   heard(world, [a, b], 5);
   heard(world, [b], 8);
@@ -313,7 +313,7 @@ Deno.test("a registration that the target forgot is not repaired by a node that 
   assert.deepEqual(nodesOf(world), [1, 2]);
 });
 
-Deno.test("a registration that was cleared is told from an ejection though the other is back first", () => {
+Deno.test("a cleared registration is not mistaken for an ejection if the other node re-registers first", () => {
   const { world, a, b } = pair(6);
   heard(world, [a, b], 5);
   a.cutDisks.add(0);
@@ -325,7 +325,7 @@ Deno.test("a registration that was cleared is told from an ejection though the o
   assert.deepEqual(a.told("storage.lost"), []);
 });
 
-Deno.test("a pill ends the life that it was left for, once, and no other", () => {
+Deno.test("a poison pill affects only the incarnation that it addresses, and only once", () => {
   const { world, a, b } = pair(8);
   world.incarnation(a, 2, "2".repeat(16));
   world.request(a, { request: "storage.fence", node: nodeId(2), disks: ["f".repeat(32)] });
@@ -342,7 +342,7 @@ Deno.test("a pill ends the life that it was left for, once, and no other", () =>
   assert.ok(a.codes.has("storage.pill-left") && b.codes.has("storage.pill-read"));
 });
 
-Deno.test("letters to former members leave room for a pill", () => {
+Deno.test("letters to former members leave room for a poison pill", () => {
   const { world, a, b } = pair(11);
   const pill = (node: number, boot: string) => {
     world.incarnation(a, node, boot);
@@ -355,7 +355,7 @@ Deno.test("letters to former members leave room for a pill", () => {
   assert.ok(b.codes.has("storage.pill-read"));
 });
 
-Deno.test("a pill is taken back when its reader is heard again", () => {
+Deno.test("a poison pill is withdrawn when its recipient is heard from again", () => {
   const { world, a, b } = pair(9);
   b.cut = true;
   world.incarnation(a, 2, "2".repeat(16));
@@ -368,7 +368,7 @@ Deno.test("a pill is taken back when its reader is heard again", () => {
   assert.deepEqual(b.told("storage.lost"), []);
 });
 
-Deno.test("a disk without COMPARE AND WRITE keeps the register by the registration alone", () => {
+Deno.test("on a disk without COMPARE AND WRITE, the registration alone protects the register", () => {
   const { world, a, b } = pair(10);
   world.plain = true;
   b.dead = true;

@@ -50,7 +50,7 @@ Deno.test("openDisk() accepts an older copy of a witness only for a cluster that
   }
 });
 
-Deno.test("StorageCore: on a witness that nobody needs a node is present, which proves nothing", () => {
+Deno.test("StorageCore: on an idle witness a node only records its presence, which proves nothing", () => {
   const { world, a, b } = pair(1);
   for (const host of [a, b]) {
     assert.deepEqual(host.told("storage.pulse"), []);
@@ -62,7 +62,7 @@ Deno.test("StorageCore: on a witness that nobody needs a node is present, which 
   assert.deepEqual([wanted(a), wanted(b)], [[], []]);
 });
 
-Deno.test("StorageCore: whoever has the vote goes on by its pulses, and for a lease after it", () => {
+Deno.test("StorageCore: a node writes pulses while it has the vote, and for one lease afterwards", () => {
   const { world, a, b } = pair(2);
   b.dead = true;
   world.member(a, 2, "down");
@@ -94,7 +94,7 @@ Deno.test("StorageCore: a witness that is suddenly needed is polled at every bea
   }
 });
 
-Deno.test("StorageCore: what was written before the vote came is no proof of having been heard", () => {
+Deno.test("StorageCore: a write from before the vote was won is no proof of having been heard", () => {
   for (let seed = 10; seed < 25; seed++) {
     const { world, a } = pair(seed);
     // A presence write may be pending when the node gets the vote.
@@ -108,7 +108,7 @@ Deno.test("StorageCore: what was written before the vote came is no proof of hav
   }
 });
 
-Deno.test("StorageCore: a witness does not vouch for the time in which the other one had its vote", () => {
+Deno.test("StorageCore: a witness does not vouch for the time when the other node had its vote", () => {
   const { world, a, b } = pair(3);
   world.member(a, 2, "down");
   world.run(SETTLE);
@@ -133,7 +133,7 @@ Deno.test("StorageCore: an ejection from a witness proves no death", () => {
   assert.equal(world.state.registrations.length, 2);
 });
 
-Deno.test("StorageCore: a witness that one node does not reach counts no more, until it does again", () => {
+Deno.test("StorageCore: a witness does not count while one node cannot reach it", () => {
   const { world, a, b } = pair(5);
   b.cut = true;
   world.run(ABSENT_MS / 2);
@@ -152,7 +152,7 @@ Deno.test("StorageCore: a witness that one node does not reach counts no more, u
   for (const host of [a, b]) assert.ok(wanted(host).every((disk) => disk === UUID));
 });
 
-Deno.test("StorageCore: a place that is given up is looked at no more", () => {
+Deno.test("StorageCore: an abandoned witness location is no longer polled", () => {
   const { world, a } = pair(6);
   world.feed(a, { kind: "home", path: null });
   const before = causeOf(world, 1);
@@ -169,13 +169,13 @@ Deno.test("StorageCore: a witness that was never reached takes no vote from a sh
   }
   world.run(2 * ABSENT_MS);
   assert.deepEqual([wanted(a), wanted(b)], [[], []]);
-  // This witness is none of the shared disks, so it is the one that nobody reaches.
+  // This witness is not one of the shared disks, so it is the one that no node reaches.
   describe(world, a, "f".repeat(32));
   world.run(2 * ABSENT_MS);
   assert.equal(wanted(a)[0], null);
 });
 
-Deno.test("StorageCore: a witness whose vote was taken does not get it back at once", () => {
+Deno.test("StorageCore: a witness whose vote was removed does not get it back immediately", () => {
   const { world, a, b } = pair(8);
   // The administrator is about to set another witness, which takes two steps.
   for (const host of [a, b]) describe(world, host, null);
@@ -185,9 +185,9 @@ Deno.test("StorageCore: a witness whose vote was taken does not get it back at o
   assert.equal(wanted(a)[0], UUID);
 });
 
-Deno.test("StorageCore: a witness that no node has any more gives way to the one that both reach", () => {
+Deno.test("StorageCore: a witness that no node has any longer is replaced by the one that both reach", () => {
   const { world, a, b } = pair(9);
-  // Somebody restored an older file with the location of the witness.
+  // An older file with the location of the witness was restored.
   for (const host of [a, b]) describe(world, host, "f".repeat(32));
   world.run(ABSENT_MS / 2);
   assert.deepEqual([wanted(a), wanted(b)], [[], []]);

@@ -19,7 +19,7 @@ const KEY = "c0ffee0000010001";
 const REFUSED: TestStep = { what: "it refuses", seen: "yes", detail: "" };
 const SOON = (TEST_FIRST_BEATS + 5) * TIMING.beatMs;
 
-/** A simulated target that answers at once. */
+/** A simulated target that responds immediately. */
 interface Target {
   aborts: boolean;
   keys: readonly string[];
@@ -57,7 +57,7 @@ function sayings(context: StorageContext): Saying[] {
   return context.take().flatMap((effect) => effect.kind === "say" ? [effect.saying] : []);
 }
 
-Deno.test("SelfTest.run() keeps a result for a day, and a good one is no news", () => {
+Deno.test("SelfTest.run() keeps a result for a day, and logs a good one as routine", () => {
   const { context, test } = tested();
   assert.equal(test.last?.test.verdict, "fences");
   assert.deepEqual(test.last?.test.steps.map(({ seen }) => seen), ["yes", "yes", "yes"]);
@@ -66,14 +66,14 @@ Deno.test("SelfTest.run() keeps a result for a day, and a good one is no news", 
   assert.deepEqual(said, [[true, "storage.tested"]]);
 });
 
-Deno.test("SelfTest.run() tells each result, to be kept", () => {
+Deno.test("SelfTest.run() publishes each result so that it can be stored", () => {
   const { context, test } = tested();
   const told = context.take().flatMap((effect) => effect.kind === "tell" ? [effect.fact] : []);
   const result = test.last?.test;
   assert.deepEqual(told, [{ fact: "storage.tested", disk: UUID, path: "/lun", test: result }]);
 });
 
-Deno.test("SelfTest.run() says aloud, once, what a disk can no more", () => {
+Deno.test("SelfTest.run() warns once when a disk loses a capability", () => {
   const { context, test, target } = tested();
   sayings(context);
   target.aborts = false;
@@ -88,7 +88,7 @@ Deno.test("SelfTest.run() says aloud, once, what a disk can no more", () => {
   }
 });
 
-Deno.test("SelfTest.run() says nothing of a disk from which we were just ejected", () => {
+Deno.test("SelfTest.run() reports nothing about a disk from which the node was just ejected", () => {
   const { context, test, target } = tested();
   sayings(context);
   target.keys = ["c0ffee0000020001"];
@@ -98,7 +98,7 @@ Deno.test("SelfTest.run() says nothing of a disk from which we were just ejected
   assert.ok(test.deadline < 1000 + 2 * TEST_AGAIN_MS, "it is tried again before long");
 });
 
-Deno.test("a disk is tested soon after the node is on it, while others use it", () => {
+Deno.test("a disk is tested soon after the node registers, while other nodes use it", () => {
   const world = new World(1);
   const a = world.boot(1);
   world.run(SOON);
@@ -113,7 +113,7 @@ Deno.test("a disk is tested soon after the node is on it, while others use it", 
   for (const { core } of [a, b]) assert.deepEqual(core.view().degraded, []);
 });
 
-Deno.test("a disk that takes the writes of strangers is told loudly, and proves nothing", () => {
+Deno.test("a disk that accepts unregistered writes raises a warning, and proves nothing", () => {
   const world = new World(2);
   world.open = true;
   const a = world.boot(1);
@@ -139,7 +139,7 @@ function past(verdict: DiskTest["verdict"], seen: TestStep["seen"]): PastTest {
   return { uuid: UUID, at: instant(1000 - 3_600_000), test: { verdict, steps } };
 }
 
-Deno.test("what a former life saw of a disk is shown until it is tested anew", () => {
+Deno.test("an earlier incarnation's test result is shown until the disk is tested again", () => {
   const world = new World(3);
   const a = world.boot(1, undefined, { tests: [past("unproven", "unseen")] });
   assert.equal(a.core.view().disks[0]?.test, null, "it is not known yet which disk that is");
@@ -153,7 +153,7 @@ Deno.test("what a former life saw of a disk is shown until it is tested anew", (
   assert.ok(anew.ageMs < SOON);
 });
 
-Deno.test("what a former life saw of another disk says nothing of this one", () => {
+Deno.test("an earlier incarnation's result for another disk does not apply to this one", () => {
   const world = new World(4);
   const other = { ...past("cannot-fence", "no"), uuid: "f".repeat(32) };
   const a = world.boot(1, undefined, { tests: [other] });
@@ -162,7 +162,7 @@ Deno.test("what a former life saw of another disk says nothing of this one", () 
   assert.deepEqual(a.core.view().degraded, []);
 });
 
-Deno.test("a disk that a former life saw to take a stranger's write proves nothing to the next", () => {
+Deno.test("a disk that accepted an unregistered write still proves nothing after a restart", () => {
   const world = new World(5);
   const b = world.boot(2);
   world.run(SOON);
@@ -181,7 +181,7 @@ Deno.test("a disk that a former life saw to take a stranger's write proves nothi
   assert.deepEqual(again.told("storage.fenced"), []);
 });
 
-Deno.test("testsText() counts verdicts, and tells the oldest", () => {
+Deno.test("testsText() counts verdicts, and reports the age of the oldest", () => {
   assert.equal(testsText([null]), "");
   const tests = [{ verdict: "fences", ageMs: 2000 }, null, { verdict: "unproven", ageMs: 90_000 }];
   const text = testsText(

@@ -32,7 +32,7 @@ function narrow(world: World, host: Host, version: number, tag = "config:1"): vo
   world.request(host, { request: "storage.swap", tag, expect: version, held: true, register });
 }
 
-Deno.test("three disks: a majority is the vote, and begins an epoch on a majority", () => {
+Deno.test("three disks: winning a majority gives the vote, and a new epoch is stored on a majority", () => {
   const { world, a, b } = trio(1);
   b.dead = true;
   world.member(a, 2, "down");
@@ -52,7 +52,7 @@ Deno.test("three disks: a majority is the vote, and begins an epoch on a majorit
   assert.match(a.core.view().verdict, /2 of 3 witness disks decide, 3 answer$/);
 });
 
-Deno.test("three disks: of two that race one wins a majority, whatever the interleaving", () => {
+Deno.test("three disks: one of two racing nodes wins a majority, whatever the interleaving", () => {
   const winners = new Set<number>();
   for (let seed = 0; seed < 16; seed++) {
     const { world, a, b } = trio(seed);
@@ -85,7 +85,7 @@ Deno.test("three disks: of two that race one wins a majority, whatever the inter
   assert.deepEqual([...winners].sort(), [1, 2], "either may win");
 });
 
-Deno.test("three disks: both race, and what the two may write of the register never crosses", () => {
+Deno.test("three disks: only one of two racing nodes succeeds in writing the register", () => {
   for (let seed = 0; seed < 6; seed++) {
     const { world, a, b } = trio(seed);
     world.plain = seed % 2 === 0;
@@ -107,7 +107,7 @@ Deno.test("three disks: both race, and what the two may write of the register ne
   }
 });
 
-Deno.test("three disks: a race stops at the first one lost", () => {
+Deno.test("three disks: a node stops racing at the first disk that it loses", () => {
   const { world, a, b } = trio(13);
   b.dead = true;
   // The other node has won this disk, and died before it reached the next one.
@@ -122,7 +122,7 @@ Deno.test("three disks: a race stops at the first one lost", () => {
   assert.equal(a.told("storage.lost").length, 1, "whoever raced and lost has lost");
 });
 
-Deno.test("three disks: a race ejects nobody who is heard again", () => {
+Deno.test("three disks: a race does not eject a node that is heard from again", () => {
   const { world, a, b } = trio(15);
   for (const host of [a, b]) world.vitals(host, 1, 1);
   world.member(a, 2, "down");
@@ -133,7 +133,7 @@ Deno.test("three disks: a race ejects nobody who is heard again", () => {
   assert.deepEqual([a.held, b.told("storage.lost")], [false, []]);
 });
 
-Deno.test("three disks: who is registered on one of them only claims nothing", () => {
+Deno.test("three disks: a node that is registered on only one disk claims nothing", () => {
   const { world, a, b } = trio(4);
   a.cutDisks.add(0).add(1);
   world.run(2 * SETTLE);
@@ -146,7 +146,7 @@ Deno.test("three disks: who is registered on one of them only claims nothing", (
   assert.match(a.core.view().verdict, /^nodeA cannot continue alone: 1 of 3 witness disks respond/);
 });
 
-Deno.test("three disks: the loss of one is shown, and decides nothing", () => {
+Deno.test("three disks: the loss of one disk is shown, and decides nothing", () => {
   const { world, a, b } = trio(5);
   a.cutDisks.add(1);
   world.run(3 * SETTLE);
@@ -169,7 +169,7 @@ Deno.test("three disks: the loss of one is shown, and decides nothing", () => {
   assert.ok(a.told("storage.witness-heard").length > before + 10);
 });
 
-Deno.test("three disks: with one of them left the vote is gone", () => {
+Deno.test("three disks: the vote is lost when only one disk is left", () => {
   const { world, a, b } = trio(6);
   b.dead = true;
   world.member(a, 2, "down");
@@ -182,7 +182,7 @@ Deno.test("three disks: with one of them left the vote is gone", () => {
   assert.ok(last < world.now - SETTLE, "and nothing is heard by it");
 });
 
-Deno.test("three disks: what only one of them heard is not heard", () => {
+Deno.test("three disks: a pulse that reaches only one disk does not count as heard", () => {
   const { world, a, b } = trio(14);
   b.dead = true;
   world.member(a, 2, "down");
@@ -197,7 +197,7 @@ Deno.test("three disks: what only one of them heard is not heard", () => {
   assert.ok(last <= cutAt, "though the third heard all of it");
 });
 
-Deno.test("three disks: taken away from one, a node has not lost; from two, it has", () => {
+Deno.test("three disks: a node has lost if it is ejected from two disks, but not from one", () => {
   const { world, a, b } = trio(7);
   world.request(b, { request: "storage.fence", node: nodeId(1), disks: [UUIDS[0] ?? ""] });
   world.vitals(a, 1, 1);
@@ -214,7 +214,7 @@ Deno.test("three disks: taken away from one, a node has not lost; from two, it h
   assert.equal(a.told("storage.lost").length, 1);
 });
 
-Deno.test("three disks: a register that one of them missed is not what counts", () => {
+Deno.test("three disks: the stale register of a disk that missed a write does not count", () => {
   const { world, a, b } = trio(8);
   b.dead = true;
   a.cutDisks.add(2);
@@ -238,7 +238,7 @@ Deno.test("three disks: a register that one of them missed is not what counts", 
   );
 });
 
-Deno.test("three disks: what was half written is kept for good or never seen again", () => {
+Deno.test("three disks: a partial write is either kept for good or never seen again", () => {
   const { world, a, b } = trio(9);
   a.dead = true;
   // Node 1 had the vote in epoch 4, and died during its next write, which reached only one disk.
@@ -272,7 +272,7 @@ Deno.test("three disks: what was half written is kept for good or never seen aga
   assert.ok(again.said.some((text) => text.includes("only nodeB may commit")));
 });
 
-Deno.test("the winner alone ejects the loser from disks that only hold data", () => {
+Deno.test("only the winner ejects the loser from data-only disks", () => {
   const { world, a, b } = trio(10, { data: 2 });
   for (const at of [0, 1, 2]) assert.deepEqual(nodesOf(world, at), [1, 2]);
   assert.deepEqual(a.core.view().disks.map(({ role }) => role), ["witness", "data", "data"]);
@@ -282,7 +282,7 @@ Deno.test("the winner alone ejects the loser from disks that only hold data", ()
   for (const at of [0, 1, 2]) assert.deepEqual(nodesOf(world, at), [1]);
 });
 
-Deno.test("two disks: the named one alone decides", () => {
+Deno.test("two disks: only the named disk decides", () => {
   const { world, a, b } = trio(11, { disks: 2 });
   a.cutDisks.add(1);
   world.run(2 * SETTLE);
@@ -292,7 +292,7 @@ Deno.test("two disks: the named one alone decides", () => {
   assert.equal(b.told("storage.lost").length, 1);
 });
 
-Deno.test("three disks: all forget every registration, and nobody is lost", () => {
+Deno.test("three disks: no node is lost when all disks forget every registration", () => {
   const { world, a, b } = trio(12);
   for (const host of [a, b]) world.vitals(host, 1, 1);
   for (const at of [0, 1, 2]) world.disk(at).state = FRESH;

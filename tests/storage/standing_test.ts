@@ -29,7 +29,7 @@ function busy(heardAt = LATELY): Standing {
   return standing;
 }
 
-Deno.test("Standing.mayRegister(): where nothing runs, anything may be registered", () => {
+Deno.test("Standing.mayRegister(): a node without running resources may always register", () => {
   for (const absence of ["new", "forgotten", "ejected"] as const) {
     const standing = new Standing();
     assert.equal(standing.mayRegister(loss(absence), NOW, TIMING), false, "nothing is known yet");
@@ -43,7 +43,7 @@ Deno.test("Standing.mayRegister(): where nothing runs, anything may be registere
   }
 });
 
-Deno.test("Standing.mayRegister(): who lost in a judgement ends what it runs first", () => {
+Deno.test("Standing.mayRegister(): the loser of a tie-break must stop its resources first", () => {
   const standing = new Standing();
   standing.onEmpty(instant(10));
   const lost = loss("ejected", { lostAt: instant(20), inTieBreak: true });
@@ -53,7 +53,7 @@ Deno.test("Standing.mayRegister(): who lost in a judgement ends what it runs fir
   assert.equal(standing.mayRegister(lost, NOW, TIMING), true);
 });
 
-Deno.test("Standing.mayRegister(): while something runs, only under the eyes of the others", () => {
+Deno.test("Standing.mayRegister(): a node with running resources must have been heard from recently", () => {
   for (const absence of ["new", "forgotten"] as const) {
     assert.equal(busy().mayRegister(loss(absence), NOW, TIMING), true);
     assert.equal(busy(LONG_AGO).mayRegister(loss(absence), NOW, TIMING), false);
@@ -61,7 +61,7 @@ Deno.test("Standing.mayRegister(): while something runs, only under the eyes of 
   assert.equal(busy().mayRegister(loss("ejected"), NOW, TIMING), false);
 });
 
-Deno.test("Standing.heardSince() is broken by each moment in which somebody may have called us dead", () => {
+Deno.test("Standing.heardSince() is reset whenever the node may have been declared dead", () => {
   const standing = new Standing();
   const look = (at: number) => standing.look(instant(at), TIMING);
   assert.ok(!standing.heardSince(instant(0)));
@@ -78,7 +78,7 @@ Deno.test("Standing.heardSince() is broken by each moment in which somebody may 
   assert.ok(standing.heardSince(instant(1000 + beatMs + deadMs)));
 });
 
-Deno.test("Standing: a beat that only the witness heard shows nobody's eyes on us", () => {
+Deno.test("Standing: a beat that only the witness heard does not show that a peer hears this node", () => {
   const standing = busy(LONG_AGO);
   standing.onVote(LATELY, false);
   standing.onProof(LATELY);
@@ -87,7 +87,7 @@ Deno.test("Standing: a beat that only the witness heard shows nobody's eyes on u
   assert.equal(standing.isSound(NOW, TIMING), true, "but a register that names only us does");
 });
 
-Deno.test("Standing: what a former life lost may be had again where this one was never doubted", () => {
+Deno.test("Standing: a disk lost by an earlier incarnation may be regained if this one was always heard", () => {
   const standing = new Standing();
   standing.onEmpty(instant(1));
   for (let at = 1; at < 10; at++) {
@@ -119,7 +119,7 @@ Deno.test("Standing: what a former life lost may be had again where this one was
   assert.equal(standing.mayRegister(loss("ejected"), gap, TIMING), true);
 });
 
-Deno.test("isLossOfAll() tells a target that forgot everybody from an ejection", () => {
+Deno.test("isLossOfAll() distinguishes a target that forgot all keys from an ejection", () => {
   const state = (generation: number, ...keys: string[]) => ({
     generation,
     keys,
@@ -144,7 +144,7 @@ Deno.test("isLossOfAll() tells a target that forgot everybody from an ejection",
   assert.equal(isLossOfAll(state(3, "a1"), state(5, "b1"), recent), false, "nobody else was there");
 });
 
-Deno.test("isLossOfAll() never calls it that while a former key is there and the count rises", () => {
+Deno.test("isLossOfAll() is false while an earlier key remains and the generation rises", () => {
   const key = fc.constantFrom("b1", "b2", "c1");
   fc.assert(fc.property(
     fc.uniqueArray(key, { minLength: 1 }),
@@ -159,7 +159,7 @@ Deno.test("isLossOfAll() never calls it that while a former key is there and the
   ));
 });
 
-Deno.test("absenceReason() says of each absence what it is", () => {
+Deno.test("absenceReason() describes each kind of absence", () => {
   const codeOf = (absence: Parameters<typeof absenceReason>[0]) =>
     absenceReason(absence, "/dev/x").because.code;
   assert.equal(codeOf("new"), "storage.unfence-waits");

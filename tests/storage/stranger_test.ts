@@ -4,7 +4,7 @@ import { bothUp, TIMING, World } from "./world.ts";
 
 const STRANGER = { nexus: "d".repeat(16), key: "deadbeef00010001" };
 
-Deno.test("that nobody can win a disk for a stranger's key is told before a judgement", () => {
+Deno.test("a foreign key that makes a disk unwinnable is reported before any tie-break", () => {
   const { world, a, b } = bothUp(new World(1));
   assert.deepEqual(a.core.view().degraded, []);
   assert.match(a.core.view().verdict, /^nodeA goes first/);

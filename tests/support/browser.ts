@@ -7,7 +7,7 @@ const NAMES = ["chromium", "chromium-browser", "google-chrome"];
 export const CHROMIUM = (Deno.env.get("PATH") ?? "").split(":")
   .flatMap((folder) => NAMES.map((name) => `${folder}/${name}`)).find(isFile) ?? null;
 
-/** Starts Chromium without anything that asks other hosts. */
+/** Starts Chromium with all features disabled that contact other hosts. */
 export function openBrowser(): Promise<Browser> {
   return chromium.launch({
     executablePath: CHROMIUM ?? "",

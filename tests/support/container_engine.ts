@@ -1,6 +1,6 @@
 /**
- * A container engine for one node of a test: the podman of this host, with storage of its own, and an
- * image that consists of busybox. Nothing of it is visible to the host's own containers.
+ * A container engine for one node of a test: this host's podman, with separate storage, and an
+ * image that consists of busybox. None of it is visible to the host's own containers.
  *
  * @module
  */
@@ -16,8 +16,8 @@ cgroup_manager = "cgroupfs"
 runtime = "runc"
 `;
 /**
- * Between podman-compose and podman: the containers use the host's network, because a network of their own
- * would change the host.
+ * A wrapper between podman-compose and podman: the containers use the host's network, because a
+ * network of their own would change the host.
  */
 const WITHOUT_NETWORKS = `#!/bin/sh
 [ "$1" != network ] || exit 0
@@ -62,7 +62,7 @@ export class ContainerEngine {
   readonly folder = Deno.makeTempDirSync({ prefix: "pentad-engine-" });
   readonly #program = `${this.folder}/docker`;
 
-  /** Makes the image. */
+  /** Creates the image. */
   async open(): Promise<void> {
     Deno.writeTextFileSync(`${this.folder}/containers.conf`, CONF);
     this.trust([]);
@@ -84,7 +84,7 @@ export class ContainerEngine {
     for (const name of ["sh", "sleep", "true", "cat", "nc"]) {
       Deno.symlinkSync("busybox", `${root}/bin/${name}`);
     }
-    // Without times, the image has the same id in each engine.
+    // Without timestamps, the image has the same id in each engine.
     Deno.writeTextFileSync(`${this.folder}/Dockerfile`, "FROM scratch\nCOPY image /\n");
     await this.podman("build", "--quiet", "--timestamp", "0", "--tag", IMAGE, this.folder);
   }
@@ -124,7 +124,7 @@ export class ContainerEngine {
     return await run(this.#program, ...args);
   }
 
-  /** The image with its id, by which it is the same for each engine. */
+  /** The image with its id, which is the same in every engine. */
   async pinned(): Promise<string> {
     return `${IMAGE}@sha256:${await this.podman("image", "inspect", "--format", "{{.Id}}", IMAGE)}`;
   }
@@ -140,7 +140,7 @@ export class ContainerEngine {
     return names === "" ? [] : names.split("\n").sort();
   }
 
-  /** After a container has ended, podman cleans up in a process of its own, which writes here. */
+  /** After a container has exited, podman cleans up in a separate process, which writes here. */
   async #removeFolder(triesLeft = 200): Promise<void> {
     try {
       await Deno.remove(this.folder, { recursive: true });
@@ -153,8 +153,8 @@ export class ContainerEngine {
 
   async close(): Promise<void> {
     const remove = () => this.podman("rm", "--all", "--force", "--time", "0");
-    // podman notices only at the first attempt that somebody has killed a container's processes. If it
-    // cannot run here, there is nothing to remove.
+    // podman does not notice that a container's processes were killed until the first attempt. If
+    // it cannot run here, there is nothing to remove.
     await remove().catch(remove).catch(() => {});
     await this.#removeFolder();
   }

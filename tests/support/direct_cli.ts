@@ -1,4 +1,4 @@
-/** Calls the functions of commands directly, with the daemon at a socket. */
+/** Calls command functions directly, with the daemon listening on a socket. */
 import { Cli } from "../../mod/cli/cli.ts";
 
 /** `said` receives everything that is printed. */

@@ -1,4 +1,8 @@
-/** A registry on loopback that has one image, as the OCI distribution specification wants it. @module */
+/**
+ * A registry on loopback that serves one image according to the OCI distribution specification.
+ *
+ * @module
+ */
 import { type ContainerEngine, IMAGE } from "./container_engine.ts";
 
 interface Index {

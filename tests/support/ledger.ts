@@ -3,8 +3,7 @@ import type { LocalCluster } from "./local_cluster.ts";
 import { promised } from "./promised.ts";
 
 /**
- * Each run of a service writes the time to a file of its own, a hundred times a second, as long as
- * it lives.
+ * Each run of a service writes the time to its own file, a hundred times a second, until it exits.
  */
 export function ledgerOf({ folder }: LocalCluster, id: string): string {
   const loop = `while :; do echo $EPOCHREALTIME >> ${folder}/run-${id.slice(5)}-$$; ` +

@@ -1,6 +1,6 @@
 /**
- * Complete nodes on this machine, as those of `pentad demo`, with more ways to connect them and to
- * harm them. Benchmarks and tests/daemon use them.
+ * Complete nodes on this machine, like those of `pentad demo`, with more ways to connect them and
+ * to inject faults. Benchmarks and tests/daemon use them.
  *
  * @module
  */
@@ -62,7 +62,7 @@ export class LocalNode extends Node {
     return [program ?? "", ...words];
   }
 
-  /** Runs a daemon that is expected to end by itself. */
+  /** Runs a daemon that is expected to exit on its own. */
   async daemonOnce(): Promise<CliResult> {
     const [program, ...args] = pentad();
     const { code, stdout, stderr } = await new Deno.Command(program, {
@@ -90,14 +90,14 @@ export class LocalNode extends Node {
     await this.ended();
   }
 
-  /** Stops the daemon in an orderly way; throws if it does not end with 0. */
+  /** Stops the daemon cleanly; throws if its exit code is not 0. */
   async stop(): Promise<void> {
     Deno.kill(this.pid, "SIGTERM");
     const code = await this.ended();
     if (code !== 0) throw new Error(`${this.name} ended with ${code}:\n${this.log()}`);
   }
 
-  /** What the node knows of the witness. */
+  /** What the node knows about the witness. */
   async witness(): Promise<WitnessState> {
     return await (await this.api("GET", "/v1/storage/witness")).json();
   }
@@ -141,7 +141,7 @@ export class LocalCluster extends Cluster<LocalNode> {
       node.signal("SIGCONT");
       await node.powerCut();
       await node.releaseMount();
-      // If temporary files lie outside /tmp, the daemon has made the folder immutable.
+      // If temporary files are outside /tmp, the daemon has made the folder immutable.
       await freeFolder(node.mount);
       node.releaseGroups();
       node.hangUp();

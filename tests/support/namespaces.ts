@@ -6,7 +6,9 @@
  * @module
  */
 
-/** What {@link Namespaces} needs and this host lacks, in words; null if nothing is missing. */
+/**
+ * Describes the requirements of {@link Namespaces} that this host lacks; null if there are none.
+ */
 export async function namespacesMissing(): Promise<string | null> {
   if (Deno.uid() !== 0) return "not root";
   for (const [program, ...args] of [["ip", "-V"], ["nsenter", "-V"], ["nft", "-v"]]) {
@@ -124,7 +126,7 @@ export class Namespaces {
     for (let at = 0; at < this.#count; at++) await this.#nft(at, "flush table inet pentad");
   }
 
-  /** Removes all namespaces; the nodes' processes must have ended. */
+  /** Removes all namespaces; the nodes' processes must have exited. */
   async close(): Promise<void> {
     for (let at = 0; at < this.#count; at++) await runs("ip", ["netns", "del", this.#name(at)]);
     await runs("ip", ["netns", "del", this.#name("sw")]);

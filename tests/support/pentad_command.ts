@@ -1,7 +1,7 @@
 /**
  * Command line that starts the pentad under test: from source, or as the executable that
- * PENTAD_EXECUTABLE names. The executable gets nothing of this process's environment but PATH, HOME
- * and what {@link PASSED} names.
+ * PENTAD_EXECUTABLE names. The executable inherits only PATH, HOME and the variables in
+ * {@link PASSED}.
  *
  * @module
  */

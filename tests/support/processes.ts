@@ -6,12 +6,12 @@
  */
 import { type ProcessName, type ProcessStat, readStat } from "../../mod/host/linux/process/proc.ts";
 
-/** True while exactly this process lives; its process id may have been reused. */
+/** True while this exact process is alive; its process id may have been reused. */
 export function isAlive({ pid, start }: ProcessName): boolean {
   return readStat(pid)?.start === start;
 }
 
-/** All living processes. */
+/** All live processes. */
 export function readAllStats(): ProcessStat[] {
   return [...Deno.readDirSync("/proc")].flatMap(({ name }) => {
     const stat = /^\d+$/.test(name) ? readStat(Number(name)) : null;
@@ -19,7 +19,7 @@ export function readAllStats(): ProcessStat[] {
   });
 }
 
-/** Sends SIGKILL if the process still lives. */
+/** Sends SIGKILL if the process is still alive. */
 export function kill(process: ProcessName): void {
   if (isAlive(process)) Deno.kill(process.pid, "SIGKILL");
 }

@@ -12,7 +12,7 @@ import { fingerprint, letIn, type SshRoots } from "./ssh_roots.ts";
 
 const SSHD = "/usr/sbin/sshd";
 
-/** What {@link SshHosts} needs and this host lacks, in words; null if nothing is missing. */
+/** Describes the requirements of {@link SshHosts} that this host lacks; null if there are none. */
 export async function sshHostsMissing(): Promise<string | null> {
   for (const program of [SSHD, "/usr/bin/ssh", "/usr/bin/ssh-keygen", "/usr/bin/rsync"]) {
     if (await Deno.stat(program).catch(() => null) === null) return `no ${program}`;
@@ -25,7 +25,7 @@ interface Host {
   readonly folder: string;
 }
 
-/** The caller must close it, after the daemons on the hosts have ended. */
+/** The caller must close it, after the daemons on the hosts have exited. */
 export class SshHosts implements SshRoots {
   readonly #network: Namespaces;
   readonly #folder = Deno.makeTempDirSync({ prefix: "pentad-ssh-" });
@@ -116,7 +116,7 @@ export class SshHosts implements SshRoots {
 
   async close(): Promise<void> {
     for (const [at, { holder }] of this.#hosts.entries()) {
-      // Also sessions whose client was killed: without a network, they would never notice.
+      // This includes sessions whose client was killed: without a network, they would never notice.
       for (const pid of this.pids(at)) tryKill(pid);
       tryKill(holder.pid);
       await holder.status;
@@ -203,6 +203,6 @@ function tryKill(pid: number): void {
   try {
     Deno.kill(pid, "SIGKILL");
   } catch {
-    // It has already ended.
+    // It has already exited.
   }
 }

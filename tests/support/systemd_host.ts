@@ -1,8 +1,8 @@
 /**
  * A host whose first process is this machine's own systemd, in separate namespaces and a control
  * group. It sees this machine's files, but its writes stay in memory. Unless it gets a network
- * namespace, its only network is a pair of virtual Ethernet devices that lead to each other. When its
- * first process ends, everything on it ends.
+ * namespace, its only network is a pair of virtual Ethernet devices that lead to each other. When
+ * its first process exits, everything on it is killed.
  *
  * @module
  */
@@ -67,7 +67,10 @@ exec env -i container=test PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bi
 /** Enters the control group that becomes the root of the host's cgroup namespace. */
 const ENTER = 'echo $$ > "$1/cgroup.procs"; shift; exec "$@"';
 
-/** What {@link SystemdHost} needs and this machine lacks, in words; null if nothing is missing. */
+/**
+ * Describes the requirements of {@link SystemdHost} that this machine lacks; null if there are
+ * none.
+ */
 export async function systemdHostMissing(): Promise<string | null> {
   if (Deno.uid() !== 0) return "not root";
   for (const path of [SYSTEMD, "/usr/bin/systemctl", "/usr/bin/nsenter", "/usr/bin/unshare"]) {
@@ -102,7 +105,7 @@ function groupsFolder(): string | null {
   return null;
 }
 
-/** What a host is made of. */
+/** The parts of a host. */
 export interface SystemdHostOptions {
   /** The folder that it shows as /given. */
   readonly given: string;
@@ -194,7 +197,7 @@ export class SystemdHost {
     try {
       this.#child.kill("SIGKILL");
     } catch {
-      // It has already ended.
+      // It has already exited.
     }
     await this.#child.status;
     await this.#ended;

@@ -46,7 +46,7 @@ async function write(last: number, applied: number, term: number): Promise<void>
       applied = random.between(applied + 1, last);
       const rows = Array.from({ length: 60 }, (_, at) => row(100 * applied + at));
       const rest = { term, stateCrc: 0, removed: [], history: [], forget: 0 };
-      // Derived data is written beside the next entries.
+      // Derived data is written together with the next entries.
       applying = commit({ applied: { index: applied, rows, ...rest } }).then(() => {
         applying = null;
       });

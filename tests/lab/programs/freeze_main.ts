@@ -1,6 +1,6 @@
 /**
  * Inside a lab host: `freeze_main.ts NAME LAST` freezes this host's copy of a replicated disk as a boot
- * test does, lets `blocks.sh` check it, and frees it again.
+ * test does, lets `blocks.sh` check it, and releases it again.
  */
 import { freeze } from "../../../mod/daemon/boot_tests/frozen_disks.ts";
 import { must } from "../../../mod/daemon/copies/programs.ts";

@@ -1,7 +1,7 @@
 /**
  * A program for a lab host: makes the block layer's reservation calls on one disk, one after the
- * other. Arguments: the device, then calls (`register KEY`, `reserve KEY TYPE`, …); prints how each
- * ended.
+ * other. Arguments: the device, then calls (`register KEY`, `reserve KEY TYPE`, …); prints the
+ * result of each.
  *
  * @module
  */

@@ -3,7 +3,7 @@ import { fromHex } from "../../../mod/base/codec/bytes.ts";
 import assert from "node:assert/strict";
 import type { LabHost } from "../../../scripts/lab/host.ts";
 
-/** The target's four answers as bytes; null for those that it refused. */
+/** The target's four responses as bytes; null for each request that it refused. */
 export interface Reading {
   readonly keys: Uint8Array | null;
   readonly reservation: Uint8Array | null;
@@ -15,8 +15,7 @@ const OPTIONS = { keys: "-k", reservation: "-r", capabilities: "-c", fullStatus:
 const CUT = "=====";
 
 /**
- * Reads a unit with one run of commands: as bytes, and as the text that sg_persist prints for
- * people.
+ * Reads a unit with one run of commands: as bytes, and as sg_persist's human-readable text.
  */
 export async function sgRead(
   host: LabHost,

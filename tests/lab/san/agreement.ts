@@ -1,5 +1,5 @@
 /**
- * pentad and sg_persist, an independent initiator, make and read reservations of one array on two
+ * pentad and sg_persist, an independent initiator, create and read reservations on one array on two
  * hosts with their own kernels: both must agree. Importing this file registers its tests.
  *
  * @module
@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { A, B, blockWrite, C, holdersOf, lab, NONE, REGISTER, SG_CONFLICT } from "./bench.ts";
 
-lab("lio", "ours and sg_persist agree at every step, and act on each other", async (bench) => {
+lab("lio", "pentad and sg_persist agree at each step, and affect each other", async (bench) => {
   const { san, a, b, placeA, sg, agreed } = bench;
   const fresh = await agreed("fresh");
   assert.deepEqual(fresh.state.keys, []);
@@ -57,7 +57,7 @@ lab("lio", "ours and sg_persist agree at every step, and act on each other", asy
   assert.deepEqual((await agreed("they cleared")).state.keys, []);
 });
 
-lab("lio", "every type is reserved and read as what it is", async ({ a, b, agreed }) => {
+lab("lio", "every reservation type is set and read back correctly", async ({ a, b, agreed }) => {
   assert.equal(await a.register(A), "ok");
   assert.equal(await b.register(B), "ok");
   for (const type of [1, 3, 5, 6, 7, 8] as const) {
@@ -71,7 +71,7 @@ lab("lio", "every type is reserved and read as what it is", async ({ a, b, agree
   }
 });
 
-lab("lio", "APTPL is what the last registration said", async ({ a, b }) => {
+lab("lio", "APTPL follows the last registration", async ({ a, b }) => {
   const active = async () => (await a.inspect()).capabilities?.persistActive;
   assert.equal(await a.register(A), "ok");
   assert.equal(await active(), true);
@@ -81,23 +81,23 @@ lab("lio", "APTPL is what the last registration said", async ({ a, b }) => {
   assert.equal(await active(), true);
 });
 
-lab("lio", "a registration for all target ports is read as one", async ({ a, b, agreed }) => {
+lab("lio", "a registration for all target ports is read as such", async ({ a, b, agreed }) => {
   const all = { ...REGISTER, allTargetPorts: true, old: null };
   assert.equal(await a.command({ ...all, key: A }), "ok");
   assert.equal((await agreed("all ports")).registrations?.[0]?.allTargetPorts, true);
   assert.equal(await a.command({ kind: "reserve", key: A, type: 5 }), "ok");
   assert.equal(await b.tryWrite(), "conflict");
-  // LIO changes such a registration only by a command that also names all target ports.
+  // LIO changes such a registration only through a command that also names all target ports.
   assert.equal(await a.command({ ...all, key: NONE }), "ok");
   assert.deepEqual((await agreed("taken back")).state.keys, []);
 });
 
-lab("lio", "a registration for another initiator is in force there", async ({ a, b, agreed }) => {
+lab("lio", "a registration for another initiator takes effect there", async ({ a, b, agreed }) => {
   assert.equal(await b.register(B), "ok");
   const port = (await a.inspect()).registrations?.[0]?.initiatorPort ?? "";
   assert.match(port, /^iqn\.2026-01\.lab:h2,i,0x/);
   assert.equal(await b.command({ ...REGISTER, old: B, key: NONE }), "ok");
-  // LIO rejects an initiator port without a session identifier, also from sg_persist.
+  // LIO rejects an initiator port without a session identifier, even from sg_persist.
   const nameless = { ...REGISTER, initiatorPorts: ["iqn.2026-01.lab:h2"], old: NONE, key: A };
   assert.match((await a.ask(nameless))?.detail ?? "", /05\/26\/00/);
   assert.equal(await a.command({ ...nameless, initiatorPorts: [port] }), "ok");
@@ -108,7 +108,7 @@ lab("lio", "a registration for another initiator is in force there", async ({ a,
   assert.equal(await b.tryWrite(), "ok");
 });
 
-lab("tgt", "ours and sg_persist agree, and what it lacks is refused by name", async (bench) => {
+lab("tgt", "pentad and sg_persist agree, and unsupported commands are named", async (bench) => {
   const { san, a, b, placeA, sg, agreed } = bench;
   const fresh = await agreed("fresh");
   assert.equal(fresh.registrations, null);
@@ -138,8 +138,8 @@ lab("tgt", "ours and sg_persist agree, and what it lacks is refused by name", as
   // tgt lacks PREEMPT AND ABORT: pentad reports that, and does not silently use another command.
   const abort = await b.ask({ kind: "preempt", key: B, victim: A, type: 5 });
   assert.equal(abort?.failure, "unsupported");
-  // The same for a key that nobody has registered: to report a conflict would hide the missing
-  // command.
+  // The same applies to an unregistered key: reporting a conflict would hide that the command is
+  // missing.
   assert.equal(await b.command({ kind: "preempt", key: B, victim: C, type: 5 }), "unsupported");
   assert.deepEqual([...(await agreed("nobody was ejected")).state.keys].sort(), [A, B]);
   const plain = { kind: "preempt", key: B, victim: A, type: 5, abort: false } as const;

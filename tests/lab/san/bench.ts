@@ -1,5 +1,5 @@
 /**
- * What the tests of the storage network share: one lab for all of them, and for each test an empty
+ * Shared setup of the storage network tests: one lab for all of them, and for each test an empty
  * unit without registrations, seen from two hosts.
  *
  * @module
@@ -17,7 +17,10 @@ type RegisterCommand = Extract<ReservationCommand, { kind: "register" }>;
 const missing = labMissing();
 if (missing !== null) console.log(`lab tests are skipped: ${missing}`);
 
-/** Options of every lab test. Sanitizers are off because disk processes stay for the next test. */
+/**
+ * Options of every lab test. Sanitizers are off because disk processes keep running for the next
+ * test.
+ */
 export const LAB_TEST = {
   ignore: missing !== null,
   ...{ sanitizeOps: false, sanitizeResources: false },
@@ -42,8 +45,8 @@ export interface Bench {
   /** Runs sg_persist on a host; returns its exit code. */
   sg(user: 1 | 2, options: string): Promise<number>;
   /**
-   * Checks that all readers get the same bytes, and returns them; `step` names the place in a
-   * failure.
+   * Checks that all readers get the same bytes, and returns them; `step` labels the failure
+   * message.
    */
   agreed(step: string): Promise<DiskReport>;
 }
@@ -99,7 +102,7 @@ export function holdersOf(report: DiskReport): unknown[] {
   return (report.registrations ?? []).map(({ key, holds }) => [key, holds]).sort();
 }
 
-/** Writes through the block layer, past the cache, as a resource does: `ok`, or dd's error. */
+/** Writes through the block layer, bypassing the cache, as a resource does: `ok`, or dd's error. */
 export async function blockWrite(network: San, user: 1 | 2, place: string): Promise<string> {
   const ask = `dd if=/dev/zero of=${place} bs=4096 count=1 oflag=direct`;
   const { code, err } = await network.lab.host(user).run(ask);

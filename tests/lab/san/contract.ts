@@ -1,4 +1,4 @@
-/** The contract of disks on a LUN of the kernel's own target, from two hosts. @module */
+/** The disk contract, tested from two hosts on a LUN of the kernel's own target. @module */
 import { diskSuite } from "../../contract/disk_suite.ts";
 import { LAB_TEST, san } from "./bench.ts";
 
@@ -10,7 +10,7 @@ diskSuite("DiskProcessPort on a LUN of LIO", async () => {
     port: (host) => {
       const port = network.port(host === 0 ? 1 : 2);
       const place = places[host] ?? "";
-      // The same LUN has another device name on the other host.
+      // The same LUN has a different device name on the other host.
       return { open: (path, done) => port.open(path.replace("UNIT", place), done) };
     },
     makeDisk: () => "UNIT",

@@ -17,7 +17,7 @@ const PR_MAIN = new URL("../programs/pr_main.ts", import.meta.url).pathname;
 
 lab(
   "lio",
-  "the block layer's calls do what SG_IO's do, and conflicts are conflicts",
+  "block layer calls behave like SG_IO, and report conflicts as conflicts",
   async (bench) => {
     const { san, a, b, placeA } = bench;
     const program = (await san.lab.program(PR_MAIN)).join(" ");
@@ -35,8 +35,8 @@ lab(
     const held = await b.inspect();
     assert.deepEqual([held.state.holder, held.state.type], [A, 5]);
     assert.equal(held.capabilities?.persistActive, true, "the block layer always asks for APTPL");
-    // preempt takes the own key, then the victim's: the other order is a conflict and ejects
-    // nobody.
+    // preempt takes the caller's key, then the victim's: the reverse order is a conflict and ejects
+    // no host.
     assert.deepEqual(await pr(`preempt ${B} ${A}`, `preempt ${A} ${B} abort`), ["conflict", "ok"]);
     assert.deepEqual((await b.inspect()).state.keys, [A]);
     assert.equal(await b.tryWrite(), "conflict");
@@ -48,7 +48,7 @@ lab(
 
 lab(
   "lio",
-  "a SCSI generic device is the disk that belongs to it",
+  "a SCSI generic device behaves like its block device",
   async ({ san, a, b, placeA }) => {
     const name = placeA.replace("/dev/", "");
     const generic = await san.lab.host(1).must(`ls /sys/block/${name}/device/scsi_generic`);
@@ -90,7 +90,7 @@ lab(
 
 lab(
   "tgt",
-  "pentad's check says what a target lacks, and that it fences all the same",
+  "pentad's check reports what a target lacks, and that fencing still works",
   async (bench) => {
     const { san, placeA } = bench;
     const second = await san.second(1, "tgt");
@@ -109,7 +109,7 @@ lab(
   },
 );
 
-lab("lio", "a target that hangs is told as hung, and holds up nothing else", async (bench) => {
+lab("lio", "a hung target is reported as hung, and blocks nothing else", async (bench) => {
   const { san, a, b, placeA } = bench;
   assert.equal(await a.register(A), "ok");
   const array = san.lab.host(3);

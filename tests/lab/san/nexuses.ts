@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { A, B, type Bench, blockWrite, C, lab, NONE, REGISTER } from "./bench.ts";
 import { UNIT_BYTES } from "./san.ts";
 
-lab("lio", "who was ejected must look before it registers again", async ({ a, b }) => {
+lab("lio", "an ejected host's first attempt to register fails", async ({ a, b }) => {
   await a.register(A);
   await b.register(B);
   assert.equal(await b.command({ kind: "preempt", key: B, victim: A, type: 5 }), "ok");
@@ -24,7 +24,7 @@ lab("lio", "who was ejected must look before it registers again", async ({ a, b 
 
 lab(
   "lio",
-  "a session made anew is another nexus, and the key that is there is not its own",
+  "a new session is a different nexus, and does not own the old session's key",
   async (bench) => {
     const { san, a, b, placeA, placeB } = bench;
     await a.register(A);
@@ -32,13 +32,13 @@ lab(
     await b.command({ kind: "reserve", key: B, type: 5 });
     const before = (await a.inspect()).registrations?.find(({ key }) => key === A)?.initiatorPort;
     await san.drop(1, placeA);
-    // Log out only of LIO: the disk of tgt stays.
+    // Log out of LIO only: the tgt disk stays connected.
     await san.lab.host(1).must(
       "iscsiadm -m node -T iqn.2026-01.lab:lio --logout > /dev/null",
     );
     const place = await san.login(1, "lio");
     const again = await san.hand(1, place);
-    // The key is there, but for the old session: to report "registered already" would be wrong.
+    // The key exists, but for the old session: reporting "registered already" would be wrong.
     const portsOf = async () =>
       (await again.inspect()).registrations?.filter(({ key }) => key === A)
         .map((each) => each.initiatorPort);
@@ -78,7 +78,7 @@ lab("lio", "two nexuses of one host are two registrations, with one key or two",
 
 lab(
   "lio",
-  "dm-multipath: every path is registered, and one ejection takes them all",
+  "dm-multipath: every path is registered, and one ejection removes them all",
   async (bench) => {
     const { san, b, placeA } = bench;
     const { path, placeSecond } = await multipath(bench);
@@ -113,7 +113,7 @@ lab(
   },
 );
 
-lab("lio", "dm-multipath: a dead path keeps nobody from the disk", async (bench) => {
+lab("lio", "dm-multipath: a dead path does not block disk access", async (bench) => {
   const { san, b, placeA } = bench;
   const { path, placeSecond } = await multipath(bench);
   const state = `/sys/block/${placeSecond.replace("/dev/", "")}/device/state`;
@@ -143,7 +143,7 @@ lab("lio", "dm-multipath: a dead path keeps nobody from the disk", async (bench)
 
 lab(
   "lio",
-  "a target that cannot write its list of registrations has them all the same",
+  "a target that cannot persist its registrations still enforces them",
   async (bench) => {
     const { san, a, b } = bench;
     const array = san.lab.host(3);

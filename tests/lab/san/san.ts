@@ -14,11 +14,11 @@ import { Lab } from "../../../scripts/lab/lab.ts";
 import { BLOCK, Hand } from "../../contract/disk_hand.ts";
 
 const WORKER = new URL("../../host/disk_worker_main.ts", import.meta.url).pathname;
-/** Size of both units, as large as the disks of the contract's tests. */
+/** Size of both units, the same as that of the disks in the contract tests. */
 export const UNIT_BYTES = 64 * 4096;
 /** No call takes this long, unless its target hangs. */
 const CALL_SECONDS = 60;
-/** 256 MiB are too few for a pentad command, two disk processes and the test's own process. */
+/** 256 MiB is not enough for a pentad command, two disk processes and the test's own process. */
 const MEMORY = "512M";
 
 export type Kind = "lio" | "tgt";
@@ -85,7 +85,7 @@ export class San {
             this.#disks.delete(`${user} ${path}`);
             return done(disk);
           }
-          // Closing the disk would end its process.
+          // Closing the disk would terminate its process.
           done(
             new Proxy(disk, {
               get: (target, name) => {
@@ -107,7 +107,7 @@ export class San {
     return new Hand(settle, disk);
   }
 
-  /** Ends the process of a disk, so that the next opening starts a new one. */
+  /** Terminates a disk's process, so that the next open starts a new one. */
   async drop(user: 1 | 2, path: string): Promise<void> {
     const disk = await this.#disks.get(`${user} ${path}`);
     this.#disks.delete(`${user} ${path}`);
@@ -148,7 +148,7 @@ export class San {
   }
 }
 
-/** Fails with a clear message if a call does not end, instead of blocking the test. */
+/** Fails with a clear message if a call does not return, instead of blocking the test. */
 async function settle<T>(answer: Promise<T>): Promise<T> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {

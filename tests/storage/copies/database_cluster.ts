@@ -45,7 +45,7 @@ export class DatabaseCluster {
   #record: ReplicatedDatabase;
   #version = 1;
   #last = 0;
-  /** A change of the record that is still on its way to a majority. */
+  /** A change to the record that has not reached a majority yet. */
   #change: { readonly next: ReplicatedDatabase; readonly version: number } | null = null;
 
   constructor(random: Prng) {
@@ -75,7 +75,7 @@ export class DatabaseCluster {
       case 5:
         return this.#arrive();
       case 6:
-        // The manager starts a writer only after the last one has ended.
+        // The manager starts a writer only after the previous one has stopped.
         return writer === undefined ? this.#claim(one) : undefined;
       case 7:
       case 8:
@@ -124,7 +124,7 @@ export class DatabaseCluster {
   }
 
   #tend(writer: Instance): void {
-    // It waits for the answer to a change, but not for ever.
+    // It waits for the answer to a change, but not forever.
     if (this.#change !== null && !writer.isUncertain) {
       writer.isUncertain = this.#random.chance(0.3);
       return;

@@ -21,7 +21,7 @@ const BOTH: ReplicatedDatabase = {
   current: { nodeA: DURABLE, nodeB: "run-b" },
 };
 
-Deno.test("no instance writes without every confirmed transaction, whatever dies", () => {
+Deno.test("no instance writes without every confirmed transaction, whatever fails", () => {
   const seen = new Map<string, number>();
   for (let seed = 1; seed <= SEEDS; seed++) {
     const cluster = new DatabaseCluster(new Prng(seed));
@@ -37,7 +37,7 @@ Deno.test("no instance writes without every confirmed transaction, whatever dies
   }
 });
 
-Deno.test("an instance becomes the writer only if the record names it as it is now", () => {
+Deno.test("an instance becomes the writer only if the record lists its present data as current", () => {
   const claim = (self: string, run: string, isDurable = false, record = BOTH) =>
     judgeClaim(record, { self, run, isDurable, now: 2 });
   assert.deepEqual(claim("nodeB", "run-b").next?.current, { nodeB: "run-b" });
@@ -51,7 +51,7 @@ Deno.test("an instance becomes the writer only if the record names it as it is n
   );
 });
 
-Deno.test("an instance that writes without the record's consent is ended", () => {
+Deno.test("an instance that writes without the record's permission is stopped", () => {
   const scene = { run: "", isDurable: true, waitsFor: [], followers: new Map(), now: 2 } as const;
   const known = { ...scene, isUncertain: false };
   assert.equal(nextOfWriter(BOTH, { ...known, self: "nodeB" })?.step, "end");
@@ -63,13 +63,13 @@ Deno.test("an instance that writes without the record's consent is ended", () =>
   assert.equal(nextOfFollower(BOTH, { ...seen, role: "follower", isFollowing: true }), null);
 });
 
-Deno.test("only followers that have received the last writes may follow a hand-over", () => {
+Deno.test("only followers that have received the last writes stay current after a handover", () => {
   assert.equal(withSent(BOTH, { self: "nodeA", sent: ["nodeB"], now: 2 }), BOTH);
   const left = withSent(BOTH, { self: "nodeA", sent: [], now: 2 });
   assert.deepEqual(left.current, { nodeA: DURABLE });
 });
 
-Deno.test("after an accepted loss, the newer instance is kept apart", () => {
+Deno.test("after an accepted loss, the newer instance is kept isolated", () => {
   const lost = withLoss({ ...BOTH, current: { nodeA: DURABLE } }, { node: "nodeB", now: 2 });
   assert.deepEqual([lost.current, lost.rejected], [{ nodeB: DURABLE }, ["nodeA"]]);
   const returned = { self: "nodeA", role: "follower", isFollowing: true } as const;

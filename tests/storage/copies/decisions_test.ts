@@ -40,13 +40,13 @@ class Scene {
     ) this.decisions.states.take(`change ${line}`);
   }
 
-  /** Asks about the disk; `id` tells questions about the same event apart. */
+  /** Asks about the disk; `id` distinguishes requests about the same event. */
   ask(event: CopyEvent, ...ids: readonly string[]): CopyDecision<CopyQuestion> {
     const all = ids.length === 0 ? ["1"] : ids;
     return this.decisions.answerAll(all.map((id) => ({ event, about: "data", id })));
   }
 
-  /** What one look at the state of DRBD leads to, with each step successful. */
+  /** The steps that one check of DRBD's state leads to, if each succeeds. */
   look(): readonly CopyStep<CopyQuestion>[] {
     return stepsOf(this.decisions.record("data"));
   }
@@ -60,7 +60,7 @@ function stepsOf(decision: CopyDecision<CopyQuestion>): readonly CopyStep<CopyQu
   return steps;
 }
 
-Deno.test("DRBD has no answer until a majority has stored the record", () => {
+Deno.test("DRBD gets no answer until a majority has stored the record", () => {
   const scene = new Scene();
   scene.show("Primary", "fencing", "Connecting", "UpToDate", "DUnknown");
   const asked = scene.ask("fence-peer");
@@ -71,7 +71,7 @@ Deno.test("DRBD has no answer until a majority has stored the record", () => {
   assert.ok(answer?.step === "answer" && answer.status === 4);
 });
 
-Deno.test("the record is stored anew even if it says already what it should", () => {
+Deno.test("the record is stored again even if its content is already correct", () => {
   const scene = new Scene();
   scene.disk = { ...DISK, current: ["a"] };
   scene.show("Primary", "fencing", "Connecting", "UpToDate", "DUnknown");
@@ -90,7 +90,7 @@ Deno.test("events that are older than an answer do not make the peer's copy curr
   assert.ok(change?.step === "change" && change.change.disk.current.join() === "a,b");
 });
 
-Deno.test("each question is judged by itself, and its answer is repeated while it waits", () => {
+Deno.test("each request is judged separately, and its answer is repeated while it waits", () => {
   const scene = new Scene();
   scene.show("Primary", "fencing", "Connecting", "UpToDate", "DUnknown");
   stepsOf(scene.ask("fence-peer", "1"));
@@ -98,7 +98,7 @@ Deno.test("each question is judged by itself, and its answer is repeated while i
   assert.deepEqual(steps.map(({ step }) => step), ["answer", "change", "answer"]);
 });
 
-Deno.test("a copy is overwritten only after it has lost its place in the record", () => {
+Deno.test("a copy is overwritten only after the record no longer lists it as current", () => {
   for (const event of ["before-resync-source", "before-resync-target"] as const) {
     const scene = new Scene();
     const [first, answer] = stepsOf(scene.ask(event));
@@ -108,7 +108,7 @@ Deno.test("a copy is overwritten only after it has lost its place in the record"
   }
 });
 
-Deno.test("a source that is not current is refused if the target never gives its place away", () => {
+Deno.test("a source that is not current is refused if the target stays listed as current", () => {
   const scene = new Scene();
   scene.disk = { ...DISK, current: ["b"] };
   assert.deepEqual(stepsOf(scene.ask("before-resync-source")), []);
@@ -119,7 +119,7 @@ Deno.test("a source that is not current is refused if the target never gives its
   assert.deepEqual(stepsOf(scene.ask("before-resync-source", "2")), [], "a new question waits");
 });
 
-Deno.test("the permission for a promotion says whether the node is already the writer", () => {
+Deno.test("a promotion permit states whether the node is already the writer", () => {
   for (const [role, status] of [["Secondary", 0], ["Primary", ALREADY_WRITER]] as const) {
     const scene = new Scene();
     scene.show(role, "no", "Connected", "UpToDate", "UpToDate");
@@ -128,7 +128,7 @@ Deno.test("the permission for a promotion says whether the node is already the w
   }
 });
 
-Deno.test("a copy that was given up overwrites nothing", () => {
+Deno.test("a rejected copy never overwrites the other one", () => {
   const cases = [["before-resync-target", "b"], ["before-resync-source", "a"]] as const;
   for (const [event, givenUp] of cases) {
     const scene = new Scene();
@@ -139,7 +139,7 @@ Deno.test("a copy that was given up overwrites nothing", () => {
   }
 });
 
-Deno.test("of copies that have gone apart, only the current one waits for a connection", () => {
+Deno.test("when copies have diverged, only the current one waits for a connection", () => {
   for (const [current, verbs] of [["a", ["connect"]], ["b", []]] as const) {
     const scene = new Scene();
     scene.disk = { ...DISK, current: [current] };
@@ -151,7 +151,7 @@ Deno.test("of copies that have gone apart, only the current one waits for a conn
   }
 });
 
-Deno.test("a promotion waits while both copies are equal, and the other node is about to say so", () => {
+Deno.test("a promotion waits while both copies are equal and the other node is about to record that", () => {
   const scene = new Scene();
   scene.disk = { ...DISK, current: ["b"] };
   scene.show("Secondary", "no", "Connected", "UpToDate", "UpToDate");
@@ -161,7 +161,7 @@ Deno.test("a promotion waits while both copies are equal, and the other node is 
   assert.deepEqual(steps.map(({ step }) => step), ["barrier", "answer"]);
 });
 
-Deno.test("a copy that has just been overwritten does not count as current on its own word", () => {
+Deno.test("a node cannot declare its own copy current after it was overwritten", () => {
   const scene = new Scene();
   scene.disk = { ...DISK, current: ["b"] };
   scene.show("Secondary", "no", "Connected", "UpToDate", "UpToDate");
@@ -171,7 +171,7 @@ Deno.test("a copy that has just been overwritten does not count as current on it
   assert.ok(step?.step === "change" && step.change.disk.current.join() === "a,b");
 });
 
-Deno.test("a copy that somebody has forced into use does not count as current, and is reported once", () => {
+Deno.test("a copy that was forced into use does not count as current, and is reported once", () => {
   const scene = new Scene();
   scene.disk = { ...DISK, current: ["b"] };
   scene.show("Primary", "no", "Connecting", "UpToDate", "Outdated");
@@ -179,7 +179,7 @@ Deno.test("a copy that somebody has forced into use does not count as current, a
   assert.deepEqual(scene.look(), []);
 });
 
-Deno.test("copies that DRBD finds to have gone apart are reported, and not connected again", () => {
+Deno.test("copies that DRBD finds diverged are reported, and not reconnected", () => {
   const scene = new Scene();
   scene.show("Secondary", "no", "StandAlone", "UpToDate", "DUnknown");
   scene.decisions.states.take("call helper name:data volume:0 minor:200 helper:split-brain");
@@ -188,7 +188,7 @@ Deno.test("copies that DRBD finds to have gone apart are reported, and not conne
   assert.deepEqual(scene.look(), []);
 });
 
-Deno.test("a connection that DRBD has given up begins again after a while", () => {
+Deno.test("a connection that DRBD has given up is retried after a while", () => {
   const scene = new Scene();
   scene.show("Secondary", "no", "StandAlone", "Outdated", "DUnknown");
   assert.deepEqual(scene.look(), []);
@@ -197,7 +197,7 @@ Deno.test("a connection that DRBD has given up begins again after a while", () =
   assert.deepEqual(scene.look(), [], "one attempt at a time");
 });
 
-Deno.test("a frozen writer whose question has died asks again, and one whose question waits does not", () => {
+Deno.test("a frozen writer asks again if its request has died, but not if it is still pending", () => {
   const scene = new Scene();
   scene.show("Primary", "fencing", "Connecting", "UpToDate", "DUnknown");
   assert.equal(scene.ask("fence-peer").next().value?.step, "change");
@@ -211,7 +211,7 @@ Deno.test("a frozen writer whose question has died asks again, and one whose que
   assert.deepEqual(looks(), [{ step: "command", name: "data", verb: "disconnect" }]);
 });
 
-Deno.test("a frozen writer that was replaced gives the disk back, and a person hears if it cannot", () => {
+Deno.test("a frozen writer that was replaced releases the disk, or reports that it cannot", () => {
   const scene = new Scene();
   scene.disk = { ...DISK, current: ["b"] };
   scene.show("Primary", "fencing", "Connecting", "UpToDate", "DUnknown");
@@ -234,7 +234,7 @@ Deno.test("a frozen writer that was replaced gives the disk back, and a person h
   assert.deepEqual(later(), []);
 });
 
-Deno.test("an old copy that a person has put to use is forced on DRBD, after a majority confirms it", () => {
+Deno.test("an old copy chosen by an administrator is forced on DRBD once a majority confirms it", () => {
   const scene = new Scene();
   scene.disk = replicatedDisk(["a", "b"], { current: ["a"], rejected: ["b"] });
   scene.show("Secondary", "no", "Connecting", "Outdated", "DUnknown");

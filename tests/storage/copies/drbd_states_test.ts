@@ -25,7 +25,10 @@ response helper name:data volume:0 minor:200 helper:before-resync-source status:
 change peer-device name:data volume:0 replication:SyncSource peer-disk:Inconsistent
 `;
 
-/** Printed while two copies met that had each taken writes alone, and when one of them gave way. */
+/**
+ * Printed when two copies connected after each had taken writes alone, and when one of them gave
+ * way.
+ */
 const SPLIT = `
 change connection name:data connection:Connected
 call helper name:data volume:0 minor:200 helper:initial-split-brain
@@ -70,7 +73,7 @@ Deno.test("DrbdStates follows a peer that leaves and comes back", () => {
   assert.equal(states.named(200), "data");
 });
 
-Deno.test("DrbdStates knows that copies have gone apart until they are connected again", () => {
+Deno.test("DrbdStates remembers that copies have diverged until they are reconnected", () => {
   const states = new DrbdStates();
   const seen = () => {
     const { isSplit, isStandAlone } = states.of("data") ?? {};
@@ -84,7 +87,7 @@ Deno.test("DrbdStates knows that copies have gone apart until they are connected
   assert.deepEqual(seen(), { isSplit: false, isStandAlone: false });
 });
 
-Deno.test("DrbdStates forgets what is taken down, and takes no notice of what it does not know", () => {
+Deno.test("DrbdStates forgets disks that are taken down, and ignores unknown events", () => {
   const states = new DrbdStates();
   take(states, LEFT);
   take(states, "\n\nexists -\nchange path name:data local:ipv4:10.0.0.1\nnonsense");
@@ -99,11 +102,11 @@ Deno.test("DrbdStates forgets what is taken down, and takes no notice of what it
   assert.equal(states.named(200), null);
 });
 
-Deno.test("a comparison is complete only if DRBD has ended it without losing the connection", () => {
+Deno.test("a comparison is complete only if DRBD finished it without losing the connection", () => {
   const to = (state: string) => `change peer-device name:data volume:0 replication:${state}`;
   const exists = "exists peer-device name:data volume:0 replication:Established peer-disk:UpToDate";
   const cases = [
-    // The events of a busy host come later than the answer of `drbdadm verify`.
+    // On a busy host, the events arrive after `drbdadm verify` has returned.
     [[], "running"],
     [[to("VerifyS")], "running"],
     [[to("VerifyS"), "change peer-device name:data volume:0 resync-suspended:no"], "running"],

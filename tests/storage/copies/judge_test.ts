@@ -6,7 +6,10 @@ import { WeakCluster } from "./weak_cluster.ts";
 const SEEDS = 2400;
 const STEPS = 2000;
 
-/** Lets each seed's cluster fail for a while; returns those after which no writer can go on. */
+/**
+ * Injects faults into each seed's cluster for a while; returns the seeds after which no writer can
+ * continue.
+ */
 function play(hasMeddler: boolean): readonly number[] {
   const total = new Map<string, number>();
   const stuck: number[] = [];
@@ -28,11 +31,11 @@ function play(hasMeddler: boolean): readonly number[] {
   return stuck;
 }
 
-Deno.test("no writer goes on without a write that was acknowledged, and nearly always one can", () => {
-  // A person must decide if a writer dies in the moment after its peer has left in an orderly way.
+Deno.test("no writer continues without all acknowledged writes, and one nearly always can", () => {
+  // An administrator must decide if a writer dies just after its peer has left cleanly.
   assert.ok(play(false).length < SEEDS / 100);
 });
 
-Deno.test("nor does one if somebody uses DRBD's own commands beside pentad", () => {
+Deno.test("no writer lacks acknowledged writes even if DRBD commands are run outside pentad", () => {
   play(true);
 });

@@ -1,4 +1,4 @@
-/** What DRBD says about copying and comparing, and when copies are compared. */
+/** What DRBD reports about copying and comparing, and when copies are compared. */
 import assert from "node:assert/strict";
 import { needsComparison } from "../../../mod/storage/copies/comparison.ts";
 import { differing, parseProgress, timeLeft } from "../../../mod/storage/copies/drbd_progress.ts";
@@ -16,7 +16,7 @@ function status(replication: string, done: string, outOfSync: number): string {
 `;
 }
 
-Deno.test("parseProgress() reads how far DRBD is", () => {
+Deno.test("parseProgress() reads DRBD's progress", () => {
   assert.deepEqual(
     parseProgress(status("SyncSource", " done:27.05", 47780)),
     { doing: "copying", percent: 27.05, differing: 47780 * 1024 },
@@ -27,7 +27,7 @@ Deno.test("parseProgress() reads how far DRBD is", () => {
   assert.equal(parseProgress("no such resource"), null);
 });
 
-Deno.test("timeLeft() goes by what was done since the beginning", () => {
+Deno.test("timeLeft() extrapolates from the progress since the start", () => {
   assert.equal(timeLeft({ at: 0, percent: 20 }, { at: 10_000, percent: 40 }), 30_000);
   assert.equal(timeLeft({ at: 0, percent: 20 }, { at: 10_000, percent: 20 }), null);
 });

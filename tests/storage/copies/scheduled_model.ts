@@ -2,9 +2,9 @@
  * A model of three hosts with a scheduled copy, and of the record that a majority stores.
  *
  * It promises no more than a cluster does: the resource is placed on another node only after it has
- * ended on the former one. Everything else may happen at any time: hosts lose power between any two
- * steps, replicas lag, changes are stored late and their outcome is lost, lines are cut, drivers give
- * up waiting, and no two clocks agree.
+ * stopped on the previous one. Everything else may happen at any time: hosts lose power between any
+ * two steps, replicas lag, changes are stored late and their outcome is lost, links are cut,
+ * drivers give up waiting, and no two clocks agree.
  */
 import assert from "node:assert/strict";
 import type { HeldSnapshot, ScheduledCopy } from "../../../mod/base/cluster/scheduled_copy.ts";
@@ -26,7 +26,7 @@ const MAX_LOSS_MS = 2 * EVERY_MS;
 /** Writes, by their numbers. */
 type Content = ReadonlySet<number>;
 
-/** What a majority has stored. */
+/** The record that a majority has stored. */
 interface Stored {
   readonly copy: ScheduledCopy;
   readonly version: number;
@@ -51,11 +51,11 @@ class Host {
   data: Set<number> | null = null;
   isReadOnly = false;
   readonly snapshots = new Map<string, Content>();
-  /** What was set aside. */
+  /** Data that was set aside. */
   readonly rescued: Content[] = [];
   start: "none" | "asked" | "claimed" = "none";
   isRunning = false;
-  /** What this host is doing; it decides again only after that. */
+  /** The host's current action; it decides again only after finishing it. */
   doing: (() => void) | null = null;
   isStoring = false;
 
@@ -78,10 +78,10 @@ export class ScheduledModel {
   #stored: Stored;
   #now = 10_000_000;
   #isCalm = false;
-  /** How often something fails, and how often a majority takes its time; each run has its own. */
+  /** How often something fails, and how often a majority is slow; both vary by run. */
   readonly #failures: number;
   readonly #delays: number;
-  /** How often something happened that a test must have seen. */
+  /** Counts of the events that a test must have covered. */
   readonly seen = {
     whole: 0,
     lossy: 0,
@@ -109,7 +109,7 @@ export class ScheduledModel {
     this.#host("a").data = new Set();
   }
 
-  /** Lets one thing happen, anywhere. */
+  /** Performs one random step, anywhere. */
   step(): void {
     this.#now += STEP_MS;
     const host = this.#any();
@@ -188,7 +188,7 @@ export class ScheduledModel {
     }
   }
 
-  /** A host does its next step, or ends the one that it has begun. */
+  /** A host starts its next step, or finishes the current one. */
   #work(host: Host): void {
     if (!host.isUp || host.isStoring) return;
     if (host.doing !== null) {
@@ -277,7 +277,7 @@ export class ScheduledModel {
     this.#changes.push({ by, life: by.life, expect, next, claims, decidedAt: this.#now });
   }
 
-  /** A majority answers one of the changes that are under way, in any order. */
+  /** A majority answers one of the pending changes, in any order. */
   #decide(): void {
     if (!this.#isCalm && this.#prng.chance(this.#delays)) return;
     const [change] = this.#changes.splice(this.#prng.between(0, this.#changes.length), 1);
@@ -297,7 +297,7 @@ export class ScheduledModel {
     if (isWaiting) by.isStoring = false;
   }
 
-  /** A takeover may leave behind only what is permitted, or what a person has accepted. */
+  /** A takeover may leave behind only what is permitted, or what an administrator has accepted. */
   #assertPermitted({ next, by, decidedAt }: Change): void {
     const { copy } = this.#stored;
     const origin = by.snapshots.get(next.origin ?? "");
@@ -313,7 +313,7 @@ export class ScheduledModel {
     this.seen[next.isWhole ? "whole" : isAccepted ? "accepted" : "lossy"]++;
   }
 
-  /** The record names only what a host has. */
+  /** The record names only data that a host has. */
   #assertHeld(): void {
     for (const host of this.#hosts) {
       const id = this.#stored.copy.snapshots[host.name]?.id;
@@ -321,7 +321,7 @@ export class ScheduledModel {
     }
   }
 
-  /** What a takeover has left behind is still on a host. */
+  /** Data that a takeover has left behind still exists on a host. */
   #assertNothingRemoved(): void {
     const kept = this.#hosts.flatMap((
       { data, rescued },
@@ -359,7 +359,9 @@ export class ScheduledModel {
     host.isRunning = true;
   }
 
-  /** The cluster ends the resource, or knows that it has ended, and places it on another node. */
+  /**
+   * The cluster stops the resource, or knows that it has stopped, and places it on another node.
+   */
   #move(): void {
     const { runsOn } = this.#stored;
     const former = this.#host(runsOn ?? "a");
@@ -383,7 +385,7 @@ export class ScheduledModel {
     host.isRunning = false;
   }
 
-  /** The daemon ends and starts again, while the resource goes on. */
+  /** The daemon restarts while the resource keeps running. */
   #restart(host: Host): void {
     host.life++;
     host.isStoring = false;
@@ -396,7 +398,7 @@ export class ScheduledModel {
     if (!this.#cut.delete(line)) this.#cut.add(line);
   }
 
-  /** A person accepts the loss that a takeover by this host means. */
+  /** An administrator accepts the data loss of a takeover by this host. */
   #accept({ name }: Host): void {
     const { copy, version } = this.#stored;
     const held = copy.snapshots[name] ?? null;

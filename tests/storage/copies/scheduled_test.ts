@@ -8,7 +8,7 @@ import { ScheduledModel } from "./scheduled_model.ts";
 const SEEDS = 600;
 const STEPS = 3000;
 
-Deno.test("a takeover loses only what is permitted, and nothing that was written is removed", () => {
+Deno.test("a takeover loses only what is permitted, and written data is never deleted", () => {
   const total = new Map<string, number>();
   const stuck: number[] = [];
   for (let seed = 1; seed <= SEEDS; seed++) {
@@ -34,7 +34,7 @@ const COPY: ScheduledCopy = {
   snapshots: { a: { id: "1-4", at: 1_000_000 }, b: { id: "1-3", at: 1_000_000 } },
 };
 
-/** What a host sees on which nothing happens. */
+/** The view of an idle host. */
 function scene(changes: Partial<CopyScene>): CopyScene {
   return {
     ...{
@@ -50,7 +50,7 @@ function scene(changes: Partial<CopyScene>): CopyScene {
 }
 
 Deno.test("a source that was cut off after it closed its data keeps that data", () => {
-  // It made no last snapshot, and its successor began with the one before.
+  // It took no final snapshot, and its successor started from the previous one.
   const next = { ...COPY, source: "b", term: 2, origin: "1-4", isWhole: false };
   const data = "read-only";
   assert.deepEqual(nextStep(next, scene({ data })), { step: "set-aside", keeps: true, covers: [] });
@@ -58,7 +58,7 @@ Deno.test("a source that was cut off after it closed its data keeps that data", 
   assert.deepEqual(whole, { step: "set-aside", keeps: false, covers: [] });
 });
 
-Deno.test("a node without permission to take over says how old its copy is", () => {
+Deno.test("a node without permission to take over reports the age of its copy", () => {
   const asked = { self: "b", runsOn: "b", start: "asked", isSourceAlive: false } as const;
   const late = nextStep(COPY, scene({ ...asked, now: 1_000_000 + 2_400_000 }));
   assert.ok(late?.step === "answer");
@@ -80,7 +80,7 @@ Deno.test("a node whose disk was replaced no longer counts as having a copy", ()
   assert.equal(step.next.snapshots.b, null);
 });
 
-Deno.test("the last snapshot that both nodes have stays as the base of the next transfer", () => {
+Deno.test("the last common snapshot is kept as the base of the next transfer", () => {
   const here = ["1-1", "1-2", "1-3", "1-4", "1-5"];
   assert.deepEqual(dispensable(COPY, { self: "a", here }), ["1-1", "1-2"]);
 });

@@ -1,7 +1,8 @@
 /**
  * A cluster with a replicated disk that is worse than a real one: a majority answers each node at any
- * time, replicas lag, the outcome of a change may be lost, and anybody may try to become the writer
- * whenever he likes. It is fast, so that it tries far more orders of events than the simulated cluster.
+ * time, replicas lag, the outcome of a change may be lost, and any node may try to become the
+ * writer at any time. It is fast, so it tries far more event orderings than the simulated
+ * cluster.
  */
 import assert from "node:assert/strict";
 import type { DiskCopies } from "../../../mod/base/cluster/replicated_disk.ts";
@@ -20,7 +21,7 @@ interface Replica {
   readonly version: number;
 }
 
-/** A node, and what its replica of the configuration says. */
+/** A node, and the content of its configuration replica. */
 interface Node {
   readonly host: DrbdHost;
   life: number;
@@ -37,7 +38,7 @@ interface Change {
   readonly answer: CopyAnswer | true | null;
 }
 
-/** Two hosts, the line between them, and what a majority has stored. */
+/** Two hosts, the link between them, and what a majority has stored. */
 export class WeakCluster {
   readonly #prng: Prng;
   readonly #hasMeddler: boolean;
@@ -48,7 +49,7 @@ export class WeakCluster {
   #changes: Change[] = [];
   #now = 1;
 
-  /** `hasMeddler`: somebody also runs DRBD's own commands, without asking pentad. */
+  /** `hasMeddler`: DRBD's own commands are also run, bypassing pentad. */
   constructor(prng: Prng, hasMeddler: boolean) {
     this.#hasMeddler = hasMeddler;
     this.#prng = prng;
@@ -68,7 +69,7 @@ export class WeakCluster {
     return this.#pair.seen;
   }
 
-  /** Lets one thing happen, anywhere. */
+  /** Performs one random step, anywhere. */
   step(): void {
     this.#now++;
     const node = this.#prng.pick(this.#nodes) ?? this.#nodes[0];
@@ -101,8 +102,8 @@ export class WeakCluster {
   }
 
   /**
-   * Repairs everything, and lets the hosts do their work; returns whether a writer can go on. Only if
-   * a disk failed while the other copy was old, a person must decide whether to use that.
+   * Repairs everything, and lets the hosts do their work; returns whether a writer can continue. An
+   * administrator has to decide only if a disk failed while the other copy was old.
    */
   recovers(): boolean {
     this.#line = true;
@@ -136,7 +137,7 @@ export class WeakCluster {
       ? judgeResync(copies, { self, target: target.name, now })
       : { first: null, answer: null };
     if (first === null) {
-      // A node refuses only by a record that a majority has just confirmed.
+      // A node refuses only on the basis of a record that a majority has just confirmed.
       const isNewest = version === this.#stored.version;
       return answer === null || !isNewest ? undefined : this.#answer(host, answer);
     }
@@ -145,7 +146,7 @@ export class WeakCluster {
 
   #look(node: Node): void {
     const { host, known: { copies } } = node;
-    // The daemon may be slow, while DRBD goes on.
+    // The daemon may be slow, while DRBD continues.
     if (!host.isUp || this.#prng.chance(0.8)) return;
     const view = {
       isConnected: host.isConnected && host.mayCopy === null,
@@ -160,7 +161,7 @@ export class WeakCluster {
     this.#changes.push({ by, life: by.life, expect: by.known.version, next, answer });
   }
 
-  /** A majority answers one of the changes that are under way, in any order. */
+  /** A majority answers one of the pending changes, in any order. */
   #decide(): void {
     const [change] = this.#changes.splice(this.#prng.between(0, this.#changes.length), 1);
     if (change === undefined) return;
