@@ -33,7 +33,7 @@ const ask = fc.record({
   ),
 });
 
-Deno.test("no request makes the API fail: each refusal is a problem that is known, and none is a bug", async () => {
+Deno.test("no request crashes the API: every refusal is a known problem other than bug", async () => {
   const node = new FakeNode();
   node.put("f", "content");
   const app = createApp(node, { incarnation: "aaaa0001" });

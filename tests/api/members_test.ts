@@ -72,7 +72,7 @@ Deno.test("force-single needs the exact consent value, and changes nothing witho
   await refused(await send("POST", FORCE, { accept_risk: "data-loss" }), "config.force-refused");
 });
 
-Deno.test("going on alone is not for the network, token or not", async () => {
+Deno.test("force-single is refused over the network, even with the token", async () => {
   const { node, send } = setUp(TOKEN);
   const response = await send("POST", FORCE, { accept_risk: "data-loss" });
   await refused(response, "api.socket-only");

@@ -67,7 +67,7 @@ async function failsWith(code: ProblemCode, why: RegExp, options: ServeOptions):
   });
 }
 
-Deno.test("path escapes sent raw are refused; nothing is normalized on the way", async () => {
+Deno.test("raw path escapes are refused, not normalized", async () => {
   await withServer(async (node, path) => {
     node.put("secret", "x");
     const send = (line: string) => raw({ transport: "unix", path }, ask(line));
@@ -113,7 +113,7 @@ Deno.test("malformed HTTP gets a response or a closed connection, and the server
   });
 });
 
-Deno.test("the socket is for owner and group, whatever the umask; its directory is not for others", async () => {
+Deno.test("the socket and its directory are limited to owner and group, whatever the umask", async () => {
   const before = Deno.umask(0);
   try {
     await withServer((_node, socket) => {
@@ -170,7 +170,7 @@ Deno.test("a second daemon is refused; a dead daemon's socket is taken over", as
   });
 });
 
-Deno.test("TCP is refused without a token, and on an address that is none", async () => {
+Deno.test("TCP is refused without a token or with an invalid address", async () => {
   await withDirectory(async (directory) => {
     const socket = `${directory}/s`;
     for (const token of ["", "short"]) {
@@ -225,7 +225,7 @@ Deno.test("an occupied port or path does not block the Unix socket, and is used 
   });
 });
 
-Deno.test("over TCP every request needs the token, and a stranger is told nothing", async () => {
+Deno.test("over TCP, every request needs the token, and nothing is revealed without it", async () => {
   await withDirectory(async (directory) => {
     const api = { listen: "127.0.0.1:0", token: TOKEN };
     const server = await serveApi(new FakeNode(), { socket: `${directory}/s`, api });

@@ -40,7 +40,7 @@ async function closed(connection: Deno.Conn): Promise<void> {
   while (await connection.read(buffer).catch(() => null) !== null);
 }
 
-Deno.test("of many who show no token the oldest are cut off, and who has it is answered", async () => {
+Deno.test("the oldest unauthenticated connections are closed, and a client with the token is served", async () => {
   await withTcp(async (_node, place) => {
     const held: Deno.Conn[] = [];
     for (let at = 0; at < 2 * STRANGERS_MAX; at++) held.push(await Deno.connect(place));
@@ -50,7 +50,7 @@ Deno.test("of many who show no token the oldest are cut off, and who has it is a
   });
 });
 
-Deno.test("a wrong token is told in the events, with its sender and not with itself", async () => {
+Deno.test("a wrong token is logged with its sender, but without the token itself", async () => {
   await withTcp(async (node, place) => {
     assert.equal(await status(place, "a guess of somebody"), 401);
     const told = node.lines.map(({ text }) => text);

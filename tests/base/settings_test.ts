@@ -168,7 +168,7 @@ Deno.test("errors for wrong types and values give the key, the line and what is 
   for (const [text, expected] of table) assert.match(faultOf(text), expected);
 });
 
-Deno.test("a fault never repeats a token", () => {
+Deno.test("an error message never includes a token", () => {
   for (
     const line of [
       `"api": {"listen": "x:1", "token": "secret"}`,

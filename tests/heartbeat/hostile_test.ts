@@ -191,7 +191,7 @@ Deno.test("a genuine beat with a huge seq is accepted, and its effects are bound
   assert.ok(Number.isSafeInteger(link?.lost));
 });
 
-Deno.test("packets of made-up lives cost no memory: keys and lives are kept of genuine ones only", () => {
+Deno.test("forged incarnations use no memory: only genuine ones and their keys are stored", () => {
   const { world, target } = settled();
   const before = knowledge(target);
   const random = new Prng(SEED);

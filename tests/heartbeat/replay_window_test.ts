@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { REPLAY_WINDOW, ReplayWindow } from "../../mod/heartbeat/replay_window.ts";
 import { SEED } from "./world.ts";
 
-Deno.test("ReplayWindow.accept() takes each number once, in any order within the window", () => {
+Deno.test("ReplayWindow.accept() accepts each number once, in any order within the window", () => {
   const table: readonly (readonly [seqs: readonly number[], taken: readonly boolean[]])[] = [
     [[1, 2, 3], [true, true, true]],
     [[1, 1], [true, false]],

@@ -175,7 +175,7 @@ Deno.test("a member keeps its identity after a rename and the addition of a seco
   );
 });
 
-Deno.test("a machine whose memory is put back to an earlier state hears so from its first peer, and ends", () => {
+Deno.test("a machine restored from a memory snapshot learns this from its first peer, and stops", () => {
   const world = new World(cluster(3)).startAll();
   world.run(20 * beatMs);
   assert.ok(world.node(1).facts.every(({ fact }) => fact !== "heartbeat.rewound"));

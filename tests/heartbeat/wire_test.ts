@@ -106,7 +106,7 @@ Deno.test("decodeHeader() reports why it rejects a packet, and the header layout
   assert.equal(decodeHeader(nobody), "malformed");
 });
 
-Deno.test("openPacket() refuses every other key, header, length and bit", () => {
+Deno.test("openPacket() rejects any change of key, header, length or a single bit", () => {
   fc.assert(
     fc.property(HEADER, BEAT, fc.nat(), U8, (header, beat, place, bit) => {
       const key = keyOf(header);
@@ -127,7 +127,7 @@ Deno.test("openPacket() refuses every other key, header, length and bit", () => 
   );
 });
 
-Deno.test("packetKey() differs between clusters, nodes and lives", () => {
+Deno.test("packetKey() differs between clusters, nodes and incarnations", () => {
   const boots = [bootId("1".repeat(16)), bootId("2".repeat(16))];
   const keys = [CLUSTER_KEY, new Uint8Array(32)].flatMap((clusterKey) =>
     [1, 2].flatMap((node) => boots.map((boot) => packetKey(clusterKey, nodeId(node), boot).join()))

@@ -33,7 +33,7 @@ async function leftBy(program: string): Promise<string[]> {
 const END = 'Deno.kill(Deno.pid, "SIGQUIT"); await new Promise(() => setInterval(() => {}, 1000));';
 const ONCE = `import { leaveNoCore } from "${MODULE}"; if (!leaveNoCore()) Deno.exit(1);`;
 
-Deno.test("leaveNoCore() keeps this process out of core dumps, and no child of it", {
+Deno.test("leaveNoCore() disables core dumps for this process, but not for its children", {
   ignore: why !== null,
 }, async () => {
   const [core, ...more] = await leftBy(END);

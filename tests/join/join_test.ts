@@ -33,7 +33,7 @@ Deno.test("JoinCore.step() welcomes a machine once its learner is committed, and
   }
 });
 
-Deno.test("JoinCore.step() lets nobody in twice on one ticket", () => {
+Deno.test("JoinCore.step() never admits two machines with one ticket", () => {
   const gate = new Gate();
   assert.equal(asked(gate.hello(HELLO)).length, 1);
   const other: Hello = { ...HELLO, name: "nodeC", links: ["127.0.0.3:1"], peer: "127.0.0.3:2" };
@@ -144,7 +144,7 @@ Deno.test("JoinCore.step() reserves a ticket for a disconnected machine with a p
   }
 });
 
-Deno.test("JoinCore.tickets() tells what became of each, and nothing that lets anybody in", () => {
+Deno.test("JoinCore.tickets() reports each ticket's state without revealing its secret", () => {
   const gate = new Gate();
   const state = (now = T0) => gate.core.tickets(now)[0];
   const id = gate.ticket.slice(0, 8);
@@ -160,7 +160,7 @@ Deno.test("JoinCore.tickets() tells what became of each, and nothing that lets a
   assert.ok(!told.includes(gate.ticket.slice(8)));
 });
 
-Deno.test("JoinCore.step() revokes a ticket in each of its states, and no other", () => {
+Deno.test("JoinCore.step() revokes a ticket in any state, and leaves other tickets alone", () => {
   const revoke = (gate: Gate, id: string) =>
     gate.core.step({ kind: "request", request: { request: "join.revoke", tag: "api:9", id } }, T0);
   const revoked = (effects: readonly JoinEffect[]) =>
@@ -226,7 +226,7 @@ Deno.test("JoinCore.step() always issues a ticket, evicting the one that expires
   assert.equal(gate.core.keyOf(gate.ticket, T0), null);
 });
 
-Deno.test("JoinCore.keyOf() knows a ticket up to its last instant and no other", () => {
+Deno.test("JoinCore.keyOf() recognizes only issued tickets, up to their last instant", () => {
   const gate = new Gate(50);
   assert.notEqual(gate.core.keyOf(gate.ticket, instant(1049)), null);
   assert.equal(gate.core.keyOf(gate.ticket, instant(1050)), null);
@@ -236,7 +236,7 @@ Deno.test("JoinCore.keyOf() knows a ticket up to its last instant and no other",
   assert.equal(gate.core.deadline(), Infinity, "an expired one is forgotten");
 });
 
-Deno.test("a session opens with the ticket's own key and with no other", () => {
+Deno.test("a session opens only with the ticket's own key", () => {
   const gate = new Gate();
   const key = gate.core.keyOf(gate.ticket, T0);
   assert.ok(key !== null);
@@ -260,7 +260,7 @@ Deno.test("a session opens with the ticket's own key and with no other", () => {
   assert.equal(open(key.map((byte) => byte ^ 1)), "unsealed");
 });
 
-Deno.test("JoinCore.step(): 20,000 damaged hellos bring nobody in and are all answered", () => {
+Deno.test("JoinCore.step(): 20,000 corrupt hellos are all answered, and none is admitted", () => {
   const gate = new Gate();
   const prng = new Prng(5);
   const whole = encodeHello(HELLO);

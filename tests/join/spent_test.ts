@@ -7,7 +7,7 @@ import { KEY_FILE, noteAfter, offerOf, printNote } from "../../mod/join/mod.ts";
 import type { Change } from "../../mod/streams.ts";
 import { answers, asked, Gate, HELLO, refusal, SPEC, T0 } from "./gate.ts";
 
-Deno.test("JoinCore.step() ends a ticket once its machine was heard, or is no member any more", () => {
+Deno.test("JoinCore.step() invalidates a ticket once its machine is heard from or removed", () => {
   for (const end of ["heard", "removed"] as const) {
     const gate = new Gate();
     const [tag = ""] = asked(gate.hello(HELLO));
@@ -25,7 +25,7 @@ Deno.test("JoinCore.step() ends a ticket once its machine was heard, or is no me
   }
 });
 
-Deno.test("JoinCore.step() ends all tickets when it seals with another key: a stranger may have one", () => {
+Deno.test("JoinCore.step() invalidates all tickets when the key changes, as they may have leaked", () => {
   const gate = new Gate();
   gate.hello(HELLO);
   const [old, next] = [7, 8].map((byte) => new Uint8Array(32).fill(byte));

@@ -91,7 +91,7 @@ Deno.test("known_hosts: a host's keys are listed once, and other hosts' keys are
   }));
 });
 
-Deno.test("authorized_keys: one line a node after any joins and leaves, people's lines stay", () => {
+Deno.test("authorized_keys: one line per node after any joins and leaves; users' lines are kept", () => {
   const person = `from="192.0.2.0/24",command="a b" ${key(99).type} ${key(99).blob} anna@desk`;
   const steps = fc.array(
     fc.record({ node: fc.constantFrom("nodeA", "nodeB", "nodeC"), join: fc.boolean(), key: keys }),
@@ -129,7 +129,7 @@ Deno.test("withOnlyNodes() removes all non-members under any name, but keeps use
   assert.equal(withOnlyNodes("", []), null);
 });
 
-Deno.test("a line of people that names a node like ours is not taken for ours", () => {
+Deno.test("a user's line that resembles a node's line is not mistaken for ours", () => {
   assert.equal(ownerOf(`# ${key(1).type} ${key(1).blob} pentad:nodeA`), null);
   assert.equal(ownerOf("ssh-ed25519 AAAA pentad:nodeA"), null);
   assert.equal(ownerOf(`${key(1).type} ${key(1).blob} pentad:-bad-`), null);

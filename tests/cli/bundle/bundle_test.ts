@@ -47,7 +47,7 @@ Deno.test("tar(1) reads back the output of tar() byte for byte", async () => {
   for (const { path, data } of files) assert.deepEqual(found.get(path), data, path);
 });
 
-Deno.test("scrub() leaves no known secret, however it is quoted, and nothing that looks like one", () => {
+Deno.test("scrub() removes known secrets however they are quoted, and anything that looks secret", () => {
   const key =
     "-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNz\nx==\n-----END OPENSSH PRIVATE KEY-----";
   for (
@@ -75,7 +75,7 @@ Deno.test("scrub() leaves no known secret, however it is quoted, and nothing tha
   }));
 });
 
-Deno.test("bundle says what it could not get, is private, and is written over nothing", async () => {
+Deno.test("bundle reports what it could not collect, is private, and never overwrites a file", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-bundle-" });
   try {
     const file = `${folder}/b.tar.gz`;

@@ -180,7 +180,7 @@ Deno.test("disk space and latency are rated by their effect on a node", () => {
   ) assert.deepEqual(ills({ ...facts, freeBytes, syncMs }), wanted);
 });
 
-Deno.test("a secret that others may read is a failure, with the command that ends it", () => {
+Deno.test("a secret readable by others is a failure, with the command that fixes it", () => {
   const secrets = [
     { path: "/state", forbidden: 0o077 },
     { path: "/state/node.json", forbidden: 0o077 },

@@ -177,7 +177,7 @@ Deno.test("exportPieces() emits JSON lines: directories first, PVE's modes, and 
   });
 });
 
-Deno.test("the key that a renewal offers is in no export, difference or shown transaction", async () => {
+Deno.test("a renewal's offered key never appears in an export, diff or transaction detail", async () => {
   await withPast((world) => {
     const before = world.apply([{ op: "mkdir", path: "priv" }]);
     const offered = world.apply(write(KEY_FILE, "sealed under the old key", true));

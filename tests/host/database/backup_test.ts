@@ -46,7 +46,7 @@ function names(directory: string): string[] {
   return [...Deno.readDirSync(directory)].map(({ name }) => name).sort();
 }
 
-Deno.test("makeBackup() copies a database in use: whole, verified, for its owner only", async () => {
+Deno.test("makeBackup() makes a complete, verified, owner-only copy of a database in use", async () => {
   await withPast((world) => {
     world.apply(write("f", "one", true));
     const before = names(world.directory);
@@ -82,7 +82,7 @@ Deno.test("makeBackup() never overwrites a file, and reports an unusable destina
   });
 });
 
-Deno.test("makeBackup() and writeExport() write nothing where somebody else could exchange it", async () => {
+Deno.test("makeBackup() and writeExport() refuse directories that other users can write to", async () => {
   await withPast(async (world) => {
     const theirs = `${world.directory}/theirs`;
     Deno.mkdirSync(theirs);
@@ -162,7 +162,7 @@ Deno.test("readBackup() rejects damaged files, non-backups and other formats", a
   });
 });
 
-Deno.test("no turned bit passes as a whole backup with another content", async () => {
+Deno.test("a flipped bit never yields a valid backup with different content", async () => {
   await withPast((world) => {
     world.apply(write("f", "the content", true));
     const { target } = backup(world);
@@ -219,7 +219,7 @@ Deno.test("restoreBackup() for a drill disarms HA before anything can start", as
   }
 });
 
-Deno.test("restoreBackup() makes the only member of a new cluster, with tree and history", async () => {
+Deno.test("restoreBackup() creates the sole member of a new cluster, with tree and history", async () => {
   await withPast((world) => {
     world.apply([{ op: "mkdir", path: "ha" }, ...write("ha/manager_status", "old", true)]);
     const written = world.apply(write("f", "one", true));
@@ -271,7 +271,7 @@ Deno.test("restoreBackup() drops the old cluster's witness and pending commands"
   });
 });
 
-Deno.test("restoreBackup() lets nobody in whom the old cluster let in", async () => {
+Deno.test("restoreBackup() removes the keys of the old cluster's nodes", async () => {
   await withPast((world) => {
     const person = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPerson0 somebody";
     const machine = "no-user-rc ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIMachine pentad:b";

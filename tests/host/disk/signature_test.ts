@@ -168,7 +168,7 @@ for (const [version, at] of RAID) {
     }));
 }
 
-Deno.test("formatDisk() refuses a single byte anywhere that it would overwrite", async () => {
+Deno.test("formatDisk() refuses a disk with a single non-zero byte in the area to overwrite", async () => {
   for (const at of [0, 511, 300_000, 4 * MIB]) {
     await withDisk({ bytes: 64 * MIB, sector: null }, async (path) => {
       using file = Deno.openSync(path, { write: true });

@@ -57,7 +57,7 @@ Deno.test("ownDirectory() refuses a directory that others can write to, sticky o
 });
 
 Deno.test(
-  "ownDirectory() refuses a stranger's, and a stranger's link to ours",
+  "ownDirectory() refuses another user's directory, and another user's symlink to ours",
   { ignore: !root },
   () => {
     within((folder) => {
@@ -77,7 +77,7 @@ Deno.test(
   },
 );
 
-Deno.test("exchangeFault() names whoever could exchange a file below a directory", () => {
+Deno.test("exchangeFault() reports who could replace a file below a directory", () => {
   within((folder) => {
     Deno.mkdirSync(`${folder}/a/b`, { recursive: true, mode: 0o755 });
     const fault = () => exchangeFault(`${folder}/a/b`);

@@ -143,7 +143,7 @@ test("a migrated guest continues on the target, and nowhere else", async (pair) 
   assert.equal((await pair.to.stop(VM, 600_000)).failure, null);
 });
 
-test("without the key of this very migration nothing goes over, and the guest runs on meanwhile", async (pair) => {
+test("without this migration's key nothing is transferred, and the guest keeps running", async (pair) => {
   const action = pair.machine("polite");
   assert.equal((await pair.from.start(VM, action)).failure, null);
   const arrival = arrived(await pair.receive(action));

@@ -316,7 +316,7 @@ Deno.test("valueOf() matches a variable only at the start of an entry", () => {
   assert.equal(valueOf("XB=t:x", "B=t:"), null);
 });
 
-Deno.test("signalProcess() signals nobody where the process is not the one meant", async () => {
+Deno.test("signalProcess() sends no signal if the PID now belongs to a different process", async () => {
   const child = new Deno.Command("sleep", { args: ["1000"] }).spawn();
   assert.equal(await signalProcess(child.pid, 9, () => Promise.resolve(false)), false);
   assert.equal(await Promise.race([child.status, pause(20)]), undefined);

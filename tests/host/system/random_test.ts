@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "../../../mod/host/linux/system/random.ts";
 
-Deno.test("randomBytes() fills every length, past what one call of the kernel gives", () => {
+Deno.test("randomBytes() fills any length, even beyond the limit of one system call", () => {
   for (const length of [0, 1, 32, 255, 256, 257, 100_000]) {
     const bytes = randomBytes(length);
     assert.equal(bytes.length, length);

@@ -29,7 +29,7 @@ function saying(bytes: Uint8Array, piece = 7): Socket {
   };
 }
 
-Deno.test("what a node recorded opens nothing and changes nothing when it is said again", async () => {
+Deno.test("replaying a recorded session opens nothing and changes nothing", async () => {
   const world = new ServerWorld();
   try {
     const { id, secret, address } = await world.home();
@@ -138,7 +138,7 @@ Deno.test("a silent client is disconnected, even if its slot is not needed", asy
   }
 });
 
-Deno.test("a flood of connections pushes out its own, and nobody else's", () => {
+Deno.test("a connection flood evicts only connections from its own source", () => {
   const source = fc.constantFrom("10.0.0.1", "10.0.0.2", "2001:db8::1", "2001:db8::2", "::1");
   fc.assert(fc.property(fc.array(source, { maxLength: 60 }), (flood) => {
     const room = new WaitingRoom<number>(8);

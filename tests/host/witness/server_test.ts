@@ -62,7 +62,7 @@ async function inWorld(body: (world: ServerWorld) => Promise<void>): Promise<voi
   }
 }
 
-Deno.test("a ticket binds one cluster, and is worth nothing afterwards", async () => {
+Deno.test("a ticket binds one cluster, and is invalid afterwards", async () => {
   await inWorld(async (world) => {
     const ticket = world.ticket();
     const home = await claimTicket(ticket, CLUSTER);
@@ -131,7 +131,7 @@ Deno.test("a symlink that the server's user put in place of a lock is not opened
   }
 });
 
-Deno.test("connections that are silent or talk nonsense keep no node out", async () => {
+Deno.test("silent or garbage connections do not lock nodes out", async () => {
   await inWorld(async (world) => {
     const home = await world.home();
     const { hostname, port } = parseAddress(world.server.address) ?? assert.fail();
@@ -206,7 +206,7 @@ Deno.test("if a nexus has two connections, only the newer one is served", async 
   });
 });
 
-Deno.test("a witness that was put back to an older copy is believed by nobody until one accepts it", async () => {
+Deno.test("a witness restored from an older copy is distrusted until a node accepts it", async () => {
   await inWorld(async (world) => {
     const home = await world.home();
     const anna = memory();
