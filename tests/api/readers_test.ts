@@ -42,8 +42,7 @@ Deno.test("a reader sees status, nodes and events, and is refused everything els
 });
 
 Deno.test({
-  name:
-    "the readers' socket has their group and its own directory, and is read-only",
+  name: "the readers' socket has their group and its own directory, and is read-only",
   ignore: Deno.uid() !== 0,
   fn: async () => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-readers-" });

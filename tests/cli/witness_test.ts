@@ -52,7 +52,7 @@ Deno.test("storage witness set refuses an invalid disk before sending any reques
   });
 });
 
-Deno.test("storage witness set accepts a ticket, a directory or a bucket, and waits until its vote counts", async () => {
+Deno.test("storage witness set accepts a ticket, a directory or a bucket, and waits for its vote", async () => {
   await withDaemon(async ({ node, cli }) => {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-nas-" });
     try {

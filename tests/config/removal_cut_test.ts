@@ -47,7 +47,7 @@ Deno.test("the leader of four nodes dies when only the removed node has the remo
 });
 
 for (const witness of [false, true]) {
-  Deno.test(`the leader of a pair${witness ? " with a witness" : ""} removes itself, but its peer is not reached`, () => {
+  Deno.test(`the leader of a pair${witness ? " with a witness" : ""} removes itself, cut off from its peer`, () => {
     const [desk, leader] = settled(2, witness);
     remove(desk, leader, leader);
     assertGoesOn(desk, leader);

@@ -129,7 +129,7 @@ function spoil(desk: Desk, node: Node, rot: string | null = null): void {
 }
 
 for (const [nodes, witness] of [[3, false], [2, false], [2, true]] as const) {
-  Deno.test(`with ${nodes} nodes${witness ? " and a witness" : ""}, a diverged node is rebuilt, and counts again`, () => {
+  Deno.test(`with ${nodes} nodes${witness ? " and a witness" : ""}, a diverged node is rebuilt and counts`, () => {
     const desk = deskOf(6 + nodes, specOf(nodes, witness));
     desk.mayDiverge = true;
     desk.until(() => desk.leader() !== undefined);

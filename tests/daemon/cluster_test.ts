@@ -35,7 +35,7 @@ async function put(node: LocalNode, path: string, text: string, request: string)
   }
 }
 
-Deno.test("every acknowledged transaction is on both nodes exactly once, although one is killed ten times", async () => {
+Deno.test("every acknowledged transaction is on both nodes exactly once, despite ten kills", async () => {
   await withCluster({ names: ["nodeA", "nodeB"], disk: false }, async (cluster) => {
     const acknowledged = new Set<number>();
     const victims = cluster.nodes;

@@ -118,7 +118,7 @@ Deno.test("relocate --wait exits immediately with the reason if the manager drop
   });
 });
 
-Deno.test("--wait exits immediately while HA is disarmed, because requests have no effect until it is armed", async () => {
+Deno.test("--wait exits immediately while HA is disarmed, when requests have no effect", async () => {
   await withDaemon(async ({ node, cli }) => {
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     node.document = { ...node.document, ha: { ...node.document.ha, mode: "disarmed" } };
@@ -243,7 +243,7 @@ Deno.test("ha disarm and arm explain the consequences, are refused during a move
   });
 });
 
-Deno.test("node drain --reboot targets the current boot, waits for the next one, and reboots this node last", async () => {
+Deno.test("node drain --reboot targets one boot, waits for the next, and reboots this node last", async () => {
   await withDaemon(async ({ node, cli }) => {
     const before = node.document;
     const orders: string[] = [];

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { done, withDaemon } from "../world.ts";
 
-Deno.test("ha-manager and pvecm report in Proxmox VE's format, and make changes through pentad's commands", async () => {
+Deno.test("ha-manager and pvecm report in Proxmox VE's format, and run pentad's commands", async () => {
   await withDaemon(async ({ cli }) => {
     const run = async (line: string) => done(await cli(line.split(" ")));
     const added = await run("ha-manager add ip:192.0.2.7 --max_restart 3");

@@ -75,7 +75,7 @@ Deno.test("a member that gets a resource while its removal waits for another cha
   member.stop();
 });
 
-Deno.test("an exception in a step of the node terminates the process, not just the request that caused it", async () => {
+Deno.test("an exception in a step of the node terminates the process, not just the request", async () => {
   const bug = new Error("An assertion of a core failed");
   const request = () => {
     throw bug;
