@@ -243,9 +243,8 @@ Deno.test("a drained node whose leave fails accepts resources again", async () =
       "it is no longer in maintenance",
       ({ nodes }) => nodes.find(({ name }) => name === a.name)?.state === "online",
     );
-    await a.run("ha", "migrate", "exec:slow", a.name);
     await a.until(
-      "it runs here",
+      "the resource has moved back",
       ({ resources }) =>
         resources.some(({ state, node }) => state === "started" && node === a.name),
     );
