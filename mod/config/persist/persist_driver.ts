@@ -31,6 +31,12 @@ import type { ConfigEffect, ConfigEvent } from "../events.ts";
  */
 export const LAZY_MS = 100;
 /**
+ * Like {@link LAZY_MS}, for a database that writes log entries concurrently, outside its
+ * transactions. There, derived data is the only reason for a transaction, and each one writes dozens
+ * of pages.
+ */
+export const LAZY_BESIDE_MS = 500;
+/**
  * Once this many writes of derived data (data that can be rebuilt from the log) are waiting, they
  * start immediately.
  */
@@ -201,7 +207,8 @@ export class PersistDriver {
       this.#later.push(effect);
       this.#laterBytes += appliedBytes(effect.batch);
       if (this.#lazyDue === NEVER) {
-        this.#lazyDue = after(this.#parts.clock.now(), LAZY_MS);
+        const { clock, database } = this.#parts;
+        this.#lazyDue = after(clock.now(), database.appendsBeside ? LAZY_BESIDE_MS : LAZY_MS);
         this.#timer.set(this.#lazyDue);
       }
     } else {

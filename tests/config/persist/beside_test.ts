@@ -6,7 +6,7 @@ import { nodeId } from "../../../mod/base/id.ts";
 import { Prng } from "../../../mod/base/prng.ts";
 import {
   LATER_BYTES_MAX,
-  LAZY_MS,
+  LAZY_BESIDE_MS,
   PersistDriver,
 } from "../../../mod/config/persist/persist_driver.ts";
 import type { DatabaseBatch, StoredRow } from "../../../mod/host/ports.ts";
@@ -149,7 +149,7 @@ Deno.test("PersistDriver limits the backlog of large files to what a small disk 
 Deno.test("PersistDriver writes entries while the disk is busy with applied state", () => {
   const bench = new Bench();
   bench.write("applied");
-  bench.clock.pass(LAZY_MS);
+  bench.clock.pass(LAZY_BESIDE_MS);
   bench.write("entries");
   bench.frame();
   assert.deepEqual([bench.derived.length, bench.ordered.length], [1, 1]);
@@ -172,14 +172,14 @@ Deno.test("PersistDriver sends, reads and reports nothing too early, in any orde
       if (what <= 6) bench.write("entries");
       else if (what <= 9) bench.write("applied");
       else if (what === 10) bench.write("vote");
-      else if (what <= 13) bench.clock.pass(random.between(1, LAZY_MS));
+      else if (what <= 13) bench.clock.pass(random.between(1, LAZY_BESIDE_MS));
       else if (what <= 15) bench.end(bench.derived);
       else if (what <= 18) bench.end(bench.ordered);
       else if (what === 19 && reads < 20) reads += Number(bench.read() === undefined);
       else frames += Number(bench.frame() === undefined);
     }
     for (let round = 0; round < 20; round++) {
-      bench.clock.pass(LAZY_MS);
+      bench.clock.pass(LAZY_BESIDE_MS);
       bench.end(bench.ordered);
       bench.end(bench.derived);
     }
