@@ -21,7 +21,6 @@ const SHORT_BYTES = 64;
 const ASCII_END = 0x80;
 const [ZERO, NINE, SMALL_A] = [48, 57, 97] as const;
 const EMPTY = new Uint8Array(0);
-const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
 /** Encodes `text` as UTF-8. */
 export function encodeText(text: string): Uint8Array {
@@ -79,9 +78,7 @@ export function clipText(text: string, max: number): string {
 
 /** Encodes `bytes` as lower-case hex digits. */
 export function toHex(bytes: Uint8Array): string {
-  let text = "";
-  for (let i = 0; i < bytes.length; i++) text += HEX[bytes[i] as number];
-  return text;
+  return bytes.toHex();
 }
 
 /** Decodes hex digits; null if the text is not lower-case hex of even length. */

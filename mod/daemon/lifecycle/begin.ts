@@ -80,10 +80,9 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
       groupId: treeGroup(),
       onFact: (fact) => {
         const { member, desk, folders, copies, scheduled, databases } = running ?? {};
-        const services = [
-          ...[member, desk, folders, copies, scheduled, databases, tests, drills, rehearsals],
-        ];
-        for (const each of [...services, bootTests, lastWords]) each?.onFact(fact);
+        const services = [member, desk, folders, copies, scheduled, databases];
+        for (const each of services) each?.onFact(fact);
+        for (const each of [tests, drills, rehearsals, bootTests, lastWords]) each?.onFact(fact);
         const place = ports.places.onFact(fact, say("storage"));
         if (place !== undefined) runtime.setHome(place);
       },

@@ -6,6 +6,7 @@
  * @module
  */
 import { type Reason, withReason } from "../../base/reason.ts";
+import { Ring } from "../../base/ring.ts";
 import type { EventLine } from "../../node/view.ts";
 import type { Saying } from "../../streams.ts";
 import type { EventRecord } from "./event_record.ts";
@@ -29,8 +30,8 @@ type Line = Pick<EventLine, "stream" | "text" | "routine" | "code">;
 export class Recorder {
   readonly #node: () => string;
   readonly #record: Pick<EventRecord, "note"> | null;
-  readonly #lines: Kept[] = [];
-  readonly #routine: Kept[] = [];
+  readonly #lines = new Ring<Kept>(LINES_MAX);
+  readonly #routine = new Ring<Kept>(ROUTINE_MAX);
   readonly #listeners = new Set<(line: EventLine) => void>();
   #seq = 0;
   /** Sequence number of the newest dropped event that was not a routine event. */
@@ -55,12 +56,10 @@ export class Recorder {
 
   #keep({ stream, text, routine, code }: Line, because: Reason | null): void {
     const line: Kept = { seq: ++this.#seq, ms: Date.now(), stream, text, routine, code, because };
-    const ring = line.routine ? this.#routine : this.#lines;
-    ring.push(line);
-    if (!routine) this.#record?.note(line);
-    if (ring.length > (line.routine ? ROUTINE_MAX : LINES_MAX)) {
-      const gone = ring.shift();
-      if (gone && !gone.routine) this.#dropped = gone.seq;
+    if (routine) this.#routine.push(line);
+    else {
+      this.#dropped = this.#lines.push(line)?.seq ?? this.#dropped;
+      this.#record?.note(line);
     }
     if (this.#listeners.size === 0) return;
     const whole = this.#whole(line);
@@ -81,7 +80,7 @@ export class Recorder {
     const lines: EventLine[] = [];
     let [at, routineAt] = [placeBehind(this.#lines, after), placeBehind(this.#routine, after)];
     while (lines.length < most) {
-      const [line, routine] = [this.#lines[at], this.#routine[routineAt]];
+      const [line, routine] = [this.#lines.at(at), this.#routine.at(routineAt)];
       const next = routine === undefined || (line !== undefined && line.seq < routine.seq)
         ? line
         : routine;
@@ -106,11 +105,11 @@ export class Recorder {
  * Returns the index in `lines` of the first event after sequence number `seq`, found by binary
  * search.
  */
-function placeBehind(lines: readonly Kept[], seq: number): number {
+function placeBehind(lines: Ring<Kept>, seq: number): number {
   let [low, high] = [0, lines.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((lines[middle]?.seq ?? Infinity) <= seq) low = middle + 1;
+    if ((lines.at(middle)?.seq ?? Infinity) <= seq) low = middle + 1;
     else high = middle;
   }
   return low;
