@@ -4,6 +4,7 @@
  * @module
  */
 import type { Account } from "../base/account.ts";
+import { assert } from "../base/assert.ts";
 import { EXIT, ProblemError } from "../base/problem/problem.ts";
 import type { Settings } from "../base/settings.ts";
 import type { DiskPort } from "../host/ports.ts";
@@ -51,16 +52,22 @@ const WAIT_SECONDS = 60;
 /** One run of the program, with everything that commands use. */
 export class Cli {
   readonly io: Io;
-  readonly wiring: Wiring;
+  readonly #wiring: Wiring | null;
   /** The exit code of the process. */
   exit: number = EXIT.ok;
   #globals: Globals = {};
   #client: Client | null = null;
   #printer: Printer | null = null;
 
-  constructor(io: Io, wiring: Wiring) {
+  /** `wiring` is null in a program whose only command queries the daemon. */
+  constructor(io: Io, wiring: Wiring | null) {
     this.io = io;
-    this.wiring = wiring;
+    this.#wiring = wiring;
+  }
+
+  get wiring(): Wiring {
+    assert(this.#wiring !== null, "The command runs in the full program");
+    return this.#wiring;
   }
 
   /** The global options, set once they are parsed. */

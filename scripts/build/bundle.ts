@@ -9,12 +9,14 @@ import { stop, transform } from "esbuild";
 import type { TarFile } from "../../mod/cli/bundle/tar.ts";
 import { listSources } from "../checks/imports.ts";
 import { withLateBuiltins } from "./late_builtins.ts";
-import { WITNESS_ENTRY, WORKERS } from "./workers.ts";
+import { STATUS_ENTRY, WITNESS_ENTRY, WORKERS } from "./workers.ts";
 
 /** The program's entry file. */
 export const BUNDLE_MAIN = "main.js";
 /** The entry file for `witness serve`. */
 export const BUNDLE_WITNESS = WITNESS_ENTRY.replace(/\.ts$/, ".js");
+/** The entry file for `status`. */
+export const BUNDLE_STATUS = STATUS_ENTRY.replace(/\.ts$/, ".js");
 const PLAIN = 0o644;
 /** Line length in the bundled files; longer lines are broken where possible. */
 const LINE_LENGTH = 200;
@@ -36,7 +38,7 @@ export async function bundle(root: string): Promise<readonly TarFile[]> {
     }
     await bundleOne(program, { entry: "main.ts", to: `${folder}/bundle` });
     // The first run has put the packages next to the program, so the others only read.
-    await Promise.all([WITNESS_ENTRY, ...WORKERS].map((entry) => {
+    await Promise.all([WITNESS_ENTRY, STATUS_ENTRY, ...WORKERS].map((entry) => {
       const to = `${folder}/bundle/${entry.slice(0, entry.lastIndexOf("/"))}`;
       return bundleOne(program, { entry, to });
     }));

@@ -8,8 +8,8 @@
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { tar, type TarFile } from "../../mod/cli/bundle/tar.ts";
-import { V8_FLAGS } from "../../mod/host/linux/system/runtime_flags.ts";
-import { BUNDLE_MAIN, BUNDLE_WITNESS, filesBelow } from "./bundle.ts";
+import { UNCACHED_V8_FLAGS, V8_FLAGS } from "../../mod/host/linux/system/runtime_flags.ts";
+import { BUNDLE_MAIN, BUNDLE_STATUS, BUNDLE_WITNESS, filesBelow } from "./bundle.ts";
 import type { NpmPackage } from "./npm_packages.ts";
 
 /** Placeholder in the script for the digest of the payload. */
@@ -133,10 +133,15 @@ export PATH DENO_DIR DENO_NO_UPDATE_CHECK DENO_TOKIO_EVENT_INTERVAL MALLOC_ARENA
 # The names of Proxmox VE's programs, of which this file understands the commands.
 case "\${0##*/}" in ha-manager | pvecm) set -- "\${0##*/}" "$@" ;; esac
 main=${BUNDLE_MAIN}
+flags=--v8-flags=${V8_FLAGS}
 case "$*" in
   "witness serve" | "witness serve --listen "* | "witness serve --state "*) main=${BUNDLE_WITNESS} ;;
+  status | "status --json"* | "status --socket "* | "status --quiet"* | "status -q"*)
+    main=${BUNDLE_STATUS}
+    flags="--no-code-cache --v8-flags=${UNCACHED_V8_FLAGS}"
+    ;;
 esac
-exec "$dir/deno" run -A --quiet --no-check --cached-only --v8-flags=${V8_FLAGS} "$dir/$main" "$@"
+exec "$dir/deno" run -A --quiet --no-check --cached-only $flags "$dir/$main" "$@"
 # To a shell that only checks the syntax (sh -n), everything below is text.
 : << 'PAYLOAD'
 `;

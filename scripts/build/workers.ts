@@ -16,3 +16,6 @@ export const WORKERS: readonly string[] = [
  * only what a witness server needs.
  */
 export const WITNESS_ENTRY = "mod/cli/witness/main.ts";
+
+/** Like {@link WITNESS_ENTRY}, for `status`. */
+export const STATUS_ENTRY = "mod/cli/status_main.ts";

@@ -1,4 +1,5 @@
 /** `pentad shadow`: what pentad would have done in place of another cluster manager. @module */
+import { INITIAL_PROFILES } from "../../../base/timing.ts";
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import type { Millis } from "../../../base/time.ts";
 import type { Cli } from "../../cli.ts";
@@ -38,7 +39,7 @@ function reportCommand(cli: Cli): CommandUnknownOpts {
     .argument("<journal...>", "the journals of all hosts")
     .addOption(
       new Option("--profile <name>", "the timing profile to assume for pentad")
-        .choices(["standard", "fast"] as const).default("standard" as const),
+        .choices(INITIAL_PROFILES).default("standard" as const),
     )
     .option(
       "--no-witness",

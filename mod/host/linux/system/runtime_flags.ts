@@ -1,18 +1,27 @@
 /** Runtime flags for the single-file executable. @module */
 
 /**
+ * V8 flags for a program that does not use the runtime's cache of compiled code.
+ *
+ * The young generation's semi-space is 8 MiB. With 2 MiB, a write under load costs a daemon a fifth
+ * more CPU time, and an idle daemon needs no less memory. After a burst of work, the daemon keeps
+ * the memory until it is idle.
+ *
+ * Each thread collects its own garbage. V8's helper threads have no higher priority than any other
+ * process, and a thread that collects garbage waits for them. So on a busy host they would delay
+ * heartbeats and responses, no matter how high the priority of the sending threads is.
+ *
+ * Without short builtin calls, V8 does not map its built-in functions again for each thread. That
+ * saves 2 MiB of resident memory per thread, and makes no measurable difference in speed.
+ */
+export const UNCACHED_V8_FLAGS =
+  "--max-semi-space-size=8,--single-threaded-gc,--no-short-builtin-calls";
+
+/**
  * V8 flags for the program and its helper processes. They must all use the same flags, because the
  * runtime's cached compiled code is valid only for the flags that it was compiled with.
  *
- * The young generation's semi-space is 8 MiB. With 2 MiB, a write under load costs a daemon a fifth
- * more CPU time, and an idle daemon needs no less memory. The cost is that after a burst of work,
- * the daemon holds on to the extra memory until it is idle.
- *
- * Garbage collection is single-threaded. Otherwise a thread that collects garbage would wait for
- * V8's helper threads, which run at normal priority. On a busy host, that would delay heartbeats
- * and responses, no matter how high the priority of the sending threads is.
- *
- * The cached code has a checksum, which adds about 2 ms to startup. Without the checksum, the
- * runtime would execute damaged code, and crash at each start until the cache is deleted.
+ * The cached code has a checksum, which adds about 3 ms to startup. Without it, the runtime
+ * executes damaged code, and crashes at each start until that code is deleted.
  */
-export const V8_FLAGS = "--max-semi-space-size=8,--single-threaded-gc,--verify-snapshot-checksum";
+export const V8_FLAGS = `${UNCACHED_V8_FLAGS},--verify-snapshot-checksum`;
