@@ -20,9 +20,9 @@ import { takeDirectoryLock } from "../host/linux/database/port.ts";
 import { readersSocket } from "../host/linux/process/run_directory.ts";
 import { groupId } from "../host/linux/fuse/group.ts";
 import { giveBackMemory, MemoryWatch } from "../host/linux/system/memory.ts";
+import { every } from "../host/linux/system/periodic.ts";
 import { Daemon } from "./daemon.ts";
 import { makeRunDirectory, makeStateDirectory } from "./lifecycle/identity.ts";
-import { LOOK_MS } from "./lifecycle/thread_watch.ts";
 import { SAMPLE_MS } from "./recorder/event_record.ts";
 import { whyStopped } from "./lifecycle/why_stopped.ts";
 
@@ -67,6 +67,7 @@ export async function runDaemon(
   });
   const api = await startApi(daemon, {
     ...{ socket: settings.socket, api: settings.api, readers: readersOf(settings, say) },
+    every,
     onCall: (name, ms) => daemon.watch.note(`the API call "${name}"`, ms),
     onLost: (why) => say(`bug: the API stopped and is being restarted: ${why}`),
   });
@@ -119,7 +120,7 @@ class Service {
   readonly notifier: ServiceNotifier;
   readonly #journal: Journal;
   readonly #unlisten: () => void;
-  readonly #timers: readonly ReturnType<typeof setInterval>[];
+  readonly #cancels: readonly (() => void)[];
 
   constructor(daemon: Daemon, run: string) {
     const notifier = this.notifier = new ServiceNotifier(run, Deno.env.get("NOTIFY_SOCKET"));
@@ -133,22 +134,22 @@ class Service {
     // Resources and helper processes must not report to systemd on behalf of the service.
     for (const name of ["NOTIFY_SOCKET", "JOURNAL_STREAM"]) Deno.env.delete(name);
     const memory = new MemoryWatch();
-    const notify = setInterval(() => {
+    const notify = () => {
       if (daemon.isAlive()) notifier.alive();
       notifier.status(headline(daemon.overview()));
       daemon.look();
       const { user, system } = process.cpuUsage();
       if (memory.look(Deno.memoryUsage().rss, (user + system) / 1000)) giveBackMemory();
-    }, NOTIFY_MS);
-    this.#timers = [
-      notify,
-      setInterval(() => daemon.watch.look(), LOOK_MS),
-      setInterval(() => daemon.sample(), SAMPLE_MS),
+    };
+    this.#cancels = [
+      every(() => daemon.watch.periodMs(), (lateMs) => daemon.watch.look(lateMs)),
+      every(NOTIFY_MS, notify),
+      every(SAMPLE_MS, () => daemon.sample()),
     ];
   }
 
   async close(): Promise<void> {
-    for (const timer of this.#timers) clearInterval(timer);
+    for (const cancel of this.#cancels) cancel();
     this.#unlisten();
     await Promise.all([this.notifier.close(), this.#journal.close()]);
   }

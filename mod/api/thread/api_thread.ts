@@ -24,8 +24,17 @@ export interface ApiThreadOptions extends ServeOptions {
   readonly onLost: (why: string) => void;
   /** Reports how long a call occupied the node's thread. */
   readonly onCall?: (name: string, ms: number) => void;
+  /** Calls `work` periodically until the returned function is called; default: a timer. */
+  readonly every?: (periodMs: number, work: () => void) => () => void;
   /** The module that runs in the thread; default: the API. */
   readonly module?: URL;
+}
+
+type ThreadParts = Required<Pick<ApiThreadOptions, "onLost" | "onCall" | "every" | "module">>;
+
+function byTimer(periodMs: number, work: () => void): () => void {
+  const timer = setInterval(work, periodMs);
+  return () => clearInterval(timer);
 }
 
 const API = new URL("./api_worker.ts", import.meta.url);
@@ -33,7 +42,7 @@ const API = new URL("./api_worker.ts", import.meta.url);
 /** Starts serving the API in a separate thread; see {@link serveApi}. */
 export async function startApi(
   node: RunningNode,
-  { onLost, onCall = () => {}, module = API, ...options }: ApiThreadOptions,
+  { onLost, onCall = () => {}, every = byTimer, module = API, ...options }: ApiThreadOptions,
 ): Promise<ApiServer> {
   let closed = false;
   let current: ApiThread;
@@ -41,11 +50,11 @@ export async function startApi(
     onLost(why);
     setTimeout(async () => {
       if (closed) return;
-      current = new ApiThread(node, options, { onLost: again, onCall, module });
+      current = new ApiThread(node, options, { onLost: again, onCall, every, module });
       await current.listening.catch((error) => again(String(error)));
     }, AGAIN_MS);
   };
-  current = new ApiThread(node, options, { onLost: again, onCall, module });
+  current = new ApiThread(node, options, { onLost: again, onCall, every, module });
   const address = await current.listening;
   return {
     address,
@@ -74,20 +83,18 @@ class ApiThread {
    * notification yet. Until they do, another notification would tell them nothing new.
    */
   readonly #waking = new Map<number, { again: boolean }>();
-  readonly #stamping = setInterval(
-    () => this.#post({ kind: "stamp", stamp: this.stamp }),
-    STAMP_MS,
-  );
+  readonly #stopStamping: () => void;
   #serves = false;
   #nextStream = 1;
 
   constructor(
     node: RunningNode,
     options: ServeOptions,
-    { onLost, onCall, module }: Required<Pick<ApiThreadOptions, "onLost" | "onCall" | "module">>,
+    { onLost, onCall, every, module }: ThreadParts,
   ) {
     this.#node = node;
     this.#onCall = onCall;
+    this.#stopStamping = every(STAMP_MS, () => this.#post({ kind: "stamp", stamp: this.stamp }));
     this.#worker = new Worker(module, { type: "module", name: "api" });
     this.#worker.onmessage = ({ data }: MessageEvent<ToNode>) => this.#hear(data);
     this.#worker.onerror = (event) => {
@@ -132,7 +139,7 @@ class ApiThread {
   }
 
   #end(): void {
-    clearInterval(this.#stamping);
+    this.#stopStamping();
     this.#worker.terminate();
     this.#now.close();
     for (const end of this.#watched.values()) end();

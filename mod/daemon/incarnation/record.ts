@@ -9,6 +9,7 @@ import type { Recorder } from "../recorder/event_log.ts";
 import { nameOf } from "../../base/cluster/cluster.ts";
 import { kernelBoot } from "../../host/linux/process/proc.ts";
 import { smallText } from "../../host/linux/fs/files.ts";
+import { every } from "../../host/linux/system/periodic.ts";
 import { runPaths } from "../../host/linux/process/run_directory.ts";
 import { wasResetByWatchdog } from "../../host/linux/system/boot_status.ts";
 import { kernelPanicSince } from "../../host/linux/system/kernel_panic.ts";
@@ -46,7 +47,7 @@ export class IncarnationRecord {
   readonly #recorder: Pick<Recorder, "write">;
   #note: IncarnationNote | null = null;
   #death: Death | null = null;
-  #timer: ReturnType<typeof setInterval> | undefined;
+  #stopLooking: (() => void) | null = null;
   /**
    * True while the node still has to report the new location of the resources that it was running
    * when it died.
@@ -110,12 +111,12 @@ export class IncarnationRecord {
       death: this.#death,
     };
     this.#write();
-    this.#timer = setInterval(() => this.#look(runtime), LOOK_MS);
+    this.#stopLooking = every(LOOK_MS, () => this.#look(runtime));
   }
 
   /** Marks this run as stopped in an orderly way. */
   end(): void {
-    clearInterval(this.#timer);
+    this.#stopLooking?.();
     if (this.#note === null) return;
     this.#note = { ...this.#note, ended: true };
     // If the disk is full, delete the record: otherwise this run would later look like a crash.

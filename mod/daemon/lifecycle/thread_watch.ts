@@ -8,8 +8,8 @@
 import { formatMillis, type Millis } from "../../base/time.ts";
 import type { StallStatus } from "../../node/view.ts";
 
-/** Interval between checks for a blocked thread. */
-export const LOOK_MS: Millis = 250;
+/** Shortest and longest interval between checks for a blocked thread. */
+const [PERIOD_MIN_MS, PERIOD_MAX_MS] = [250, 1000];
 /** A task that takes less time than this is not considered a possible cause of a stall. */
 const NOTED_MS: Millis = 20;
 /**
@@ -32,7 +32,6 @@ export interface ThreadWatchOptions {
 /** Detects when a thread stalls. */
 export class ThreadWatch {
   readonly #options: ThreadWatchOptions;
-  #seenAt: Millis;
   #waitedMs: Millis | null;
   #longest: { readonly what: string; readonly ms: Millis } | null = null;
   #told: { readonly at: Millis; readonly ms: Millis } | null = null;
@@ -41,7 +40,6 @@ export class ThreadWatch {
 
   constructor(options: ThreadWatchOptions) {
     this.#options = options;
-    this.#seenAt = options.now();
     this.#waitedMs = options.waitedMs();
   }
 
@@ -54,15 +52,22 @@ export class ThreadWatch {
   }
 
   /**
-   * Must be called every {@link LOOK_MS}; if it is called late, something has blocked the thread.
+   * Interval between checks. A stall counts from the first check that it delays, so it appears
+   * shorter by up to this time.
    */
-  look(): void {
+  periodMs(): Millis {
+    return this.#options.limitMs() >= 2 * PERIOD_MAX_MS ? PERIOD_MAX_MS : PERIOD_MIN_MS;
+  }
+
+  /**
+   * Must be called every {@link periodMs}. `heldMs` is how late the call is, because something has
+   * blocked the thread.
+   */
+  look(heldMs: Millis): void {
     const { now, limitMs, tell, waitedMs } = this.#options;
     const [at, waited] = [now(), waitedMs()];
-    const heldMs = at - this.#seenAt - LOOK_MS;
     const starvedMs = waited === null || this.#waitedMs === null ? 0 : waited - this.#waitedMs;
     const longest = this.#longest;
-    this.#seenAt = at;
     this.#waitedMs = waited;
     this.#longest = null;
     if (heldMs < limitMs()) return;

@@ -4,7 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { giveBackMemory, MemoryWatch, untouchedOf } from "../../../mod/host/linux/system/memory.ts";
+import {
+  AGAIN_CHECKS,
+  giveBackMemory,
+  MemoryWatch,
+  REST_CHECKS,
+  untouchedOf,
+} from "../../../mod/host/linux/system/memory.ts";
 
 const MIB = 2 ** 20;
 
@@ -34,15 +40,26 @@ Deno.test("untouchedOf() lists the program's own mappings that were never writte
   assert.deepEqual(of("2000-4000 r--p 00000000 fe:00 42 /opt/the deno\n"), [], "it is not told");
 });
 
-Deno.test("MemoryWatch waits until the process is idle, and then for growth", () => {
+/** Returns the checks at which memory is returned, given the resident MiB and the processor time. */
+function givesAt(looks: readonly (readonly [mib: number, spentMs: number])[]): number[] {
   const watch = new MemoryWatch();
-  const looks = [90, 140, 139, 60, 71, 71, 80, 71, 72, 72, 62, 62, 70].map((mib) =>
-    watch.look(mib * MIB, 0)
-  );
-  const gives = looks.flatMap((gives, at) => gives ? [at] : []);
-  assert.deepEqual(gives, [2, 8], "at rest after the start; 12 MiB above the least since");
-  assert.ok(!watch.look(120 * MIB, 100) && !watch.look(120 * MIB, 5000), "it works");
-  assert.ok(watch.look(120 * MIB, 5100), "it does no more");
+  return looks.flatMap(([mib, spentMs], at) => watch.look(mib * MIB, spentMs) ? [at] : []);
+}
+
+function times<T>(count: number, each: (at: number) => T): T[] {
+  return Array.from({ length: count }, (_, at) => each(at));
+}
+
+Deno.test("MemoryWatch returns memory twice once the process is idle, and then waits for growth", () => {
+  const idle = (mib: number) => times(50, () => [mib, 0] as const);
+  const twice = (from: number) => [from + REST_CHECKS, from + REST_CHECKS + AGAIN_CHECKS];
+  assert.deepEqual(givesAt(idle(90)), twice(0));
+  assert.deepEqual(givesAt([...idle(90), ...idle(101)]), twice(0), "11 MiB more");
+  assert.deepEqual(givesAt([...idle(90), ...idle(102)]), [...twice(0), ...twice(50)]);
+});
+
+Deno.test("MemoryWatch returns no memory between bursts of work", () => {
+  assert.deepEqual(givesAt(times(100, (at) => [120, 1000 * Math.floor(at / REST_CHECKS)])), []);
 });
 
 /** Size of the heap after creating many objects. */

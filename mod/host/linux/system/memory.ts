@@ -30,6 +30,17 @@ const REST_BYTES = 2 * 2 ** 20;
  */
 const REST_MS = 200;
 
+/**
+ * Number of checks in a row at which the process must be idle. Returning memory also discards
+ * compiled code, which would slow down the next burst of a load that comes in bursts.
+ */
+export const REST_CHECKS = 12;
+/**
+ * Memory is returned a second time after this many checks. By then V8 has collected the garbage of
+ * the other threads, and the C library keeps what that has freed.
+ */
+export const AGAIN_CHECKS = 14;
+
 const SYMBOLS = {
   // int madvise(void *addr, size_t length, int advice);
   madvise: { parameters: ["u64", "usize", "i32"], result: "i32" },
@@ -48,6 +59,10 @@ export class MemoryWatch {
   #spentMs = 0;
   /** The lowest memory usage since memory was last returned. */
   #least = 0;
+  /** Number of checks in a row at which the process was idle. */
+  #rested = 0;
+  /** Number of checks until memory is returned a second time; `Infinity` if that is not planned. */
+  #againIn = Infinity;
 
   /**
    * True if memory should be returned now. Called every few seconds with the resident memory in
@@ -58,7 +73,11 @@ export class MemoryWatch {
     this.#seen = resident;
     this.#spentMs = spentMs;
     this.#least = Math.min(this.#least, resident);
-    if (!rests || resident < this.#least + GROWN_BYTES) return false;
+    const hasGrown = resident >= this.#least + GROWN_BYTES;
+    this.#againIn--;
+    this.#rested = rests ? this.#rested + 1 : 0;
+    if (this.#rested < REST_CHECKS || !(hasGrown || this.#againIn <= 0)) return false;
+    this.#againIn = hasGrown ? AGAIN_CHECKS : Infinity;
     // Growth is measured from the lowest memory usage. Let the next check set that baseline: by
     // then, the process will have reloaded the released pages that it still needs.
     this.#least = Infinity;
