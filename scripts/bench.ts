@@ -27,6 +27,7 @@ import {
   milliseconds,
   percentile,
   row,
+  timeOf,
 } from "./bench/machine_limits.ts";
 import { benchConfig } from "./bench/config.ts";
 import { benchGrowth } from "./bench/growth.ts";
@@ -40,23 +41,16 @@ async function cliStart(): Promise<void> {
   const times: number[] = [];
   const bare: number[] = [];
   for (let i = 0; i < 10; i++) {
-    bare.push(await timeOf([Deno.execPath(), "eval", "0"]));
+    bare.push(await timeOf([Deno.execPath(), "eval", "console.log(0)"]));
     times.push(await timeOf([...pentad(), "version"]));
   }
-  row("runtime start (deno eval 0)", milliseconds(bare));
+  row("runtime start (deno eval)", milliseconds(bare));
   row(
     "command line start (pentad version)",
     `${milliseconds(times)}   ${
       (percentile(times, 0.5) / percentile(bare, 0.5)).toFixed(1)
     } × the runtime's`,
   );
-}
-
-async function timeOf([program = "", ...args]: readonly string[]): Promise<number> {
-  const started = performance.now();
-  await new Deno.Command(program, { args, stdout: "null", stderr: "null" })
-    .output();
-  return performance.now() - started;
 }
 
 function mean(): string {

@@ -6,7 +6,7 @@
  * @module
  */
 import { pause } from "../../tests/support/local_cluster.ts";
-import { pentad } from "../../tests/support/pentad_command.ts";
+import { executable, pentad } from "../../tests/support/pentad_command.ts";
 import { startEmpty } from "./baseline_node.ts";
 import {
   crowd,
@@ -18,18 +18,26 @@ import {
   VALUE,
 } from "./commits.ts";
 import { startEtcd } from "./etcd.ts";
+import { timeOf } from "./machine_limits.ts";
 
 const ROUNDS = 5;
+/** Rounds before those that count, during which the runtime is still compiling the code in use. */
+const WARM_ROUNDS = 3;
+/** Number of files that each client writes before memory is measured: about 30,000 in all. */
+const FILES_EACH = 470;
 const SECONDS = 1.5;
 const CLIENTS = 64;
-/** Time after which a new cluster does nothing but send heartbeats. */
-const SETTLE_MS = 20_000;
+/**
+ * Time after which a new cluster does nothing but send heartbeats. Until then, each thread still
+ * collects the garbage of its start.
+ */
+const SETTLE_MS = 60_000;
 /**
  * The kernel counts processor time in steps of 10 ms, so an idle process is observed for a long
  * time.
  */
 const IDLE_MS = 40_000;
-const STATUS_RUNS = 15;
+const STATUS_RUNS = 41;
 
 /** The columns: pentad, etcd (null if it is not installed), and the empty program. */
 type Sides = readonly [Measured, Measured | null, Measured];
@@ -70,19 +78,31 @@ async function playRound({ pid, connect }: Measured, prefix: string): Promise<Ro
 
 async function commits(nodes: number, sides: Sides): Promise<void> {
   const rounds = sides.map((): Round[] => []);
-  // The runtime compiles the code during round 0, which therefore does not count.
-  for (let round = 0; round <= ROUNDS; round++) {
+  for (let round = 0; round < WARM_ROUNDS + ROUNDS; round++) {
     for (const [at, side] of sides.entries()) {
-      const result = side && await playRound(side, `round-${round}`);
-      if (result !== null && round > 0) rounds[at]?.push(result);
+      if (side !== null) rounds[at]?.push(await playRound(side, `round-${round}`));
     }
   }
   const medians = (key: keyof Round) =>
-    rounds.map((all) => all.length === 0 ? null : median(all.map((each) => each[key])));
+    rounds.map((all) =>
+      all.length === 0 ? null : median(all.slice(WARM_ROUNDS).map((each) => each[key]))
+    );
   compare(`${nodes} nodes: commit of 200 bytes, 1 client, ms`, 2, medians("commitMs"));
+  compare("  the same, right after the start", 2, rounds.map((all) => all[0]?.commitMs ?? null));
   compare("  processor time of the leader, ms", 2, medians("cpuMs"));
   compare("  written to the leader's disk, KB", 1, medians("diskKB"));
   compare(`  commits per second, ${CLIENTS} clients`, 0, medians("rate"));
+}
+
+/** Writes the same number of files to each side, and to pentad last. */
+async function fill(sides: Sides): Promise<void> {
+  for (const side of sides.filter((each) => each !== null).reverse()) {
+    await Promise.all(Array.from({ length: CLIENTS }, async (_, lane) => {
+      const writer = side.connect();
+      for (let at = 0; at < FILES_EACH; at++) await writer.put(`file-${lane}-${at}`);
+      writer.close();
+    }));
+  }
 }
 
 /** Returns the share of one processor that each side uses while it is idle, in percent. */
@@ -98,19 +118,13 @@ function memoryOf(sides: Sides): readonly (number | null)[] {
   return sides.map((side) => side && residentMiB(side.pid));
 }
 
-/** Returns how long a command takes, in milliseconds. */
-async function timeOf([program = "", ...args]: readonly string[]): Promise<number> {
-  const started = performance.now();
-  const { stdout } = await new Deno.Command(program, { args }).output();
-  // The exit code of `status` reflects the cluster's health, and this cluster has no watchdogs.
-  if (stdout.length === 0) throw new Error(`${program} ${args.join(" ")} printed nothing`);
-  return performance.now() - started;
-}
-
 async function status(socket: string): Promise<void> {
   const [own, bare] = [[], []] as [number[], number[]];
+  // Tests start the executable through a shell and env(1), which the bare runtime would not need.
+  const file = executable();
+  const program = file === null ? pentad() : [file];
   for (let run = 0; run < STATUS_RUNS; run++) {
-    own.push(await timeOf([...pentad(), "status", "--socket", socket]));
+    own.push(await timeOf([...program, "status", "--socket", socket]));
     bare.push(await timeOf([Deno.execPath(), "eval", "console.log(0)"]));
   }
   compare("pentad status, ms", 0, [median(own), null, median(bare)]);
@@ -131,15 +145,16 @@ export async function benchCost(): Promise<void> {
   const closeAll = () => Promise.all(running.splice(0).map((each) => each.close()));
   print("", ["pentad", "etcd", "empty", "× etcd", "× empty"]);
   try {
-    await commits(3, await start(3, "standard"));
-    await closeAll();
-    const loaded = await start(2, "standard");
-    await commits(2, loaded);
-    const rested = pause(60_000).then(() => memoryOf(loaded));
+    for (const nodes of [3, 2]) {
+      await commits(nodes, await start(nodes, "standard"));
+      await closeAll();
+    }
     const [standard, fast] = [await start(2, "standard"), await start(2, "fast", false)];
+    const loaded = await start(2, "standard");
+    await fill(loaded);
     await pause(SETTLE_MS);
+    compare("memory a minute after 30,000 new files, MiB", 0, memoryOf(loaded));
     const shares = await Promise.all([idleShares(standard), idleShares(fast)]);
-    compare("  memory a minute after these writes, MiB", 0, await rested);
     compare("2 idle nodes: % of a processor, standard", 2, shares[0]);
     compare("  the same with the profile fast", 2, shares[1]);
     compare("  memory, MiB", 0, memoryOf(standard));

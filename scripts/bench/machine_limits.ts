@@ -99,3 +99,14 @@ export async function measureRoundTrip(): Promise<number[]> {
   listener.close();
   return times;
 }
+
+/**
+ * Returns how long a command takes, in milliseconds. Throws if it prints nothing. Its exit code is
+ * ignored, because that of `pentad status` reports the cluster's health.
+ */
+export async function timeOf([program = "", ...args]: readonly string[]): Promise<number> {
+  const started = performance.now();
+  const { stdout } = await new Deno.Command(program, { args }).output();
+  if (stdout.length === 0) throw new Error(`${program} ${args.join(" ")} printed nothing`);
+  return performance.now() - started;
+}
