@@ -139,7 +139,8 @@ class Service {
       notifier.status(headline(daemon.overview()));
       daemon.look();
       const { user, system } = process.cpuUsage();
-      if (memory.look(Deno.memoryUsage().rss, (user + system) / 1000)) giveBackMemory();
+      const spare = memory.look(Deno.memoryUsage().rss, (user + system) / 1000);
+      if (spare !== null) giveBackMemory(spare);
     };
     this.#cancels = [
       every(() => daemon.watch.periodMs(), (lateMs) => daemon.watch.look(lateMs)),

@@ -86,6 +86,8 @@ const plugin: Deno.lint.Plugin = {
           });
         return {
           Identifier(node) {
+            // A door loads the runtime's modules through `process`.
+            if (node.name === "process" && isDoor(context.filename)) return;
             if (FORBIDDEN_NAMES.has(node.name) && isUse(node)) refuse(node, `"${node.name}"`);
           },
           MemberExpression(node) {

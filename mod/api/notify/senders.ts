@@ -4,8 +4,8 @@
  *
  * @module
  */
-import { createHmac } from "node:crypto";
-import { encodeText } from "../../base/codec/bytes.ts";
+import { encodeText, toHex } from "../../base/codec/bytes.ts";
+import { hmac } from "../../base/codec/seal.ts";
 import type { Message, News } from "./messages.ts";
 import type { MailTarget, ScriptTarget, Target, WebhookTarget } from "./targets.ts";
 
@@ -71,7 +71,7 @@ async function post({ url, secret }: WebhookTarget, letter: Letter): Promise<voi
       "Content-Type": "application/json",
       "Idempotency-Key": id,
       ...(secret !== null &&
-        { "Pentad-Signature": createHmac("sha256", secret).update(body).digest("hex") }),
+        { "Pentad-Signature": toHex(hmac(encodeText(secret), encodeText(body))) }),
     },
     body,
     redirect: "error",

@@ -4,11 +4,22 @@
  *
  * @module
  */
-import { crc32 as zlibCrc32 } from "node:zlib";
+
+/** An implementation of {@link crc32}. */
+export type Crc32 = (bytes: Uint8Array, seed: number) => number;
+
+/** Loaded at its first use, because the runtime's module takes 5 MiB in each thread. */
+let implementation: Crc32 | null = null;
+
+/** Makes this thread use another implementation; null selects the runtime's. */
+export function useCrc32(next: Crc32 | null): void {
+  implementation = next;
+}
 
 /** The CRC-32 of `bytes`. `seed` is the CRC of the bytes before them, or 0 at the start. */
 export function crc32(bytes: Uint8Array, seed = 0): number {
-  return zlibCrc32(bytes, seed) >>> 0;
+  implementation ??= process.getBuiltinModule("node:zlib").crc32;
+  return implementation(bytes, seed) >>> 0;
 }
 
 /** Formats a CRC for display, for example `0xa4f2c1e8`. */

@@ -7,18 +7,7 @@
  *
  * @module
  */
-import {
-  createCipheriv,
-  createDecipheriv,
-  createHash,
-  createHmac,
-  createPrivateKey,
-  createPublicKey,
-  diffieHellman,
-  hkdfSync,
-  timingSafeEqual,
-} from "node:crypto";
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import { assert } from "../assert.ts";
 import { concat, encodeText, fromHex } from "./bytes.ts";
 
@@ -34,6 +23,17 @@ const CIPHER = "aes-256-gcm";
 const PKCS8_PREFIX = known("302e020100300506032b656e04220420");
 /** The DER prefix of a raw X25519 public key: SubjectPublicKeyInfo, RFC 8410 section 4. */
 const SPKI_PREFIX = known("302a300506032b656e032100");
+
+let loaded: typeof import("node:crypto") | null = null;
+
+/** The runtime's module, which is loaded at its first use because it takes 5 MiB in each thread. */
+function runtime(): typeof import("node:crypto") {
+  return loaded ??= process.getBuiltinModule("node:crypto");
+}
+
+function bufferOf(...parts: readonly Uint8Array[]): Buffer {
+  return process.getBuiltinModule("node:buffer").Buffer.from(concat(...parts));
+}
 
 function known(hex: string): Uint8Array {
   const bytes = fromHex(hex);
@@ -58,7 +58,7 @@ export interface Cipher {
 /** The runtime's own implementation. */
 export const RUNTIME_CIPHER: Cipher = {
   seal(input, plain, room) {
-    const cipher = createCipheriv(CIPHER, input.key, input.nonce);
+    const cipher = runtime().createCipheriv(CIPHER, input.key, input.nonce);
     if (input.clear.length > 0) cipher.setAAD(input.clear);
     const body = cipher.update(plain);
     cipher.final();
@@ -71,7 +71,7 @@ export const RUNTIME_CIPHER: Cipher = {
     if (sealed.length < TAG_BYTES) return null;
     const split = sealed.length - TAG_BYTES;
     try {
-      const decipher = createDecipheriv(CIPHER, input.key, input.nonce);
+      const decipher = runtime().createDecipheriv(CIPHER, input.key, input.nonce);
       if (input.clear.length > 0) decipher.setAAD(input.clear);
       decipher.setAuthTag(sealed.subarray(split));
       const plain = decipher.update(sealed.subarray(0, split));
@@ -112,31 +112,34 @@ function bytesOf(buffer: Buffer): Uint8Array {
 
 /** Derives a 32-byte key for one purpose with HKDF-SHA-256; `info` names the purpose. */
 export function deriveKey(secret: Uint8Array, info: string, salt = new Uint8Array(0)): Uint8Array {
-  return new Uint8Array(hkdfSync("sha256", secret, salt, encodeText(info), KEY_BYTES));
+  return new Uint8Array(runtime().hkdfSync("sha256", secret, salt, encodeText(info), KEY_BYTES));
 }
 
 /** The SHA-256 of the concatenated parts. */
 export function sha256(...parts: readonly Uint8Array[]): Uint8Array {
-  const hash = createHash("sha256");
+  const hash = runtime().createHash("sha256");
   for (const part of parts) hash.update(part);
   return bytesOf(hash.digest());
 }
 
 /** HMAC-SHA-256. */
 export function hmac(key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Array {
-  const mac = createHmac("sha256", key);
+  const mac = runtime().createHmac("sha256", key);
   for (const part of parts) mac.update(part);
   return bytesOf(mac.digest());
 }
 
 /** Compares secrets in constant time. */
 export function equalSecrets(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && timingSafeEqual(a, b);
+  return a.length === b.length && runtime().timingSafeEqual(a, b);
 }
 
 /** The X25519 public key for a secret of 32 random bytes. */
 export function publicKeyOf(secret: Uint8Array): Uint8Array {
-  const spki = createPublicKey(privateKey(secret)).export({ format: "der", type: "spki" });
+  const spki = runtime().createPublicKey(privateKey(secret)).export({
+    format: "der",
+    type: "spki",
+  });
   return new Uint8Array(spki.subarray(SPKI_PREFIX.length));
 }
 
@@ -147,10 +150,10 @@ export function publicKeyOf(secret: Uint8Array): Uint8Array {
 export function agree(secret: Uint8Array, theirPublicKey: Uint8Array): Uint8Array | null {
   if (theirPublicKey.length !== KEY_BYTES) return null;
   try {
-    const shared = diffieHellman({
+    const shared = runtime().diffieHellman({
       privateKey: privateKey(secret),
-      publicKey: createPublicKey({
-        key: Buffer.from(concat(SPKI_PREFIX, theirPublicKey)),
+      publicKey: runtime().createPublicKey({
+        key: bufferOf(SPKI_PREFIX, theirPublicKey),
         format: "der",
         type: "spki",
       }),
@@ -163,8 +166,8 @@ export function agree(secret: Uint8Array, theirPublicKey: Uint8Array): Uint8Arra
 
 function privateKey(secret: Uint8Array) {
   assert(secret.length === KEY_BYTES, "An X25519 secret is 32 bytes");
-  return createPrivateKey({
-    key: Buffer.from(concat(PKCS8_PREFIX, secret)),
+  return runtime().createPrivateKey({
+    key: bufferOf(PKCS8_PREFIX, secret),
     format: "der",
     type: "pkcs8",
   });

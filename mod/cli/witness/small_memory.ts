@@ -18,7 +18,7 @@ const ENOUGH_BYTES = 28 * 2 ** 20;
 /** Starts collecting garbage immediately; returns a function that stops the collection. */
 export function keepSmall(): () => void {
   const look = () => {
-    if (Deno.memoryUsage().rss >= ENOUGH_BYTES) void giveBackMemory();
+    if (Deno.memoryUsage().rss >= ENOUGH_BYTES) void giveBackMemory("garbage");
   };
   look();
   const timer = setInterval(look, LOOK_MS);

@@ -9,6 +9,7 @@ import { STATUS_AT } from "../../../mod/host/ffi/clock_state.ts";
 import * as ipmi from "../../../mod/host/ffi/ipmi_device.ts";
 import { NVME_PASSTHRU_CMD } from "../../../mod/host/ffi/nvme_ioctl.ts";
 import * as file from "../../../mod/host/ffi/file.ts";
+import { STATVFS, STATVFS_BYTES } from "../../../mod/host/ffi/statvfs.ts";
 import type { CStruct } from "../../../mod/host/ffi/struct.ts";
 import { IGNORE_KEY, PR_IOCTL } from "../../../mod/host/scsi/pr_ioctl.ts";
 
@@ -18,7 +19,7 @@ const HEADERS = [
   ...["errno.h", "fcntl.h", "poll.h", "signal.h", "time.h", "unistd.h", "stddef.h", "stdint.h"],
   ...["sys/eventfd.h", "sys/mman.h", "sys/mount.h", "sys/prctl.h", "sys/socket.h", "sys/syscall.h"],
   ...["sys/timex.h", "sys/ioctl.h", "linux/auxvec.h", "linux/netlink.h", "netpacket/packet.h"],
-  ...["netinet/in.h", "netinet/tcp.h"],
+  ...["netinet/in.h", "netinet/tcp.h", "sys/statvfs.h"],
   ...["linux/fs.h", "scsi/sg.h", "linux/pr.h", "linux/watchdog.h", "linux/nvme_ioctl.h"],
   "linux/ipmi.h",
 ];
@@ -100,6 +101,8 @@ function claimsOf(machine: Machine): Claim[] {
     ["offsetof(struct timex, status)", STATUS_AT],
     ["sizeof(struct watchdog_info)", 40],
     ["offsetof(struct watchdog_info, identity)", 8],
+    ["sizeof(struct statvfs)", STATVFS_BYTES],
+    ...layout("struct statvfs", STATVFS as never).slice(1),
     ["sizeof(struct timespec)", 16],
     ["sizeof(struct pollfd)", 8],
     ["offsetof(struct pollfd, events)", 4],

@@ -41,9 +41,12 @@ Deno.test("untouchedOf() lists the program's own mappings that were never writte
 });
 
 /** Returns the checks at which memory is returned, given the resident MiB and the processor time. */
-function givesAt(looks: readonly (readonly [mib: number, spentMs: number])[]): number[] {
+function givesAt(looks: readonly (readonly [mib: number, spentMs: number])[]): string[] {
   const watch = new MemoryWatch();
-  return looks.flatMap(([mib, spentMs], at) => watch.look(mib * MIB, spentMs) ? [at] : []);
+  return looks.flatMap(([mib, spentMs], at) => {
+    const spare = watch.look(mib * MIB, spentMs);
+    return spare === null ? [] : [`${at} ${spare}`];
+  });
 }
 
 function times<T>(count: number, each: (at: number) => T): T[] {
@@ -52,7 +55,9 @@ function times<T>(count: number, each: (at: number) => T): T[] {
 
 Deno.test("MemoryWatch returns memory twice once the process is idle, and then waits for growth", () => {
   const idle = (mib: number) => times(50, () => [mib, 0] as const);
-  const twice = (from: number) => [from + REST_CHECKS, from + REST_CHECKS + AGAIN_CHECKS];
+  const twice = (
+    from: number,
+  ) => [`${from + REST_CHECKS} garbage`, `${from + REST_CHECKS + AGAIN_CHECKS} free`];
   assert.deepEqual(givesAt(idle(90)), twice(0));
   assert.deepEqual(givesAt([...idle(90), ...idle(101)]), twice(0), "11 MiB more");
   assert.deepEqual(givesAt([...idle(90), ...idle(102)]), [...twice(0), ...twice(50)]);
@@ -72,7 +77,7 @@ function burst(): number {
 Deno.test("giveBackMemory() releases the heap left over from a burst", async () => {
   const before = Deno.memoryUsage().heapTotal;
   const grown = burst() - before;
-  await giveBackMemory();
+  await giveBackMemory("garbage");
   const left = Deno.memoryUsage().heapTotal - before;
   assert.ok(left < grown / 2, `${left} of ${grown} bytes are left`);
 });
@@ -100,7 +105,7 @@ function mappedKib(): number {
 Deno.test("giveBackMemory() drops the program's mapped pages, which reload unchanged", async () => {
   const digest = digestOfProgram();
   const before = mappedKib();
-  await giveBackMemory();
+  await giveBackMemory("free");
   const after = mappedKib();
   assert(after < before / 2, `${before} KiB of files were in memory, and now ${after}`);
   assert.equal(digestOfProgram(), digest);

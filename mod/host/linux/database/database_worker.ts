@@ -4,6 +4,8 @@
  *
  * @module
  */
+import { useCrc32 } from "../../../base/codec/checksum.ts";
+import { hostCrc32 } from "../../ffi/host_crc.ts";
 import { DatabaseFile } from "./store.ts";
 import { whyFailed } from "./open.ts";
 import { verifySteps } from "./verify.ts";
@@ -19,6 +21,8 @@ interface WorkerScope {
 }
 
 type CommitRequest = Extract<DatabaseRequest, { kind: "commit" }>;
+
+useCrc32(hostCrc32());
 
 const scope = globalThis as unknown as WorkerScope;
 /**

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { statfsSync } from "node:fs";
+import { capacitySync } from "../../ffi/statvfs.ts";
 import { folderOf } from "./files.ts";
 
 /**
@@ -49,9 +49,8 @@ function openRoom(path: string, folder: string): Deno.FsFile {
   try {
     return Deno.openSync(path, { create: true, truncate: true, write: true, mode: 0o600 });
   } catch (error) {
-    const { files, ffree, bavail } = statfsSync(folder);
-    // File systems without a fixed number of inodes report 0 files.
-    if (files === 0 || ffree > 0 || bavail === 0) throw error;
+    const { inodes = 0, freeInodes = 0, availableBytes = 0 } = capacitySync(folder) ?? {};
+    if (inodes === 0 || freeInodes > 0 || availableBytes === 0) throw error;
     const why = `No space left for another file in "${folder}": all inodes are in use`;
     throw new Error(why, { cause: error });
   }

@@ -1,7 +1,6 @@
 /** Measures how much can still be written to a file system. @module */
-import { statfsSync } from "node:fs";
-import { statfs } from "node:fs/promises";
 import { LOW_SPACE_BYTES } from "../../../base/cluster/vitals.ts";
+import { capacity, capacitySync } from "../../ffi/statvfs.ts";
 import { mustHold } from "./atomic_write.ts";
 
 /**
@@ -24,22 +23,12 @@ const FRESH_MS = 5000;
  * reserved for root; null if that cannot be determined.
  */
 export function freeBytesAt(path: string): number | null {
-  try {
-    const { bavail, bsize } = statfsSync(path);
-    return bavail * bsize;
-  } catch {
-    return null;
-  }
+  return capacitySync(path)?.availableBytes ?? null;
 }
 
 /** Size in bytes of the file system that contains a path; null if it cannot be determined. */
 export async function diskBytesAt(path: string): Promise<number | null> {
-  try {
-    const { blocks, bsize } = await statfs(path);
-    return blocks * bsize;
-  } catch {
-    return null;
-  }
+  return (await capacity(path))?.bytes ?? null;
 }
 
 /**
@@ -97,15 +86,12 @@ export class FreeSpace {
 
   async #ask(): Promise<number | null> {
     this.#askedAt = performance.now();
-    try {
-      const { bavail, bfree, bsize } = await statfs(this.#folder);
-      // Root may also use the blocks reserved for it.
-      this.#free = (Deno.uid() === 0 ? bfree : bavail) * bsize;
-      this.#judge(this.#free);
-      return this.#free;
-    } catch {
-      return this.#free = null;
-    }
+    const found = await capacity(this.#folder);
+    if (found === null) return this.#free = null;
+    // Root may also use the blocks reserved for it.
+    this.#free = Deno.uid() === 0 ? found.freeBytes : found.availableBytes;
+    this.#judge(this.#free);
+    return this.#free;
   }
 
   #judge(free: number): void {

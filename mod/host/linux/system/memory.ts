@@ -20,7 +20,7 @@ import { openLibc } from "../../ffi/libc.ts";
  */
 const GROWN_BYTES = 12 * 2 ** 20;
 /**
- * A process is idle if, between two checks, its memory usage changed by less than this, and it
+ * A process is idle if, between two checks, its memory usage grew by less than this, and it
  * used less processor time than {@link REST_MS}.
  */
 const REST_BYTES = 2 * 2 ** 20;
@@ -36,7 +36,7 @@ const REST_MS = 200;
  */
 export const REST_CHECKS = 12;
 /**
- * Memory is returned a second time after this many checks. By then V8 has collected the garbage of
+ * Free memory is returned once more after this many checks. By then V8 has collected the garbage of
  * the other threads, and the C library keeps what that has freed.
  */
 export const AGAIN_CHECKS = 14;
@@ -49,6 +49,12 @@ const SYMBOLS = {
   // int malloc_trim(size_t pad); only glibc has it. It may take tens of milliseconds.
   malloc_trim: { parameters: ["usize"], result: "i32", nonblocking: true, optional: true },
 } as const satisfies Deno.ForeignLibraryInterface;
+
+/**
+ * The memory to return: what is already `free`, or also this thread's `garbage`, whose collection
+ * blocks the thread.
+ */
+export type Spare = "free" | "garbage";
 
 /**
  * Decides when to return memory to the kernel: after memory usage has grown, once the process is
@@ -65,23 +71,23 @@ export class MemoryWatch {
   #againIn = Infinity;
 
   /**
-   * True if memory should be returned now. Called every few seconds with the resident memory in
+   * Returns which memory should be returned now; null if none. Called every few seconds with the resident memory in
    * bytes and the processor time since the process started.
    */
-  look(resident: number, spentMs: number): boolean {
-    const rests = Math.abs(resident - this.#seen) < REST_BYTES && spentMs - this.#spentMs < REST_MS;
+  look(resident: number, spentMs: number): Spare | null {
+    const rests = resident - this.#seen < REST_BYTES && spentMs - this.#spentMs < REST_MS;
     this.#seen = resident;
     this.#spentMs = spentMs;
     this.#least = Math.min(this.#least, resident);
     const hasGrown = resident >= this.#least + GROWN_BYTES;
     this.#againIn--;
     this.#rested = rests ? this.#rested + 1 : 0;
-    if (this.#rested < REST_CHECKS || !(hasGrown || this.#againIn <= 0)) return false;
+    if (this.#rested < REST_CHECKS || !(hasGrown || this.#againIn <= 0)) return null;
     this.#againIn = hasGrown ? AGAIN_CHECKS : Infinity;
     // Growth is measured from the lowest memory usage. Let the next check set that baseline: by
     // then, the process will have reloaded the released pages that it still needs.
     this.#least = Infinity;
-    return true;
+    return hasGrown ? "garbage" : "free";
   }
 }
 
@@ -128,9 +134,9 @@ function collectGarbage(): void {
  * Releases the memory that this process can spare to the kernel. Does nothing if the host does not
  * support it.
  */
-export async function giveBackMemory(): Promise<void> {
+export async function giveBackMemory(spare: Spare): Promise<void> {
   try {
-    collectGarbage();
+    if (spare === "garbage") collectGarbage();
     const libc = openLibc(SYMBOLS);
     await libc.malloc_trim?.(0n);
     const image = libc.getauxval(BigInt(HERE.AT_PHDR));

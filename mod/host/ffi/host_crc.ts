@@ -1,0 +1,32 @@
+/**
+ * CRC-32 from the host's zlib. The runtime's own is in `node:zlib`, which takes 5 MiB of memory in
+ * a thread that needs no other module of Node.js.
+ *
+ * @module
+ */
+import { encodeText } from "../../base/codec/bytes.ts";
+import type { Crc32 } from "../../base/codec/checksum.ts";
+
+const LIBRARY = "libz.so.1";
+const SYMBOLS = {
+  // uLong crc32(uLong crc, const Bytef *buf, uInt len);
+  crc32: { parameters: ["u64", "buffer", "u32"], result: "u32" },
+} as const satisfies Deno.ForeignLibraryInterface;
+/** The standard check value of CRC-32: that of the digits 1 to 9. */
+const CHECK = 0xcbf43926;
+
+/** Returns the host's CRC-32; null if the library is missing or computes something else. */
+export function hostCrc32(): Crc32 | null {
+  let library: Deno.DynamicLibrary<typeof SYMBOLS>["symbols"];
+  try {
+    library = Deno.dlopen(LIBRARY, SYMBOLS).symbols;
+  } catch {
+    return null;
+  }
+  // An empty array may be passed as a null pointer, for which zlib returns 0 instead of the seed.
+  const crc32: Crc32 = (bytes, seed) =>
+    bytes.length === 0
+      ? seed
+      : library.crc32(BigInt(seed), bytes as Uint8Array<ArrayBuffer>, bytes.length);
+  return crc32(encodeText("6789"), crc32(encodeText("12345"), 0)) === CHECK ? crc32 : null;
+}
