@@ -1,7 +1,7 @@
 /**
- * `pentad status` as a separate program, which the single executable starts once it is unpacked.
+ * `pentad status` as a separate program, which the self-extracting executable starts directly.
  * The runtime loads one small file faster than the thirty shared files that the full program needs
- * for this command. Everything unusual is left to the full program.
+ * for this command. Unusual cases fall back to the full program.
  *
  * @module
  */
@@ -20,7 +20,8 @@ if (options !== null) {
     await showStatus(cli);
     Deno.exit(cli.exit);
   } catch (error) {
-    // The full program runs into any other error again, and can explain it.
+    // Report only ProblemErrors here. For other errors, fall back to the full CLI, which will hit
+    // the same error and can explain it.
     if (error instanceof ProblemError) {
       cli.io.err(problemText(error.problem, options.json ? "json" : "text"));
       Deno.exit(PROBLEMS[error.problem.code].exit);

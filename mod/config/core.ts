@@ -70,11 +70,11 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
   readonly #unheard: Unheard;
   readonly #force: Force;
   readonly #verification: Verification;
-  /** Why this database might not be the newest copy; null if it is known to be the newest. */
+  /** Why this node's configuration database might be out of date; null if it is known not to be. */
   readonly #unproven: string | null;
   #started = false;
   #leads = false;
-  /** True once this node has failed. From then on only its mount is served. */
+  /** True once this node has failed. From then on, it only answers requests to its FUSE mount. */
   #ended = false;
 
   constructor(options: ConfigOptions, now: Instant) {
@@ -248,7 +248,7 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     return this.#replica.applied;
   }
 
-  /** The current tree, for reading. */
+  /** Read-only access to the current tree of configuration files. */
   get tree(): TreeReader {
     return this.#replica.tree;
   }
@@ -349,10 +349,10 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     const raft = this.#raft;
     const progress = raft.progress.get(from);
     if (raft.role === "leader" && message.term === raft.term && progress) {
-      // Check a member for divergence only if it accepted the append at an index that our log still
-      // covers. Otherwise it may hold committed entries that we lack, and a comparison with the
-      // majority would wrongly mark it as diverged. In a two-node cluster, always check: no
-      // majority can tell which replica is right, so the other replica must be compared before a
+      // Check a member for divergence only if it accepted our append message at an index that our
+      // log still covers. Otherwise it may hold committed entries that we lack, and a comparison
+      // with the majority would wrongly mark it as diverged. In a two-node cluster, always check:
+      // no majority can tell which replica is right, so the other replica must be compared before a
       // snapshot overwrites it.
       const continues = message.ok && raft.log.chainAt(message.index) !== undefined;
       if (continues || raft.isSettledPair) this.#twins.judge(raft, from, message);
@@ -435,9 +435,9 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
       const { changes } = step;
       const applied = appliedOf(step, { index, term: stored.term, stateCrc, content });
       const described = entry.kind === "spec" || entry.kind === "forced";
-      // Persist the commit of a cluster spec immediately. If the spec changes several votes and
-      // this node restarts without knowing that it is committed, the node needs a majority of both
-      // the old and the new voters.
+      // Record on disk immediately that a cluster spec is committed. Otherwise, if the spec changes
+      // several votes, this node could restart believing that the change is still in progress, and
+      // would then need a majority of both the old and the new voters.
       raft.persist({ applied }, { lazy: !described });
       if (described) {
         this.#standing.tellSpec();

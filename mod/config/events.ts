@@ -34,7 +34,7 @@ export type ConfigEvent =
    * `lazy` (see the effect `persist`).
    */
   | { readonly kind: "persisted"; readonly upTo: number }
-  /** The result of a verification of the database, or why it could not be verified. */
+  /** The result of a database integrity check, or the reason why the check could not be done. */
   | { readonly kind: "verified"; readonly report: VerifyReport | { readonly failure: string } };
 
 export type ConfigEffect =
@@ -82,7 +82,7 @@ export interface ConfigOptions {
   readonly spec: ClusterSpec;
   /** What the database held at startup; empty on a new node. */
   readonly stored: DatabaseContent;
-  /** Seed for election timeouts and for request ids of the mount. */
+  /** Seed for election timeouts and for the FUSE mount's request IDs. */
   readonly seed: number;
   /** Provides the timestamps of the mount's files; absent if they do not matter. */
   readonly wall?: Wall;
@@ -105,7 +105,7 @@ export interface ConfigView {
   readonly content: number;
   /** The last verification of the database; null before the first. */
   readonly verified: Verified | null;
-  /** CRC chain of the log up to `committed`: the same on all replicas at the same index. */
+  /** Cumulative CRC of all committed log entries; equal on replicas with the same commit index. */
   readonly committedChain: number;
   /** Index of the last entry that was dropped from the log; the entries after it are kept. */
   readonly logBase: number;
@@ -118,8 +118,8 @@ export interface ConfigView {
   readonly recovering: string | null;
   readonly quorate: boolean;
   /**
-   * The only nodes that must store an entry for it to be committed, while the witness's vote stands
-   * in for the other nodes; null at all other times.
+   * When the witness's vote is standing in for absent nodes: the remaining nodes, which alone must
+   * store an entry for it to be committed. Otherwise null.
    */
   readonly commitSet: readonly NodeId[] | null;
   readonly peers: readonly {

@@ -6,8 +6,8 @@ import type { Moment } from "./timeline.ts";
 /** Changes that follow each other within this time belong to one incident. */
 const QUIET_MS: Millis = 60_000;
 /**
- * Maximum length of an incident. Incidents are simulated, so hours of flapping are split into
- * several.
+ * Maximum length of an incident. Each incident is replayed in the simulator and must stay short, so
+ * hours of flapping are split into several incidents.
  */
 const INCIDENT_MS_MAX: Millis = 600_000;
 

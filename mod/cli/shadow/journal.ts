@@ -58,7 +58,7 @@ export class JournalWriter {
     this.#end = end;
   }
 
-  /** Opens a journal, which belongs to this process from then on. */
+  /** Opens a journal and locks it, so that no other `pentad shadow` can write to it. */
   static async open(path: string, start: Start, at: Millis): Promise<JournalWriter> {
     let file: Deno.FsFile;
     try {
@@ -109,8 +109,8 @@ export function parseJournal(file: string, text: string): readonly Entry[] {
   }
   for (const [place, entry] of entries.entries()) {
     const next = entries[place + 1];
-    // Only the last line of a run can be damaged, so it must be followed by a new run or by the end
-    // of the file.
+    // A power cut can damage only the last line that `pentad shadow` wrote, so a damaged line must
+    // be followed by a new `start` entry or by the end of the file.
     const isLast = next === undefined || (next !== null && "start" in next);
     if (entry !== null || isLast) continue;
     const { line = "", at = 0 } = lines[place] ?? {};

@@ -21,13 +21,19 @@ export interface Compared extends ServiceChange {
   readonly remark: string;
 }
 
-/** The whole report. */
+/** A report that compares what another cluster manager did with what pentad would have done. */
 export interface ShadowReport {
   readonly origin: Plan["origin"];
   readonly nodes: readonly string[];
-  /** Nodes whose own journal is missing; Pacemaker and Proxmox VE still report their state. */
+  /**
+   * Nodes for which there is no `pentad shadow` journal. With Pacemaker and Proxmox VE, their state
+   * is still known from the other nodes' journals.
+   */
   readonly unwatched: readonly string[];
-  /** Nodes whose journal ends long before the others: `pentad shadow` was not restarted there. */
+  /**
+   * Nodes whose journal ends long before the other journals, because `pentad shadow` stopped there
+   * and was not restarted.
+   */
   readonly ended: readonly { readonly node: string; readonly at: Millis }[];
   readonly from: Millis;
   readonly until: Millis;
@@ -38,7 +44,7 @@ export interface ShadowReport {
   }[];
 }
 
-/** Differences between actual and simulated downtime up to this value are ignored. */
+/** Actual and simulated downtime count as equal if they differ by no more than this. */
 const ALIKE_MS: Millis = 5000;
 const LOOK_MS: Millis = 1000;
 

@@ -14,8 +14,9 @@ import { proxmoxObserver } from "./observe/proxmox.ts";
 import type { Shadowing } from "./run.ts";
 
 /**
- * Paths that show that a cluster manager is installed; the first manager found is watched. For
- * Proxmox VE, the path is a program, because pentad itself has the same files in /etc/pve.
+ * Paths that show that a cluster manager is installed; the first manager found is watched. Proxmox
+ * VE is detected by one of its programs rather than by its files in /etc/pve, because pentad
+ * provides those files too.
  */
 const PLACES = {
   pve: "/usr/bin/pveversion",
@@ -30,7 +31,8 @@ const SECRET = /\b(auth_pass|password|script|notify\w*|misc_path)(\s+)("[^"]*"|'
 type Source = Pick<Shadowing, "node" | "config" | "observer">;
 
 /**
- * Returns what to watch on this host. `node` is the name of this node, if the user specified one.
+ * Finds the cluster manager to watch on this host. `node` is the name of this node, if the user
+ * specified one.
  */
 export async function sourceOf(
   io: Io,

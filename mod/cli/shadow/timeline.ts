@@ -26,7 +26,10 @@ export interface NodeJournal {
   readonly entries: readonly Entry[];
 }
 
-/** The state that a journal shows from a given time on; null if it shows nothing. */
+/**
+ * The state according to one host's journal from the time `at` onward. `shows` is null if the
+ * journal has no information about that period.
+ */
 interface Step {
   readonly at: Millis;
   readonly shows: Sight | "off" | "lost" | null;
@@ -72,7 +75,7 @@ function momentAt(
     readonly ids: ReadonlySet<string>;
   },
 ): Moment {
-  // Without a majority, an observer knows only about its own node.
+  // Skip observations from hosts without quorum: such a host knows only its own state.
   const sights = [...now.values()].filter(isSight).filter(({ isQuorate }) => isQuorate);
   const states = new Map<string, NodeState>();
   const running = new Map<string, string[]>([...ids].map((id) => [id, []]));

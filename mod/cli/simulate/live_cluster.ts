@@ -12,12 +12,12 @@ import type { SimulationFile } from "./file.ts";
 const THERE: readonly string[] = ["started", "request_start", "relocate"];
 
 /**
- * How many seconds a node is offline in the simulation before it counts as dead; longer than it
- * takes to prove a death by waiting.
+ * How many seconds the simulation waits for an offline node to count as dead. This is longer than
+ * the timeout after which the cluster declares a silent node dead.
  */
 const AWAY_SECONDS = { standard: 90, fast: 15, quiet: 15 } as const;
 
-/** How many seconds the simulation waits until HA is armed or disarmed. */
+/** How many seconds the simulation allows for arming or disarming HA to take effect. */
 const TURN_SECONDS = 5;
 
 /**
@@ -35,7 +35,7 @@ export async function liveCluster(
   const { resources } = await client.get<{
     resources: readonly (ResourceStatus & { readonly properties: Record<string, string> })[];
   }>("/v1/ha/resources");
-  // An older daemon does not report the rules in force.
+  // `holding` contains the HA rules that are in effect; older daemons do not send it.
   const { holding } = await client.get<{ readonly holding?: string }>("/v1/ha/rules");
   const profile = profileOf(status);
   const nodes = new Set(status.nodes.map(({ name }) => name));
@@ -65,7 +65,7 @@ export async function liveCluster(
       const at = node !== null && hasPlace ? { node } : {};
       const back = typeof home === "string" && nodes.has(home) ? { home } : {};
       const failed = state === "error" ? { failed: reason } : {};
-      // Omit the `group` property: the rules in force already express its effect.
+      // Omit the resource's `group` property, because the HA rules already cover its effect.
       const { group: _, ...own } = properties;
       return isResourceId(id) ? [{ id, properties: own, ...at, ...back, ...failed }] : [];
     }),
@@ -89,8 +89,8 @@ function hasWatchdog(
 }
 
 /**
- * Returns the kind of witness: `true` for a disk, `remote` for another location, `false` for none.
- * A witness is simulated only for two nodes.
+ * Returns the kind of witness: `true` for a disk, `remote` for any other kind, `false` for none. A
+ * witness is simulated only in a two-node cluster.
  */
 async function witnessOf(
   client: Client,

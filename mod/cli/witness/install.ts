@@ -16,7 +16,7 @@ import { refuseMember } from "./member.ts";
 import { isServing, startWitness } from "./service.ts";
 import { listenAddressOf, witnessSettings } from "./settings.ts";
 
-/** How long the server may take to start; the executable may have to unpack itself first. */
+/** Timeout for the server to start, including time to unpack the self-extracting executable. */
 const SERVING_MS = 30_000;
 
 /** The options for installing a witness server. */
@@ -27,8 +27,8 @@ export interface WitnessInstallOptions {
 }
 
 /**
- * Installs the witness server. This can be run again, whether it was completed or interrupted; with
- * a newer program, it is an upgrade.
+ * Installs the witness server. Safe to run again after a completed or interrupted installation.
+ * Running it from a newer version of pentad upgrades the server.
  */
 export async function installWitness(cli: Cli, ask: WitnessInstallOptions): Promise<void> {
   const { root, listen, dryRun } = ask;

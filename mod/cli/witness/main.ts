@@ -1,5 +1,5 @@
 /**
- * `pentad witness serve` as a separate program. The single executable, once unpacked, uses this
+ * `pentad witness serve` as a separate program. The self-extracting executable uses this
  * entry point for that command. The runtime loads every module that a program could import, so
  * going through the full CLI would take twice as much memory as the server needs.
  *

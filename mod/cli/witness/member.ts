@@ -12,8 +12,9 @@ const SETTINGS = "/etc/pentad/settings.json";
 const STATE = "/var/lib/pentad";
 
 /**
- * Throws a ProblemError if this host is a node of a cluster. A user who may not read the node's
- * files gets no error here, but the members themselves also refuse a witness on their own host.
+ * Throws a ProblemError if this host is a node of a cluster. The check misses this if the user
+ * lacks permission to read the node's files, but cluster members also reject a witness that runs on
+ * their own host.
  */
 export function refuseMember(root = ""): void {
   const identity = identityOf(root);

@@ -45,7 +45,8 @@ export async function serveWitness(io: Io, options: WitnessOptions): Promise<num
     Deno.mkdirSync(state, { recursive: true, mode: 0o700 });
     lock = await lockOf(files);
     if (lock === null) throw refuse(`another witness server is using "${state}"`);
-    // Clear any address left by an earlier server, because this one is not listening yet.
+    // Clear the address that a previous server left in the lock file; this one is not listening
+    // yet.
     files.announce(lock, "");
     files.clear();
     server = new WitnessServer({ files, listen, log });

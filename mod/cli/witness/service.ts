@@ -45,7 +45,7 @@ export async function stopWitness(root: string): Promise<void> {
   if (root === "" && systemdRuns()) await systemctl("disable", "--now", SERVICE);
 }
 
-/** Upgrades a host that is only a witness: the newer program installs itself and its unit. */
+/** Upgrades a witness-only host by running `witness install` from the new executable `file`. */
 export async function upgradeWitness(file: string, root: string): Promise<void> {
   const args = ["witness", "install", "--quiet", ...(root === "" ? [] : ["--root", root])];
   const { success, stderr } = await new Deno.Command(file, { args, stdin: "null" }).output();

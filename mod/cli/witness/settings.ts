@@ -29,7 +29,7 @@ export interface WitnessSettings {
 /** All addresses of the host, IPv4 and IPv6. */
 const ANYWHERE = "[::]";
 
-/** The settings in force. Throws a ProblemError that names an invalid value. */
+/** Returns the witness server's effective settings. Throws a ProblemError if a value is invalid. */
 export function witnessSettings(
   options: WitnessOptions,
   path = WITNESS_SETTINGS,

@@ -1,6 +1,6 @@
 /**
- * `pentad witness ticket`, `list` and `remove`: manage volumes through their files, whether or not
- * a server is running.
+ * `pentad witness ticket`, `list` and `remove`: manage a witness server's volumes (one storage area
+ * per cluster). These commands work directly on the files, so the server need not be running.
  *
  * @module
  */
@@ -22,7 +22,10 @@ function filesIn(state: string | undefined): VolumeFiles {
   return files;
 }
 
-/** Creates a ticket, prints it and explains how to use it. */
+/**
+ * Creates a ticket (a one-time token that lets a cluster use this witness server), and prints it
+ * with instructions.
+ */
 export function newTicket(
   cli: Cli,
   ask: { readonly given: string[] | undefined; minutes: number; state: string | undefined },
@@ -51,8 +54,8 @@ export function newTicket(
 }
 
 /**
- * Returns the server addresses to put in a ticket: those given with `--address` or, by default, the
- * address from which this host reaches other hosts.
+ * Returns the addresses at which a cluster should contact this witness server: those given with
+ * `--address` or, by default, the address from which this host reaches other hosts.
  */
 function addressesOf(given: readonly string[] | undefined, port: number): string[] {
   const own = hostAddress();
@@ -71,7 +74,7 @@ function addressesOf(given: readonly string[] | undefined, port: number): string
   });
 }
 
-/** Prints the volumes and the clusters that they belong to. */
+/** Prints the witness server's storage volumes and the cluster that each belongs to. */
 export function listVolumes(cli: Cli, state: string | undefined): void {
   const files = filesIn(state);
   const { sound: records, damaged } = asRoot(() => files.records());
@@ -100,15 +103,15 @@ export function listVolumes(cli: Cli, state: string | undefined): void {
 }
 
 /**
- * The state of a volume. `copy` means that an older copy of the volume was restored, and the
- * cluster has not accepted it yet.
+ * The state of a cluster's storage volume on the witness server. `copy` means that an older copy of
+ * the volume was restored, and the cluster has not accepted it yet.
  */
 function stateOf({ claim, until, lost }: VolumeRecord, now: string): string {
   if (claim === null) return until < now ? "expired" : "waiting";
   return lost > 0 ? "copy" : "used";
 }
 
-/** Deletes the volume whose ID begins with `id`. */
+/** Deletes a cluster's storage volume from the witness server; `id` is a prefix of its ID. */
 export function removeVolume(cli: Cli, state: string | undefined, id: string): void {
   if (!/^[0-9a-f]{8,32}$/.test(id)) {
     throw new ProblemError("cli.usage", "a volume id must be 8 to 32 lower-case hex digits");

@@ -21,9 +21,9 @@ export const WAITING_MAX = 4096;
 /** A client request. */
 export type ClientRequest =
   /**
-   * If there is a patch, the leader derives the transaction's operations from it. The transaction
-   * still contains operations of its own, in case the leader runs an older version that cannot read
-   * patches.
+   * A write request. If `patch` (a delta to one file) is set, the leader derives the transaction's
+   * operations from it. The transaction still contains operations of its own, in case the leader
+   * runs an older version that cannot read patches.
    */
   | { readonly want: "propose"; readonly transaction: Transaction; readonly patch?: FilePatch }
   | { readonly want: "change"; readonly change: SpecChange }
@@ -37,8 +37,8 @@ export interface PendingRequest {
   readonly want: ClientRequest;
   readonly deadline: Instant;
   /**
-   * How many times this request may have been added to a log. Unless this is 0, this node alone
-   * cannot tell the outcome of the request.
+   * The number of attempts that might have put this request into some node's Raft log. Unless this
+   * is 0, this node alone cannot tell the outcome of the request.
    */
   sent: number;
   /**
@@ -60,7 +60,7 @@ export interface PendingRequest {
   done: Extract<Outcome, { ok: true }> | null;
 }
 
-/** A request that has expired. `problem` is null if the leader had already answered it. */
+/** A request that has expired. `problem` is null if the leader had already answered the request. */
 export interface Given {
   readonly waiting: PendingRequest;
   readonly problem: Problem | null;
@@ -163,7 +163,7 @@ export class PendingRequests {
     return this.#open.size > 0;
   }
 
-  /** The tags of all waiting requests. */
+  /** The tags by which clients identify their requests, for all pending requests. */
   tags(): ReadonlySet<Tag> {
     return new Set(this.all().map(({ tag }) => tag));
   }
@@ -203,8 +203,8 @@ export class PendingRequests {
 }
 
 /**
- * Converts a request into the form in which it is sent to the leader. `isRead` reports whether the
- * leader can read a message form that was added in a later version.
+ * Converts a request into the message that is forwarded to the leader. `isRead` reports whether the
+ * leader, which might run an older version of pentad, understands a given newer message format.
  */
 export function askOf(want: ClientRequest, isRead: (form: LaterForm) => boolean): ForwardedRequest {
   switch (want.want) {
@@ -223,7 +223,7 @@ export function askOf(want: ClientRequest, isRead: (form: LaterForm) => boolean)
   }
 }
 
-/** Converts a forwarded request into the form that the leader handles. */
+/** Converts a message that a follower has forwarded to the leader back into a client request. */
 export function wantOf(ask: ForwardedRequest): ClientRequest {
   switch (ask.kind) {
     case "propose":

@@ -45,7 +45,7 @@ import {
   type MessageOf,
 } from "../wire/messages.ts";
 
-/** The requester of entries that no client asked for. */
+/** Placeholder requester for log entries that no client asked for. */
 const NOBODY = { local: 0 } as const;
 /** Maximum number of membership changes that may wait for a new leader's first commit. */
 const EARLY_MAX = 64;
@@ -72,7 +72,7 @@ export interface ClientParts {
   readonly raft: Raft;
   /** Index of the last applied entry. */
   readonly applied: () => number;
-  /** The tree at the last applied index. */
+  /** The replicated file tree as of the last applied log entry. */
   readonly rows: () => RowsView;
   /** The file locks held by programs, as of the last applied index. */
   readonly locks: () => LockTable;
@@ -81,13 +81,13 @@ export interface ClientParts {
    */
   readonly frozen: () => string | null;
   /**
-   * Delivers the outcome of a request to the mount. Returns false if another client made the
-   * request.
+   * Delivers the outcome of a request to the FUSE mount. Returns false if the request did not come
+   * from the mount.
    */
   readonly toMount: (tag: Tag, outcome: Outcome) => boolean;
   /**
-   * Tells the mount that a barrier has completed. Returns false if another client asked for the
-   * barrier.
+   * Tells the FUSE mount that a read barrier has completed. Returns false if the mount did not
+   * request that barrier.
    */
   readonly barrierToMount: (tag: Tag) => boolean;
 }
@@ -105,7 +105,7 @@ export class ClientRequests {
   readonly #underway = new Set<string>();
   readonly #backlog = new WriteQueue();
   readonly #forecast = new Forecast();
-  /** Tracks which newer message forms the leader can read, if another node is the leader. */
+  /** On a follower, tracks which of the newer message formats the leader understands. */
   readonly dialect: Dialect;
   /** Membership changes that are waiting for this leader's first commit in its own term. */
   #early: { readonly want: ChangeWant; readonly requester: Requester }[] = [];
@@ -285,8 +285,9 @@ export class ClientRequests {
   }
 
   /**
-   * Refuses a change of timing profile unless HA is disarmed as of the end of the log. Nodes learn
-   * of the change at different times, and while HA is armed they rely on each other's timeouts.
+   * Refuses a change of timing profile unless all log entries have been applied and HA is disarmed.
+   * Nodes learn of the change at different times, and while HA is armed they rely on each other's
+   * timeouts.
    */
   #profileFault(): Problem | null {
     const { raft, applied, rows } = this.#parts;
@@ -350,8 +351,8 @@ export class ClientRequests {
     const next = raft.log.last + 1;
     const bodies = waiters.map((waiter, at) => this.#bodyOf(waiter, next + at));
     const added = raft.append(bodies.map((body) => ({ term: raft.term, body })));
-    // Start the write on the leader's own disk first, so that the disk write proceeds while the
-    // frames are built and sent. The frames do not wait for the disk.
+    // Start writing the new entries to the leader's own disk first, so that the write runs in
+    // parallel with sending them to the followers.
     raft.persist({ entries: added });
     replicateAll(raft);
     waiters.forEach(({ requester, diff }, at) => {
@@ -375,9 +376,9 @@ export class ClientRequests {
       const place = this.#forecast.place(patch, this.#parts.rows());
       const laid = { ...transaction, ...planOf(patch, place) };
       const longer = encodeEntry({ kind: "transaction", writer, transaction: laid });
-      // If the file was renamed to a much longer path after the write was proposed, the entry built
-      // from the patch may exceed the size limit. In that case the original transaction is
-      // appended. It still names the old path, so it is refused, and the node that proposed it
+      // If a file was renamed to a much longer path after a write to it was proposed, the log entry
+      // rebuilt with the new path may exceed the size limit. In that case the original transaction
+      // is appended. It still names the old path, so it is refused, and the node that proposed it
       // retries.
       if (longer.length <= ENTRY_BYTES_MAX) {
         this.#forecast.note(index, laid);

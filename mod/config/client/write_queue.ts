@@ -17,8 +17,8 @@ export const BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
 export const BACKLOG_MAX = 4096;
 
 /**
- * Where the outcome of an entry is reported: to a client of this node, or to another node, with the
- * id of its request.
+ * Who is told the outcome of a log entry: a client of this node, or another node that forwarded the
+ * request with the given `id`.
  */
 export type Requester = { readonly local: number } | { readonly node: NodeId; readonly id: number };
 
@@ -38,8 +38,8 @@ export interface QueuedWrite {
   /** The write that the entry contains; absent if the entry is not a write. */
   readonly write?: Write;
   /**
-   * The member whose lock commands the entry contains. If that member is removed in the meantime,
-   * its locks are removed too, and the entry is void.
+   * If the entry takes or releases file locks: the member that owns them. If that member is removed
+   * in the meantime, its locks are removed too, and the entry is void.
    */
   readonly locksOf?: NodeId;
 }

@@ -10,7 +10,9 @@
 export class Turns<T> {
   readonly #queues = new Map<number, T[]>();
 
-  /** Adds `who` to the queue for a file. Returns true if it may commit immediately. */
+  /**
+   * Adds `who` to a file's commit queue. Returns true if `who` is allowed to commit immediately.
+   */
   take(file: number, who: T): boolean {
     const queue = this.#queues.get(file);
     if (queue === undefined) this.#queues.set(file, [who]);

@@ -172,8 +172,8 @@ export class Committer {
     const { flights } = this.#parts;
     if (file.commit !== null) {
       if (!file.commit.unknown || file.commit.flight === null) return;
-      // First resend the commit whose result is unknown. Data written since then is committed
-      // after it.
+      // The outcome of the file's previous commit is unknown, so resend that commit before
+      // committing any newer data.
       file.commit.unknown = false;
       return flights.again(file.commit.flight);
     }
@@ -226,7 +226,8 @@ export class Committer {
       const { ino, version, data: { length } } = place.row;
       const seen = { path, version, length };
       const plan = { ...planOf(patch, seen), reason };
-      // Send no patch with a full rewrite: the leader must not apply it to a newer file version.
+      // When rewriting the whole file, omit `patch`, which would let the leader apply the write to
+      // a newer version of the file.
       return isLong ? plan : { ...plan, patch: { ...patch, ino, seen } };
     }
     const written = patch === null ? [] : operationsOf(patch, path, 0);
@@ -317,7 +318,10 @@ export class Committer {
     return nodes.numbersOf(nodes.inoOf(node)).flatMap((each) => [...handles.on(each)]);
   }
 
-  /** Restores changes that did not reach the log, so that the program can commit them later. */
+  /**
+   * Puts the changes of a commit that never reached the Raft log back into the open file, so that
+   * they can be committed later.
+   */
   #restore(file: OpenFile, commit: Commit): void {
     const { nodes, stat } = this.#parts;
     const base = stat.content(nodes.find(file.node)) ?? NOTHING;
@@ -378,7 +382,8 @@ export class Committer {
       }
       nodes.closed(file.node);
     }
-    // The kernel may have cached pages and a size that were never committed.
+    // If changes were discarded, invalidate the kernel's cache, which may still hold their data and
+    // the resulting file size.
     if (dropped) notices.inode(file.node);
   }
 

@@ -40,9 +40,9 @@ export interface MountParts {
   readonly callMs: () => Millis;
   /** Returns a new, unique request ID. */
   readonly nextId: () => RequestId;
-  /** Proposes a transaction; `onOutcome` reports the result later, with the same tag. */
+  /** Proposes a transaction; `onOutcome` reports the result later, under the proposal's `tag`. */
   readonly propose: (proposal: PatchProposal) => void;
-  /** Withdraws a proposal. Returns true if it is guaranteed not to be in any log. */
+  /** Withdraws a proposal. Returns true if it is guaranteed not to be in any node's Raft log. */
   readonly withdraw: (tag: Tag) => boolean;
   /**
    * Read barrier: calls back once everything that was committed anywhere before this call is
@@ -53,7 +53,7 @@ export interface MountParts {
   readonly locks: LockCourier;
   /** The cluster log, which is preserved across remounts. */
   readonly log: ClusterLog;
-  /** The newest load figures of each node, this one included. */
+  /** The latest load statistics of every node, including this one. */
   readonly samples: () => readonly NodeSample[];
   /**
    * Asks the leader to remove a lock directory (below `priv/lock`) that its holder has stopped

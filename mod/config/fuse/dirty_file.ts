@@ -23,7 +23,7 @@ export class Draft {
   #mtime: number | null = null;
   /** True if the program wrote data or set the length. */
   #written = false;
-  /** True if O_TRUNC emptied the file, but other data has been committed since. */
+  /** True if O_TRUNC emptied the file, but another handle has committed data to it since then. */
   #overtaken = false;
   /** Lock owners of the processes that made the changes; null stands for an unknown process. */
   readonly #writers = new Set<bigint | null>();
@@ -33,7 +33,9 @@ export class Draft {
     return !this.written && this.#size === null;
   }
 
-  /** True if the program did more than open the file with O_TRUNC. */
+  /**
+   * True if the program wrote data, or set the length or the mtime; O_TRUNC alone does not count.
+   */
   get written(): boolean {
     return this.#written || this.#mtime !== null;
   }
@@ -71,12 +73,12 @@ export class Draft {
     return this.#mtime;
   }
 
-  /** Number of bytes of written data that the draft holds in memory. */
+  /** Number of written but uncommitted bytes held in memory. */
   get bytes(): number {
     return this.#extents.bytes + this.#tail.bytes;
   }
 
-  /** The length of a file of `base` bytes after these changes. */
+  /** The file's length with the uncommitted changes applied; `base` is its length without them. */
   length(base: number): number {
     return this.#size ?? Math.max(base, this.#extents.end) + this.#tail.bytes;
   }
@@ -136,7 +138,9 @@ export class Draft {
     this.#mtime = mtime;
   }
 
-  /** The file's content after these changes. */
+  /**
+   * The file's content with the uncommitted changes applied; `base` is its content without them.
+   */
   view(base: Uint8Array): Uint8Array {
     if (this.empty) return base;
     const view = new Uint8Array(this.length(base.length));
@@ -146,7 +150,7 @@ export class Draft {
     return view;
   }
 
-  /** Adds the changes of a later draft that was made on top of this one. */
+  /** Merges `later`, a newer set of uncommitted changes to the same file, into this set. */
   absorb(later: Draft, base: Uint8Array): void {
     const length = this.length(base.length);
     if (later.#size !== null && later.#keep < length) this.truncate(later.#keep, base);
@@ -160,7 +164,10 @@ export class Draft {
     for (const writer of later.#writers) this.#writers.add(writer);
   }
 
-  /** These changes as a patch, which the leader applies to the file; null if there are none. */
+  /**
+   * The uncommitted changes as a patch, which the leader applies to the file; null if there are
+   * none.
+   */
   patch(): Patch | null {
     if (this.empty) return null;
     return {
@@ -172,13 +179,13 @@ export class Draft {
     };
   }
 
-  /** Number of separate ranges that were written at an offset. */
+  /** Number of separate byte ranges written, not counting data appended with O_APPEND. */
   get ranges(): number {
     return this.#extents.count;
   }
 
   /**
-   * A patch that replaces the whole content `base` of the file with the result of these changes.
+   * A patch that rewrites the whole file: its new content is `base` plus the uncommitted changes.
    */
   whole(base: Uint8Array): Patch {
     const data = this.view(base);

@@ -20,7 +20,7 @@ class Extent {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  /** Writes into the extent or directly after it. */
+  /** Writes `data` at an offset inside this byte range or at its end, growing it as needed. */
   put(offset: number, data: Uint8Array): void {
     const at = offset - this.start;
     const length = Math.max(this.#length, at + data.length);

@@ -7,7 +7,7 @@
 import type { FuseFailure, FuseMountOptions, FusePort, FuseSession } from "../../host/ports.ts";
 import type { FuseEffect, FuseEvent } from "../events.ts";
 
-/** What the driver needs. */
+/** The dependencies of {@link FuseDriver}. */
 export interface FuseDriverParts {
   readonly fuse: FusePort;
   readonly feed: (event: FuseEvent) => void;
@@ -19,12 +19,12 @@ export interface FuseDriverParts {
   readonly onLost: (why: string) => void;
 }
 
-/** Runs one mount. */
+/** Connects one FUSE mount to the config core. */
 export class FuseDriver {
   readonly #parts: FuseDriverParts;
   #state: "idle" | "mounting" | "mounted" = "idle";
   #session: FuseSession | null = null;
-  /** The callback of `close`, which is called once nothing is mounted any more. */
+  /** The callback passed to `close`; it is called once the file system has been unmounted. */
   #closing: (() => void) | null = null;
 
   constructor(parts: FuseDriverParts) {

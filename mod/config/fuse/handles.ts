@@ -20,7 +20,8 @@ export interface Commit {
   readonly waiters: Waiter[];
   flight: Flight | null;
   /**
-   * True if the result is unknown: this commit must then be sent again before the next one begins.
+   * True if it is unknown whether this commit succeeded. It must then be resent before the next
+   * commit begins.
    */
   unknown: boolean;
 }
@@ -101,7 +102,7 @@ export function fence(file: OpenFile, why: Errno): void {
 interface OpenDirectory {
   entries: readonly Entry[];
   readonly uid: number;
-  /** True if the directory has been read from the beginning. */
+  /** True once a program has started reading the directory; a rewind then refreshes the list. */
   read: boolean;
 }
 
@@ -224,7 +225,7 @@ export class Handles {
     if (same?.size === 0) this.#byNode.delete(file.node);
   }
 
-  /** Opens a directory; returns null if open directories already hold too many names. */
+  /** Opens a directory; returns null if the listings of all open directories would be too large. */
   openDirectory(entries: readonly Entry[], { uid }: Caller): number | null {
     if (this.#names + entries.length > namesMax(uid)) return null;
     this.#names += entries.length;
@@ -269,8 +270,7 @@ export class Handles {
 }
 
 /**
- * The limit that applies when this user opens a directory: the total number of names that all open
- * directories may hold.
+ * The limit on the total number of entries in all open directories, as it applies to this user.
  */
 function namesMax(uid: number): number {
   return uid === 0 ? SNAPSHOT_NAMES_MAX : OTHERS_NAMES_MAX;

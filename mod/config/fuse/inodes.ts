@@ -21,8 +21,8 @@ import { type Special, specialNamed, specialOf } from "./virtual/names.ts";
 /** The FUSE node ID of the root directory. */
 export const ROOT_NODE = 1;
 /**
- * Lowest FUSE node ID for files that are not in the tree yet; inode numbers of the tree never get
- * this high.
+ * Lowest FUSE node ID for new files that have not been committed yet. The inode numbers of
+ * committed files never get this high.
  */
 export const PENDING_FIRST = 2 ** 52;
 
@@ -56,7 +56,7 @@ export type Place =
     readonly foreign: boolean;
   };
 
-/** Everything that can be found by name, that is, everything except unlinked files. */
+/** A file, directory or link that can be looked up by name; this excludes unlinked files. */
 export type Findable = Exclude<Place, { place: "orphan" }>;
 
 /** Maps FUSE node IDs to inodes. */
@@ -115,7 +115,7 @@ export class Nodes {
   }
 
   /**
-   * The inode of a directory in the tree; null if the FUSE node ID does not stand for a directory.
+   * Maps a FUSE node ID to its inode in the replicated file tree; null if it is not a directory.
    */
   directory(node: number): number | null {
     if (node === ROOT_NODE) return ROOT_INO;
@@ -151,7 +151,7 @@ export class Nodes {
     return [...this.#pending.values()];
   }
 
-  /** The FUSE node ID of a directory, given its inode in the tree. */
+  /** The FUSE node ID of a directory, given its inode in the replicated file tree. */
   static nodeOfDirectory(ino: number): number {
     return ino === ROOT_INO ? ROOT_NODE : ino;
   }
@@ -286,12 +286,12 @@ export class Nodes {
     return this.#known.keys();
   }
 
-  /** The FUSE node IDs by which the kernel currently knows an inode of the tree. */
+  /** The FUSE node IDs by which the kernel currently knows an inode of the replicated file tree. */
   knownAs(ino: number): number[] {
     return this.numbersOf(ino).filter((each) => this.knows(each));
   }
 
-  /** All FUSE node IDs under which an inode of the tree may be open. */
+  /** All FUSE node IDs under which an inode of the replicated file tree might be open. */
   numbersOf(ino: number): number[] {
     return [ino, ...this.#aliases.get(ino) ?? []];
   }

@@ -77,7 +77,7 @@ export class Notices {
     this.#add(`e${directory}/${name}`, { notice: "delete", directory, child, name });
   }
 
-  /** Called when an inode of the tree has changed. */
+  /** Called when an inode in the replicated file tree has changed. */
   edit({ before, after }: RowEdit, { silent, replaced, written }: EditNews): void {
     for (const node of after === null ? [] : this.#nodes.knownAs(after.ino)) {
       if (node !== written) this.inode(node);
@@ -139,13 +139,13 @@ export class Notices {
     return out;
   }
 
-  /** Drops all notices, because no kernel is connected. */
+  /** Drops all queued cache invalidations; used when there is no kernel connection. */
   clear(): void {
     this.#queue.clear();
     this.#sweep = null;
   }
 
-  /** Queues a notice, which replaces an earlier one about the same inode or name. */
+  /** Queues a cache invalidation, replacing any earlier one for the same inode or name. */
   #add(key: string, notice: FuseNotice): void {
     this.#queue.delete(key);
     this.#queue.set(key, notice);

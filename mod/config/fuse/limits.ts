@@ -27,15 +27,15 @@ export const OTHERS_LOCK_WAITERS_MAX = LOCK_WAITERS_MAX / 2;
 /** Once a node has this many locks, only root can take another one. */
 export const OTHERS_LOCKS_MAX = LOCKS_PER_NODE_MAX / 2;
 /**
- * Maximum number of queued lock commands; further ones get ENOLCK, except for unlocks that result
- * from closing a file.
+ * Maximum number of queued lock and unlock requests; further ones get ENOLCK, except for unlocks
+ * that result from closing a file.
  */
 export const LOCK_COMMANDS_MAX = 1024;
 /** Maximum number of uncommitted bytes in all open files together. */
 export const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
-/** Maximum number of names held by all open directories together. */
+/** Maximum total number of entries in the listings of all open directories. */
 export const SNAPSHOT_NAMES_MAX = 1024 * 1024;
-/** Once open directories hold this many names, only root can open another one. */
+/** Once all open directories total this many entries, only root can open another directory. */
 export const OTHERS_NAMES_MAX = SNAPSHOT_NAMES_MAX / 2;
 /** Maximum number of bytes in files that are unlinked but still open. */
 export const ORPHAN_BYTES_MAX = 64 * 1024 * 1024;
@@ -56,8 +56,8 @@ export const RETRIES_MAX = 64;
  */
 export const RANGES_MAX = 16 * 1024;
 /**
- * Maximum number of separate ranges that a transaction writes; beyond it, the whole content is
- * written.
+ * Maximum number of separate byte ranges in one transaction. If a file has more modified ranges
+ * than this, the whole file is rewritten instead.
  */
 export const EXTENTS_MAX = 256;
 /**
@@ -78,11 +78,11 @@ export const LOG_TEXT_MAX = 4000;
  * invalidation notice for every change, so this only matters if a notice is lost.
  */
 export const VALID_MS = 60_000;
-/** A warning is logged when the tree reaches this fraction of a limit. */
+/** A warning is logged when the file system reaches this fraction of one of its capacity limits. */
 export const FULL_WARN = 0.8;
 /**
- * After a warning that the tree is nearly full, another one is logged only if usage has dropped
- * below this fraction of the limit in the meantime.
+ * After a warning that the file system is nearly full, another one is logged only if usage has
+ * dropped below this fraction of the limit in the meantime.
  */
 export const FULL_CALM = 0.75;
 /** Block size reported by statfs(2). */

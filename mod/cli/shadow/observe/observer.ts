@@ -20,10 +20,10 @@ export interface Sight {
 /** Watches another cluster manager without changing anything. */
 export interface Observer {
   /**
-   * True if the observer has to run external programs, which {@link giveUpPowers} then still
-   * allows.
+   * True if the observer has to run external programs. In that case the process keeps the
+   * permission to do so when it drops its other permissions.
    */
   readonly needsPrograms: boolean;
-  /** Throws if the other cluster manager does not answer. */
+  /** Polls the watched cluster manager once. Throws if it does not answer. */
   look(): Promise<Sight>;
 }

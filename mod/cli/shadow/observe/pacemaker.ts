@@ -1,4 +1,4 @@
-/** Watches Pacemaker, which has a view of the whole cluster on every node. @module */
+/** Watches Pacemaker, which reports the state of the whole cluster on every node. @module */
 import type { CibElement } from "../../import/pacemaker/xml.ts";
 import { parseCib } from "../../import/pacemaker/xml.ts";
 import type { NodeState, Observer, Sight } from "./observer.ts";

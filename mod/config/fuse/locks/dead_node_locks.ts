@@ -22,7 +22,7 @@ import { DISARM_FILE, isDisarmed, STATUS_FILE } from "../../state/protected_file
 import type { LockTable } from "../../state/lock_table.ts";
 import type { TreeReader } from "../../state/tree.ts";
 
-/** The lock session of a dead node, whose file locks are to be released. */
+/** Identifies a dead node, and the session in which it took the file locks to be released. */
 export interface DeadIncarnation {
   readonly node: number;
   readonly incarnation: string;
@@ -38,7 +38,10 @@ type Decided = Readonly<
 /** Finds the dead nodes whose file locks must be released. */
 export class LockDeaths {
   readonly #health = new Map<NodeId, MemberHealth>();
-  /** For each node: the lock session whose release has already been proposed, and in which term. */
+  /**
+   * For each dead node: the session whose file locks this leader has already proposed to release,
+   * and the Raft term of that proposal.
+   */
   readonly #proposed = new Map<number, { readonly incarnation: string; readonly term: number }>();
   /**
    * The manager's status file, parsed once per version, because it is large and is consulted on
@@ -52,8 +55,8 @@ export class LockDeaths {
   }
 
   /**
-   * The lock sessions whose locks must be released now. Once the release of a session has been
-   * proposed, the session is not returned again in the same term.
+   * Returns the dead nodes whose file locks must be released now, except where the release has
+   * already been proposed in this Raft term.
    */
   due(
     { table, tree }: { readonly table: LockTable; readonly tree: TreeReader },
