@@ -32,7 +32,9 @@ export function rulesAfter(
   return [file, forgotten(RULES_FILE, world.record, ({ id }) => kept.has(id))];
 }
 
-/** Returns the files to write for a change to a group; none if there is nothing to change. */
+/**
+ * Returns the files to write for a change to a resource group; an empty list if nothing changes.
+ */
 export function groupsAfter(
   text: string,
   edit: GroupEdit,

@@ -32,8 +32,8 @@ export function ruleWorldOf(files: SectionFiles, { nodes }: Pick<Overview, "node
 }
 
 /**
- * The remarks about rules for the status document. They are computed once for each version of the
- * HA files.
+ * Returns the status document's warnings about likely mistakes in the HA rules. They are computed
+ * once for each version of the HA files.
  */
 export async function ruleRemarksOf(
   node: Pick<RunningNode, "contents" | "overview">,

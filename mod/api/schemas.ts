@@ -398,7 +398,7 @@ export const FILE_DIFF = z.strictObject({
     description: "Unified diff; null if the content is not text",
   }),
 });
-/** The fields that every response with differences contains. */
+/** The fields common to all responses that contain a configuration diff. */
 export const DIFFS = {
   files: z.array(FILE_DIFF),
   omitted: z.int().meta({ description: "Number of additional paths that are not listed" }),

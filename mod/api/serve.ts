@@ -49,10 +49,9 @@ export interface ApiServer {
 }
 
 /**
- * Starts serving the API. Throws a ProblemError if another daemon is listening on the socket, or if
- * the socket cannot be created there. The other listeners are opened later if they are not
- * available yet, so that another program that occupies their address cannot keep the node from
- * starting.
+ * Starts serving the API. Throws a ProblemError if another daemon is listening on the main Unix
+ * socket, or if that socket cannot be created. Any other listener that cannot be opened yet is
+ * retried later, so that a program that occupies its address cannot keep the node from starting.
  */
 export async function serveApi(node: RunningNode, options: ServeOptions): Promise<ApiServer> {
   const { socket, api = null, readers = null, closeLimitMs = CLOSE_LIMIT_MS, lookMs = LOOK_MS } =
@@ -119,8 +118,8 @@ class Doors {
    */
   readonly #formerFronts: TcpFront[] = [];
   /**
-   * Starts listening for TCP connections if there is no listener yet, or if the certificate was
-   * renewed; null if there is no TCP access.
+   * A function that opens a TCP listener if there is none yet, or if the TLS certificate was
+   * renewed. Null if the API is not served over TCP.
    */
   #keepFront: (() => void) | null = null;
 
@@ -267,8 +266,8 @@ class Doors {
   }
 
   /**
-   * Opens a Unix socket at its final path. If that fails, nothing is left behind: {@link look}
-   * tries again for as long as the daemon runs.
+   * Starts serving on a Unix socket at the path `socket`. A failed attempt must leave nothing
+   * behind, because {@link look} keeps retrying for as long as the daemon runs.
    */
   #open(socket: string, handler: Handler, group: number | null = null): void {
     const made = `${privateRoom(socket)}/s`;

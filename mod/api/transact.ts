@@ -25,7 +25,7 @@ type AnyCall = Call<unknown, unknown>;
 
 /**
  * Proposes the transaction that a client asks for. Returns the outcome if it is successful;
- * otherwise throws the problem.
+ * otherwise throws a ProblemError.
  */
 export async function propose(
   call: AnyCall,
@@ -119,8 +119,9 @@ export async function updateFile(
 }
 
 /**
- * Removes something from a file; returns null if the client may be retrying a request that has
- * already removed it. `code` is the problem that `remove` throws if there is nothing to remove.
+ * Calls `remove`, which throws the error `code` if there is nothing to remove. If the request might
+ * be a retry, returns null instead of throwing that error, because an earlier attempt may have
+ * succeeded.
  */
 export function removeOnce<T>(
   { mayBeRetry }: Pick<AnyCall, "mayBeRetry">,
@@ -166,8 +167,9 @@ export function readText(call: Pick<AnyCall, "node">, path: string): string {
 }
 
 /**
- * The request ID of one attempt. Each attempt is a transaction of its own, so it needs its own ID;
- * if the client retries the whole request, the attempts reuse the same IDs.
+ * Returns the request ID for one attempt to update a file. Each attempt is a transaction of its
+ * own, so it needs its own ID; if the client retries the whole request, the attempts reuse the same
+ * IDs.
  */
 function tryId(requestId: string, tries: number): string {
   if (tries === 0) return requestId;

@@ -49,7 +49,9 @@ export function decodeTreePath(raw: string): string {
   return path;
 }
 
-/** Validates a path given as text (`?path=`) by the same rules. */
+/**
+ * Validates an already decoded path (from `?path=`) by the same rules as {@link decodeTreePath}.
+ */
 export function checkTreePath(path: string): string {
   return decodeTreePath(path.split("/").map(encodeURIComponent).join("/"));
 }

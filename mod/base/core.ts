@@ -2,8 +2,9 @@
 import type { Instant } from "./time.ts";
 
 /**
- * A state machine without I/O. `step` is total, synchronous and deterministic: the same events at
- * the same instants produce the same effects, in the daemon and in the simulator.
+ * A state machine without I/O. `step` accepts any event in any state, and is synchronous and
+ * deterministic: the same events at the same instants produce the same effects, in the daemon and
+ * in the simulator.
  *
  * Rules that every core follows (each prevents a known failure):
  * 1. `step` never throws because of external events; only `assert` throws.

@@ -227,8 +227,7 @@ export class Daemon implements RunningNode {
   }
 
   /**
-   * False if the cores have been idle for longer than they ever are in normal operation, which
-   * means that their event loop is hung.
+   * False if the node's event loop is hung, that is, if the cores have not run for abnormally long.
    */
   isAlive(): boolean {
     const runtime = this.#running?.runtime;
@@ -444,7 +443,7 @@ export class Daemon implements RunningNode {
       this.#recorder.write({ stream: "join", text, routine: false, code: "join.failed" });
       throw error;
     });
-    // While the request was under way, another request may have made this host a member.
+    // Check again: a concurrent request may have made this host a cluster member in the meantime.
     this.#mustBeFree();
     await this.#become(() => {
       onDisk(() => makeDatabase(this.#settings.state));
@@ -533,7 +532,7 @@ export class Daemon implements RunningNode {
    */
   async #become<T extends { readonly identity: Identity }>(make: () => Promise<T>): Promise<T> {
     const { state } = this.#settings;
-    // Creating the database may take a while; meanwhile no other command may set this host up.
+    // Lock out other commands that set up this host, because creating the database can be slow.
     this.#starting = true;
     try {
       // Move any existing database aside: it is left over from an interrupted `pentad leave`, and
@@ -610,7 +609,7 @@ export class Daemon implements RunningNode {
   /**
    * Called when the node has shut itself down: it no longer sends heartbeats or votes, and no
    * longer acknowledges writes or renews leases. If only an administrator can remove the cause, the
-   * daemon still answers read requests, and restarts the node as soon as possible.
+   * daemon still answers read requests, and restarts the node once the cause is gone.
    */
   #onFatal(code: ProblemCode, why: string): void {
     const failure = new ProblemError(code, why);

@@ -6,7 +6,7 @@ import type { EventLine } from "../../node/view.ts";
 import { type Call, json, type Route, route } from "../route.ts";
 import { EVENT, STORY_LINE } from "../schemas.ts";
 
-/** Maximum number of transactions in one response. */
+/** Maximum number of configuration transactions that one request for a resource's log reads. */
 const STORY_MAX = 1000;
 const STORY_DEFAULT = 50;
 /** Maximum number of this node's events in one response; older ones are left out. */
@@ -59,8 +59,8 @@ function idOf(text: string): ResourceId {
 }
 
 /**
- * True if the resource exists; it may have no history, because the node keeps only the newest
- * transactions.
+ * True if the resource exists. Even an existing resource can have no history, because the node
+ * keeps only the newest transactions.
  */
 function isDefined({ node }: Call<unknown, unknown>, id: ResourceId): boolean {
   try {

@@ -159,8 +159,8 @@ export const memberRoutes: readonly Route[] = [
     },
     problems: ["api.socket-only", "config.force-refused", "join.not-a-member", "node.timeout"],
     async handle({ node, author, body: { accept_risk: risk, reason } }) {
-      // Refuse requests over TCP. The author is "root" only for requests on the Unix socket, which
-      // only root and a group chosen by root can access.
+      // Refuse requests over TCP. A request's `author` is "root" only if it came in on the Unix
+      // socket, which only root and a group chosen by root can access.
       if (author !== "root") {
         throw new ProblemError(
           "api.socket-only",

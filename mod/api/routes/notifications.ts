@@ -57,8 +57,8 @@ export const notificationRoutes: readonly Route[] = [
         const blank = { type: kind, id: name, lines: [], at: 1 };
         const changed = withProperties(old?.type === kind ? old : blank, properties);
         const next = printSections({ head: [], sections: [changed] });
-        // Parse the printed section, to detect a value with a line break, which would add a line to
-        // the file.
+        // Parse the text just generated for this target, to catch a value that contains a line
+        // break and would inject a line into the configuration file.
         const { sections } = parseSections(next);
         target = sections.length === 1 && sections[0] !== undefined ? targetOf(sections[0]) : next;
         if (typeof target === "string") throw new ProblemError("notify.bad-target", target);

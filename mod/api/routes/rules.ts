@@ -231,8 +231,8 @@ async function listOf(call: AnyCall): Promise<z.infer<typeof LIST>> {
       ? rowOf(nodeOf, section, { fault, remark: own[0]?.why ?? "" })
       : rowOf(nodeOf, good, { fault: null, remark: fault ?? "" });
   });
-  // Also list the rules that are in force although the rules file does not show them: those that an
-  // unreadable line may have defined, and those derived from Proxmox VE 8 HA groups.
+  // Also list rules that are in force but missing from the rules file: previously valid rules that
+  // might now be on a line that cannot be parsed, and rules derived from Proxmox VE 8 HA groups.
   const hidden = parseSections(files.recordIn(RULES_FILE) ?? "").sections
     .filter(({ id }) => files.missingRules.has(id))
     .map((section) => {

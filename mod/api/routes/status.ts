@@ -56,8 +56,8 @@ export const statusRoutes: readonly Route[] = [
     answer: { status: 200, content: "text/plain" },
     stampAgeMs: REPORTED_MS,
     handle: ({ node }) => {
-      // Check that the node's thread is alive: if it has not sent its status recently, this call
-      // waits for it to respond.
+      // Check that the thread that runs the node is alive: unless that thread has sent its status
+      // recently, `stamp` blocks until it responds.
       node.stamp(REPORTED_MS);
       return new Response("ok\n");
     },

@@ -6,8 +6,8 @@ import { json, type Route, route } from "../route.ts";
 
 const TICKETS = "/v1/join/tickets";
 /**
- * Maximum lifetime of a ticket. It is short because a valid ticket is as powerful as the cluster
- * key.
+ * Maximum lifetime of a join ticket; kept short because a valid ticket is as powerful as the
+ * cluster key.
  */
 const TICKET_MINUTES_MAX = 24 * 60;
 const TICKET_MINUTES_DEFAULT = 30;

@@ -2,7 +2,7 @@
  * `/v1/config-events`: changes to the replicated tree as server-sent events, in log order, without
  * gaps or duplicates. The ID of an event is the number of its transaction.
  *
- * The events for each reader are read from the node's history, starting at the reader's own
+ * The events for each client are read from the node's history, starting at that client's own
  * position.
  *
  * @module
@@ -17,13 +17,13 @@ import type { ChangeEvent, ChangePage, PathEvent } from "../node/running_node.ts
 import { RETRY, SSE_HEADERS, sseStream, STILL_HERE } from "../http/sse_reader.ts";
 import { checkTreePath, isAtOrBelow } from "../tree_path.ts";
 
-/** Maximum number of simultaneous readers. */
+/** Maximum number of clients that can watch the configuration for changes at the same time. */
 export const WATCHERS_MAX = 64;
-/** Maximum number of paths that one reader can select. */
+/** Maximum number of configuration paths that one client can watch. */
 export const PATHS_MAX = 64;
 /**
- * Maximum size of the file contents in one event, in bytes; a reader fetches larger files by their
- * path.
+ * Maximum size of the file contents in one event, in bytes; a client must fetch larger files
+ * separately, by path.
  */
 export const CONTENT_BYTES_MAX = 256 * 1024;
 
@@ -73,32 +73,36 @@ function openWatch(call: Call<Query, unknown>): Response {
     next: (quiet) => watch.next(quiet),
     done: () => shared.watchers--,
   });
-  // Count the new reader only now: setting up its stream throws if this host is not a member, and
-  // the count would then never be decremented.
+  // Count the new client only after its stream has been set up: the setup throws if this host is
+  // not a cluster member, and the count would then never be decremented.
   shared.watchers++;
   return new Response(stream, { headers: SSE_HEADERS });
 }
 
 /**
- * Parses a reader's position: the number of a transaction, or 0 for the beginning of the history.
+ * Parses the position from which a client wants to watch changes: a transaction number, or 0 for
+ * the beginning of the history.
  */
 function placeOf(text: string): number {
   return text.trim() === "0" ? 0 : txnOf(text);
 }
 
-/** The changes for one reader, starting at the reader's position. */
+/** Produces the change events for one client, starting at that client's position in the history. */
 class Watch {
   readonly #call: Call<Query, unknown>;
   readonly #paths: readonly string[];
   #after: number;
-  /** The newest event ID that was sent to the reader. */
+  /** The newest event ID that was sent to the client. */
   #told: number;
-  /** The end of the last gap that was reported to the reader; null before the first gap. */
+  /**
+   * The end of the last gap in the change history that was reported to the client; null if none has
+   * been reported.
+   */
   #lost: number | null = null;
   #begun = false;
   /**
    * Makes the event stream fetch the next page of changes without waiting for a new transaction. It
-   * is needed when a page contains nothing for this reader, but more pages follow.
+   * is needed when a page contains nothing for the client, but more pages follow.
    */
   wake: () => void = () => {};
 
@@ -112,7 +116,10 @@ class Watch {
     this.#told = after;
   }
 
-  /** The new events for this reader; null if the node cannot read them or is stopping. */
+  /**
+   * Returns the next events to send to the client; null if the node cannot read them or is
+   * stopping.
+   */
   async next(quiet: boolean): Promise<Uint8Array | null> {
     if (this.#call.stopping.aborted) return null;
     const page = await this.#page();
@@ -133,13 +140,13 @@ class Watch {
     }
   }
 
-  /** Returns a page of changes as text; empty if it contains nothing new for this reader. */
+  /** Returns a page of changes as text; empty if it contains nothing new for the client. */
   #textOf({ events, upTo, lostBefore }: ChangePage): string {
     const from = this.#after;
     let text = "";
     if (!this.#begun) {
-      // The first chunk makes the server send the headers, and gives the client a position from
-      // which it can resume.
+      // Start with a `begin` event, which makes the server send the HTTP headers and gives the
+      // client an event ID from which it can resume.
       const cluster = this.#clusterId();
       const data = JSON.stringify({ after: from, applied: this.#call.node.applied(), cluster });
       text = `${RETRY}event: begin\nid: ${from}\ndata: ${data}\n\n`;
@@ -161,9 +168,9 @@ class Watch {
   }
 
   /**
-   * Returns a keepalive. If the reader's position has advanced, the keepalive includes it as an ID
-   * without data: the client does not receive an event then, but it will resume from the new
-   * position.
+   * Returns a keepalive. If the client's position in the history has advanced, the keepalive
+   * carries it as an event ID without data, which triggers no event but makes the client resume
+   * from there after a reconnect.
    */
   #sign(): string {
     const moved = this.#after > this.#told;

@@ -24,7 +24,9 @@ export interface ApiThreadOptions extends ServeOptions {
   readonly onLost: (why: string) => void;
   /** Reports how long a call occupied the node's thread. */
   readonly onCall?: (name: string, ms: number) => void;
-  /** Calls `work` periodically until the returned function is called; default: a timer. */
+  /**
+   * Calls `work` periodically until the returned function is called. By default, it uses a timer.
+   */
   readonly every?: (periodMs: number, work: () => void) => () => void;
   /** The module that runs in the thread; default: the API. */
   readonly module?: URL;
@@ -75,7 +77,7 @@ class ApiThread {
   readonly #listening = Promise.withResolvers<string | null>();
   readonly #closed = Promise.withResolvers<void>();
   readonly #streams = new Map<number, ReadableStreamDefaultReader<Uint8Array>>();
-  /** Outcomes of changes that have not been sent yet. */
+  /** Outcomes of configuration changes, waiting to be sent to the API thread. */
   readonly #outcomes: [number, NodeAnswer][] = [];
   readonly #watched = new Map<number, () => void>();
   /**

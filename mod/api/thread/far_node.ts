@@ -114,8 +114,9 @@ export class FarNode implements RunningNode {
   readonly shutdown = this.#later("node", "shutdown");
 
   /**
-   * Sending a message between the threads costs as much as making a small change. So while other
-   * calls are pending, small changes from the same turn of the event loop are sent as one batch.
+   * Sends a configuration change to the node's thread. If other calls are pending, small changes
+   * from the same turn of the event loop are batched, because a message between threads costs as
+   * much as a small change itself.
    */
   readonly change: RunningNode["change"] = (ask) => {
     const [id, outcome] = this.#expect();
@@ -158,8 +159,8 @@ export class FarNode implements RunningNode {
   }
 
   /**
-   * All listeners share one subscription to the node's thread, because with thousands of events
-   * every message between the threads counts.
+   * All listeners share one subscription to the node's thread, to keep down the number of messages
+   * between threads when there are thousands of events.
    */
   readonly onEvent: RunningNode["onEvent"] = (listener) => {
     this.#readers.add(listener);

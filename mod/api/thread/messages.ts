@@ -30,11 +30,11 @@ export type NodeAnswer =
   & (
     | { readonly ok: true; readonly value: unknown }
     /**
-     * Binary data. The buffer itself is sent and not a view of it, because the receiving port would
-     * examine every byte of a view.
+     * Binary data. It is sent as an ArrayBuffer, because the receiving message port would examine
+     * every byte of a typed array.
      */
     | { readonly ok: true; readonly bytes: ArrayBuffer }
-    /** Other data as JSON, which is faster than a structured clone on both threads. */
+    /** Non-binary data, sent as JSON, which is faster than a structured clone on both threads. */
     | { readonly ok: true; readonly json: string }
     | { readonly ok: false; readonly problem: Problem }
   );
@@ -66,7 +66,7 @@ export type ToNode =
   | { readonly kind: "refused"; readonly problem: Problem }
   | { readonly kind: "closed" }
   | { readonly kind: "call"; readonly id: number; readonly call: NodeCall }
-  /** Calls of `change`, each with its ID. */
+  /** A batch of requests to change the configuration, each with its call ID. */
   | { readonly kind: "changes"; readonly changes: readonly (readonly [number, ChangeRequest])[] }
   /** Requests the next chunk of a stream that a call returned, or cancels the stream. */
   | { readonly kind: "pull" | "cancel"; readonly id: number; readonly stream: number }

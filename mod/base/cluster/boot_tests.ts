@@ -18,7 +18,9 @@ export interface BootTestResult {
   /** The node that booted its copy of the virtual machine. */
   readonly node: string;
   readonly result: typeof RESULTS[number];
-  /** The result as a sentence without its subject, such as `would have been back in 41 s`. */
+  /**
+   * The test result as a phrase about the virtual machine, such as `would have been back in 41 s`.
+   */
   readonly said: string;
 }
 

@@ -1,5 +1,6 @@
 /**
- * The cluster spec: its members, their votes and their addresses. The config core replicates it.
+ * The cluster spec: the cluster's members, their votes and their addresses. The config core
+ * replicates it.
  *
  * @module
  */
@@ -101,7 +102,7 @@ export function voters(spec: ClusterSpec): readonly Member[] {
   return spec.members.filter((member) => member.role === "voter");
 }
 
-/** True if the witness has a vote: there is one, and the cluster has two voters. */
+/** True if the cluster has a witness and exactly two voters, in which case the witness votes. */
 export function witnessVotes(spec: ClusterSpec): boolean {
   return spec.witness !== null && voters(spec).length === 2;
 }

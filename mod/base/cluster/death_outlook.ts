@@ -72,9 +72,9 @@ export function proofTimes(means: ProofMeans, timing: Timing): readonly ProofTim
 const FROM_OUTSIDE: readonly DeathProof[] = ["storage", "fence-agent", "wait"];
 
 /**
- * Returns what will prove the death of a node that has been silent for `silentMs`, soonest first.
- * If the node is online, `silentMs` is 0, and the result is what would prove its death if it died
- * now. `unguarded`: HA has been disarmed, so the node's silence proves nothing.
+ * Returns the expected proofs of death for a node that has been silent for `silentMs`, soonest
+ * first. For an online node, `silentMs` is 0, and the result assumes that it dies now. `unguarded`
+ * means that HA is disarmed, in which case the node's silence proves nothing.
  */
 export function proofsAhead(
   { silentMs, unguarded, ...means }: ProofMeans & {

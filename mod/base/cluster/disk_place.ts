@@ -11,7 +11,8 @@
  */
 export const ANYWHERE = "*";
 /**
- * The directory for file-backed copies. They are user data, so it is outside the state directory.
+ * The directory for file-backed disk copies; outside pentad's state directory, as they are user
+ * data.
  */
 export const FILES_FOLDER = "/var/lib/pentad-disks/";
 

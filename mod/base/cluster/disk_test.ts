@@ -10,7 +10,7 @@ import type { Instant } from "../time.ts";
 
 /** One capability that a disk needs, and whether the test observed it. */
 export interface TestStep {
-  /** The capability, phrased as a statement about the disk that the test tries to confirm. */
+  /** The capability under test, phrased as a statement about the disk. */
   readonly what: string;
   readonly seen: "yes" | "no" | "unseen";
   readonly detail: string;
@@ -56,7 +56,7 @@ export interface PastTest {
 
 /** Maximum number of steps that are saved; no test has that many. */
 export const KEPT_STEPS_MAX = 32;
-/** Maximum length of any saved string, in bytes. */
+/** Maximum length of each string in a saved test result, in bytes. */
 export const KEPT_TEXT_MAX = 512;
 
 const VERDICTS: readonly unknown[] = ["fences", "unproven", "cannot-fence"];

@@ -15,14 +15,14 @@ export const DRILL_KINDS = ["kill", "cut", "hang"] as const;
 export type DrillKind = typeof DRILL_KINDS[number];
 
 /**
- * Minimum and maximum duration of a drill. The maximum is short enough that the node is back before
- * anyone needs to investigate.
+ * Minimum and maximum duration of a drill. Even the longest drill ends before anyone needs to
+ * investigate the missing node.
  */
 export const DRILL_SECONDS = { min: 5, max: 900 } as const;
 
 /**
- * Delay between a node's reply and the start of the drill, so that the other nodes can read the
- * reply and know that the failure is a drill.
+ * How long a node waits between accepting a drill and starting it, so that the other nodes have
+ * time to learn that the failure is a drill.
  */
 export const DRILL_NOTICE_MS = 1000;
 
@@ -45,8 +45,8 @@ export interface Drill {
   readonly boot: string;
   readonly seconds: number;
   /**
-   * True if a `kill` drill may reset the whole host. Even then, a node without a watchdog device
-   * only kills its services and exits.
+   * True if a `kill` drill is allowed to reset the whole host. Even then, a node without a watchdog
+   * device only kills its services and exits.
    */
   readonly host: boolean;
   /** When the drill was requested, in milliseconds since 1970. */
@@ -60,7 +60,7 @@ export interface Drill {
 const BYTES_MAX = 4096;
 const SAID_MAX = 500;
 
-/** Reads the file; null if it is missing or invalid. */
+/** Parses the file `ha/drill`; null if it is missing or invalid. */
 export function parseDrill(bytes: Uint8Array | null): Drill | null {
   const text = bytes === null || bytes.length > BYTES_MAX ? null : decodeText(bytes);
   const value = text === null ? null : valueIn(text);
@@ -77,7 +77,7 @@ export function parseDrill(bytes: Uint8Array | null): Drill | null {
   return { kind, node, boot, seconds: length, host, at: since, state, said };
 }
 
-/** Returns the content of the file for a drill. */
+/** Serializes a drill for the file `ha/drill`. */
 export function printDrill(drill: Drill): Uint8Array {
   return encodeText(`${JSON.stringify({ ...drill, said: drill.said.slice(0, SAID_MAX) })}\n`);
 }
@@ -117,7 +117,7 @@ function valueIn(text: string): Readonly<Record<string, unknown>> | null {
     const value: unknown = JSON.parse(text);
     return typeof value === "object" ? value as Record<string, unknown> | null : null;
   } catch {
-    // The file is not valid JSON, so another program must have written to it.
+    // Invalid JSON, which pentad never writes: another program must have changed the file.
     return null;
   }
 }

@@ -8,7 +8,7 @@ import type { NodeId, RequestId } from "../id.ts";
 
 /** An administrator's request to let one node continue alone. */
 export interface ForceOptions {
-  /** If false, nothing is changed, and the node only reports what may be lost. */
+  /** False for a dry run, which only reports what might be lost if the node continued alone. */
   readonly commit: boolean;
   readonly id: RequestId;
   readonly author: string;

@@ -42,8 +42,8 @@ export function hostIn(
 }
 
 /**
- * Returns the address that each of these members uses for large transfers: its address in the
- * dedicated network if all of them have a link there, otherwise its regular address.
+ * Returns the address that each of `members` uses for large transfers: its address in `network` if
+ * they all have one there, otherwise its regular address.
  */
 export function transferHosts(
   network: OwnNetwork | null,

@@ -19,8 +19,8 @@ export const DATABASE_COMMAND = "pentad-database";
 export const INSTANCES_MAX = 8;
 
 /**
- * Marks a database instance whose data is safely on disk. An instance that holds its data only in
- * memory is marked with the run ID of its server process instead.
+ * The value in a database's record for a current instance whose data is safely on disk. For an
+ * instance that holds its data only in memory, the record has its server's run ID instead.
  */
 export const DURABLE = "durable";
 
@@ -82,14 +82,17 @@ export function newDatabase(nodes: readonly string[], now: number): ReplicatedDa
   };
 }
 
-/** Parses the file; null if it is invalid, in which case no instance may become the writer. */
+/**
+ * Parses a database's record; null if it is invalid, in which case no instance may become the
+ * writer.
+ */
 export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
   const text = bytes.length > BYTES_MAX ? null : decodeText(bytes);
   let value: unknown = null;
   try {
     value = JSON.parse(text ?? "");
   } catch {
-    // The file is not valid JSON, so another program must have written to it.
+    // Invalid JSON, which pentad never writes: another program must have changed the file.
   }
   const { writer, current, generation, at, rejected, checks } = Object(value);
   if (!isRecord(current) || !isRecord(checks) || !Array.isArray(rejected)) return null;
@@ -107,7 +110,7 @@ export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
     : null;
 }
 
-/** Returns the content of the file. */
+/** Serializes a database's record for the file `ha/databases/NAME`. */
 export function printDatabase(database: ReplicatedDatabase): Uint8Array {
   const checks = Object.fromEntries(
     Object.entries(database.checks).map(([node, why]) => [node, why?.slice(0, CHECK_MAX) ?? null]),

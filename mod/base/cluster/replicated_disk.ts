@@ -68,7 +68,7 @@ export interface DiskComparison {
   readonly asked: number;
   /** When the comparison ended; null if it is still running or has not started. */
   readonly ended: number | null;
-  /** How many bytes differed, and were copied again from the copy in use. */
+  /** How many bytes differed between the two copies, and were resynced from the active one. */
   readonly differed: number;
 }
 
@@ -82,7 +82,7 @@ export interface ReplicatedDisk extends DiskCopies {
    * IP addresses for replication, by node; a node that is not listed uses its heartbeat address.
    */
   readonly addresses: Readonly<Record<string, string>>;
-  /** Requested size in bytes; null to use the capacity of the smaller of the given devices. */
+  /** Requested size in bytes; null to use the size of the smaller of the two backing devices. */
   readonly size: number | null;
   /** Size in bytes of the devices that the user specified for a new disk, by node. */
   readonly offered: Readonly<Record<string, number>>;
@@ -144,14 +144,14 @@ export function diskAt(path: string): string | null {
   return isDiskName(name) ? name : null;
 }
 
-/** Parses the file; null if it is invalid, in which case no copy counts as current. */
+/** Parses a disk's record; null if it is invalid, in which case no copy counts as current. */
 export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
   const text = bytes.length > BYTES_MAX ? null : decodeText(bytes);
   let value: unknown = null;
   try {
     value = JSON.parse(text ?? "");
   } catch {
-    // The file is not valid JSON, so another program must have written to it.
+    // Invalid JSON, which pentad never writes: another program must have changed the file.
   }
   const found = Object(value) as Readonly<Record<string, unknown>>;
   const { minor, port, size, devices, current, at, isNew, faults, comparison } = found;
@@ -179,7 +179,7 @@ export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
   };
 }
 
-/** Returns the content of the file. */
+/** Serializes a disk's record for the file `ha/disks/NAME`. */
 export function printDisk({ nodes: _, faults, ...disk }: ReplicatedDisk): Uint8Array {
   const told = Object.fromEntries(
     Object.entries(faults).map(([node, why]) => [node, why.slice(0, FAULT_MAX)]),

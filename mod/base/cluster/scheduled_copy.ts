@@ -24,7 +24,7 @@ export const LOSS_MS_MAX: Millis = 365 * 86_400_000;
 /** Maximum number of nodes in a scheduled copy, including the source node. */
 export const COPY_NODES_MAX = 8;
 
-/** Characters that need no quotes in a shell, because paths become part of commands. */
+/** Matches absolute paths that need no shell quoting, because the paths are used in commands. */
 const PATH = /^(\/[\w+@:-][\w+.@:-]*)+$/;
 const PATH_LENGTH_MAX = 200;
 const SNAPSHOT = /^([1-9]\d{0,8})-([1-9]\d{0,8})$/;
@@ -79,14 +79,14 @@ export interface ScheduledCopy {
    */
   readonly origin: SnapshotId | null;
   /**
-   * True once pentad has started the copy's resource on the source node. Until then, a program that
-   * pentad does not manage may be using the data there, so the data is not handed over when the
-   * resource is placed on another node.
+   * True once pentad has started the resource that uses this data on the source node. Until then,
+   * the data is not handed over even if the resource is assigned to another node, because a program
+   * that pentad does not manage might still be using it.
    */
   readonly hasRun: boolean;
   /** True if no data was lost when the current source node took over from the previous one. */
   readonly isWhole: boolean;
-  /** True if the source has stopped writing and its newest snapshot contains everything. */
+  /** True if the source node has stopped writing and its newest snapshot contains all its data. */
   readonly isFinal: boolean;
   readonly accepted: AcceptedLoss | null;
   /** The newest snapshot on each node; null if the node has no usable snapshot. */
@@ -111,7 +111,7 @@ export function isCopyPath(path: string): boolean {
   return path.length <= PATH_LENGTH_MAX && PATH.test(path);
 }
 
-/** True for the path of a logical volume: `/dev/GROUP/VOLUME`. All others are directories. */
+/** True if `path` names a logical volume (`/dev/GROUP/VOLUME`) rather than a directory. */
 export function isThinPath(path: string): boolean {
   return /^\/dev\/(?!mapper\/)[^/]+\/[^/]+$/.test(path);
 }
@@ -148,14 +148,16 @@ export function compareSnapshots(one: SnapshotId, other: SnapshotId): number {
   return a.term - b.term || a.number - b.number;
 }
 
-/** Parses the file; null if it is invalid, in which case no node may use its copy. */
+/**
+ * Parses the file `ha/copies/NAME`; null if it is invalid, in which case no node may use its copy.
+ */
 export function parseScheduled(bytes: Uint8Array): ScheduledCopy | null {
   const text = bytes.length > BYTES_MAX ? null : decodeText(bytes);
   let value: unknown = null;
   try {
     value = JSON.parse(text ?? "");
   } catch {
-    // The file is not valid JSON, so another program must have written to it.
+    // Invalid JSON, which pentad never writes: another program must have changed the file.
   }
   const fields = recordOf(value);
   const snapshots = recordOf(fields?.snapshots);
@@ -176,7 +178,7 @@ export function parseScheduled(bytes: Uint8Array): ScheduledCopy | null {
   return isWhole ? fields as unknown as ScheduledCopy : null;
 }
 
-/** Returns the content of the file. */
+/** Serializes a scheduled copy's record for the file `ha/copies/NAME`. */
 export function printScheduled(copy: ScheduledCopy): Uint8Array {
   const faults = Object.fromEntries(
     Object.entries(copy.faults).map(([node, why]) => [node, why.slice(0, FAULT_MAX)]),

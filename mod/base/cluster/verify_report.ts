@@ -9,7 +9,7 @@ import type { Instant } from "../time.ts";
 export const VERIFIED_PARTS = [
   ...["meta", "log", "tree", "locks", "requests", "history", "content", "file"] as const,
 ] as const;
-/** The name of a verified part. */
+/** The name of a part of the configuration database that is verified. */
 export type VerifiedPart = typeof VERIFIED_PARTS[number];
 
 /** Data that differs from what was written. */
@@ -56,8 +56,8 @@ export function rowsOf({ rows }: VerifyReport): number {
 }
 
 /**
- * Returns the first damaged part that the node needs in order to vote and answer requests. Damage
- * to the change history does not count, because the history is only for display.
+ * Returns the first damaged part of the database that the node needs in order to vote and answer
+ * requests. Damage to the change history does not count, because the history is only for display.
  */
 export function vitalDamage({ damaged }: VerifyReport): DamagedPart | null {
   return damaged.find(({ part }) => part !== "history") ?? null;

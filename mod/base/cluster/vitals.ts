@@ -2,8 +2,8 @@
 import type { Millis } from "../time.ts";
 
 /**
- * If the disk that holds the state directory has less free space than this, it counts as nearly
- * full: one day's backups and history may need that much.
+ * The free space below which the disk that holds the state directory counts as nearly full. One
+ * day's backups and history can take up this much.
  */
 export const LOW_SPACE_BYTES = 100e6;
 

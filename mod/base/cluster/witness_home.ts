@@ -6,7 +6,7 @@
  * @module
  */
 
-/** The file below `/etc/pve` that stores the location and its credentials. */
+/** The file below `/etc/pve` that stores the witness's location and credentials. */
 export const WITNESS_FILE = "priv/witness.json";
 
 /** A witness server (`pentad witness serve`) on another host. */
@@ -60,12 +60,12 @@ export function homeName(home: WitnessHome): string {
 }
 
 const FORMAT = "pentad.witness-home/1";
-/** Maximum length of the file in characters. */
+/** Maximum length of {@link WITNESS_FILE} in characters. */
 const TEXT_MAX = 8192;
 const HEX_ID = /^[0-9a-f]{32}$/;
 const HEX_SECRET = /^[0-9a-f]{64}$/;
 
-/** Formats the location as the contents of {@link WITNESS_FILE}. */
+/** Formats a witness's location as the contents of {@link WITNESS_FILE}. */
 export function printHome(home: WitnessHome): string {
   return `${JSON.stringify({ format: FORMAT, ...home }, null, 2)}\n`;
 }

@@ -7,7 +7,7 @@ import type { NodeId } from "../id.ts";
  * committed.
  */
 export interface WitnessRegister {
-  /** Increases by one with each write. A compare-and-swap names the version that it replaces. */
+  /** Incremented by each write. A compare-and-swap specifies the version that it expects. */
   readonly version: number;
   readonly term: number;
   /** The node that the witness voted for in `term`; null if it has not voted. */

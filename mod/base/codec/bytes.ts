@@ -13,8 +13,8 @@ const TEXT_DECODER = new TextDecoder("utf-8", { fatal: true });
 const EXACT_DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const TEXT_ENCODER = new TextEncoder();
 /**
- * Strings of at most this many bytes are converted in JavaScript, because a call into the runtime
- * would take longer.
+ * Strings of at most this many bytes are encoded and decoded in plain JavaScript, which is faster
+ * for them than calling native code.
  */
 const SHORT_BYTES = 64;
 /** The first code point beyond ASCII (RFC 20). */

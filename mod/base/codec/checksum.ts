@@ -8,10 +8,10 @@
 /** An implementation of {@link crc32}. */
 export type Crc32 = (bytes: Uint8Array, seed: number) => number;
 
-/** Loaded at its first use, because the runtime's module takes 5 MiB in each thread. */
+/** The CRC-32 function; loaded on first use, because `node:zlib` takes 5 MiB in each thread. */
 let implementation: Crc32 | null = null;
 
-/** Makes this thread use another implementation; null selects the runtime's. */
+/** Makes this thread use another CRC-32 implementation; null selects the one in `node:zlib`. */
 export function useCrc32(next: Crc32 | null): void {
   implementation = next;
 }

@@ -34,7 +34,7 @@ export interface ContentLocks {
 /** The buffer for all fields of a row except its data. */
 const HEAD = new Writer();
 
-/** The CRC-32 of a row, continued from `seed`; the same on every replica. */
+/** The CRC-32 of a database row, with `seed` as the initial value; the same on every replica. */
 export function rowCrc(row: ContentRow, seed = 0): number {
   // Discard what an earlier, failed encoding may have left in the buffer.
   HEAD.lend();

@@ -51,14 +51,14 @@ export class CipherState {
   }
 
   /**
-   * Encrypts the next message in this direction; `room` reserves that many bytes before the
+   * Encrypts the next outgoing message; `room` reserves that many bytes before the
    * ciphertext for a header.
    */
   seal(plain: Uint8Array, clear: Uint8Array = NOTHING, room = 0): Uint8Array {
     return seal({ key: this.#key, nonce: this.#next(), clear }, plain, room);
   }
 
-  /** Decrypts the next message in this direction; null if it is not authentic. */
+  /** Decrypts the next incoming message; null if it is not authentic. */
   open(sealed: Uint8Array, clear: Uint8Array = NOTHING): Uint8Array | null {
     return open({ key: this.#key, nonce: this.#next(), clear }, sealed);
   }

@@ -1,20 +1,20 @@
 /**
- * Encodes bytes as a single word that users can copy and paste: a prefix that identifies its
+ * Encodes bytes as a single token that users can copy and paste: a prefix that identifies its
  * purpose, and base64url without padding (RFC 4648, section 5).
  *
  * @module
  */
 
-/** Maximum length of a word. The longest one that pentad prints has about 2900 characters. */
+/** Maximum length of a pasted token. The longest that pentad prints has about 2900 characters. */
 const CHARACTERS_MAX = 3000;
 
-/** Formats the bytes as a word. */
+/** Encodes bytes as a token that users can copy and paste: `prefix` followed by base64url. */
 export function printWord(prefix: string, bytes: Uint8Array): string {
   const base64 = btoa(String.fromCharCode(...bytes));
   return prefix + base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
-/** The bytes of a pasted word; null if it has another prefix, is too long, or is damaged. */
+/** Decodes a pasted token; null if it has the wrong prefix, is too long, or is malformed. */
 export function parseWord(prefix: string, input: string): Uint8Array | null {
   const word = input.trim();
   if (!word.startsWith(prefix) || word.length > CHARACTERS_MAX) return null;

@@ -188,7 +188,7 @@ export function list<T>(item: Schema<T>, max: number): Schema<readonly T[]> {
   };
 }
 
-/** A value or null, preceded by one byte that indicates which. */
+/** A nullable value: one byte that says whether it is present, followed by the value if so. */
 export function option<T>(item: Schema<T>): Schema<T | null> {
   return {
     shape: { is: "option", item: item.shape },
@@ -203,7 +203,7 @@ export function option<T>(item: Schema<T>): Schema<T | null> {
 type Fields = Readonly<Record<string, Schema<never>>>;
 type StructOf<F> = { readonly [K in keyof F]: Infer<F[K]> };
 
-/** Fields, encoded in the order in which they are listed. */
+/** A struct, whose fields are encoded in the order in which they are listed. */
 // deno-lint-ignore no-explicit-any -- Schema<T> is invariant in T; StructOf restores the types
 export function struct<F extends Readonly<Record<string, Schema<any>>>>(
   fields: F,

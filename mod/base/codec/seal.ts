@@ -26,7 +26,7 @@ const SPKI_PREFIX = known("302a300506032b656e032100");
 
 let loaded: typeof import("node:crypto") | null = null;
 
-/** The runtime's module, which is loaded at its first use because it takes 5 MiB in each thread. */
+/** Returns `node:crypto`, which is loaded on first use because it takes 5 MiB in each thread. */
 function runtime(): typeof import("node:crypto") {
   return loaded ??= process.getBuiltinModule("node:crypto");
 }
@@ -55,7 +55,7 @@ export interface Cipher {
   open(input: SealInput, sealed: Uint8Array): Uint8Array | null;
 }
 
-/** The runtime's own implementation. */
+/** AES-256-GCM as implemented by `node:crypto`. */
 export const RUNTIME_CIPHER: Cipher = {
   seal(input, plain, room) {
     const cipher = runtime().createCipheriv(CIPHER, input.key, input.nonce);
@@ -85,7 +85,7 @@ export const RUNTIME_CIPHER: Cipher = {
 
 let cipher = RUNTIME_CIPHER;
 
-/** Makes this thread encrypt and decrypt with another implementation, which may be faster. */
+/** Makes this thread use another AES-256-GCM implementation, such as a faster one. */
 export function useCipher(next: Cipher): void {
   cipher = next;
 }

@@ -6,7 +6,7 @@ export class RepeatedFaults {
   readonly #what: string;
   #last = "";
 
-  /** `what` is the name of the service whose errors are reported, as it appears in log messages. */
+  /** Creates an error reporter for one service; `what` is the service's name in log messages. */
   constructor(recorder: Pick<Recorder, "write">, what: string) {
     this.#recorder = recorder;
     this.#what = what;

@@ -29,7 +29,7 @@ export function answersPath(folder: string, disk: string): string {
 /**
  * Returns the shell script through which DRBD queries the daemon. The directory `folder` holds
  * queries and replies, and the directory `known` lists the disks that pentad manages on this host;
- * events for other disks are passed to DRBD's default helper. In some events the kernel identifies
+ * calls for other disks are passed on to DRBD's default helper. In some calls the kernel identifies
  * a disk by its minor number, so both directories also have an entry for that number.
  */
 export function helperScript(folder: string, known: string): string {
@@ -46,7 +46,7 @@ ${askLines(folder)}`;
 
 /**
  * Returns the part of a shell script that sends the query `$1` about `$2`, and exits with the
- * status in the reply. `$answers` is the path of the pipe.
+ * status in the reply. `$answers` is the path of the named pipe that carries the daemon's replies.
  */
 export function askLines(folder: string): string {
   return `read -r up _ < /proc/uptime

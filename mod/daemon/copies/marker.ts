@@ -1,14 +1,14 @@
 /**
  * This host's persistent state for its copies of replicated disks: one file per disk, which
  * survives a reboot. The same directory holds empty marker files: one for each scheduled copy, and
- * `minor-N`, the name that the kernel uses for a disk in some events.
+ * `minor-N` for each disk, because DRBD sometimes identifies a disk by its minor number.
  *
  * @module
  */
 import { bytesDurable } from "../../host/linux/fs/atomic_write.ts";
 import { isThere, smallText } from "../../host/linux/fs/files.ts";
 
-/** Names the directory that holds the per-disk state files. */
+/** An object whose `known` field is the directory that holds the per-disk state files. */
 interface Known {
   readonly known: string;
 }
@@ -19,7 +19,9 @@ export interface CopyMarker {
   readonly made: string;
   /** The volume to delete if the disk cannot be created. */
   readonly goes: string;
-  /** The device that was empty before, and must be wiped again if the disk cannot be created. */
+  /**
+   * A device that was empty before pentad set it up; it is wiped again if creating the disk fails.
+   */
   readonly blank: string;
   /**
    * The location that was requested for this host's copy (`wish`: a volume group, a directory, or

@@ -17,7 +17,7 @@ export class Peers {
   }
 
   /**
-   * A node whose state is not known yet counts as alive; a node that has left the cluster does not.
+   * True if the named node is a cluster member and is not known to be DOWN.
    */
   isAlive(name: string): boolean {
     const { spec, self } = this.#runtime;

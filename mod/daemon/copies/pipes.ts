@@ -14,8 +14,8 @@ const MKFIFO = { limitMs: 10_000, bytesMax: 1000 };
 const ASKED = /^(.+)\.\d+\.asks$/;
 
 /**
- * A reply is resent this many times without a delay, then at growing intervals. This way, a process
- * that never reads cannot cause the pipe to fill up, which would block the daemon.
+ * How many times a reply to a waiting process is resent before backoff begins. Without backoff, a
+ * process that never reads its reply would let the pipe fill up, which would block the daemon.
  */
 const REPEATS = 8;
 
@@ -32,8 +32,8 @@ export class AnswerPipes<Event extends string = CopyEvent> {
   readonly #pipes = new Map<string, Deno.FsFile>();
   #waiting: readonly AskedQuestion<Event>[] = [];
   /**
-   * The replies for processes that are still waiting, each with a count of the resend rounds that
-   * it has been through.
+   * The replies for processes that are still waiting, each with a counter that controls when it is
+   * resent.
    */
   readonly #answers = new Map<string, { readonly status: number; readonly times: number }>();
 
@@ -43,9 +43,9 @@ export class AnswerPipes<Event extends string = CopyEvent> {
   }
 
   /**
-   * Opens the named pipe that carries the replies about a disk. An existing one is kept, because
-   * processes may already be waiting on it. The pipe is also opened for reading, so that it never
-   * blocks and retains unread data.
+   * Opens the named pipe that carries the replies about a disk. An existing pipe is reused, because
+   * processes may already be waiting on it. It is opened read-write, so that opening it does not
+   * block and unread data is not lost.
    */
   async open(disk: string): Promise<void> {
     const path = answersPath(this.#folder, disk);

@@ -4,8 +4,8 @@ import { resultOf } from "../../host/linux/system/command.ts";
 const BOUNDS = { limitMs: 60_000, bytesMax: 1024 ** 2, env: { LC_ALL: "C" } };
 
 /**
- * Options for all LVM commands. They scan all devices by default, and would hang on a replicated
- * disk whose writes are suspended.
+ * Options that make LVM commands skip DRBD devices. By default, LVM scans all devices, and would
+ * hang on a replicated disk whose writes are suspended.
  */
 export const WITHOUT_DRBD = ["--config", 'devices { global_filter = ["r|^/dev/drbd|"] }'] as const;
 

@@ -109,8 +109,8 @@ export class CopyRecords {
         await useOldCopy(step.name);
         return true;
       case "command":
-        // Do not wait for drbdadm: it may not exit until the daemon has answered a query from DRBD,
-        // and waiting here would block that answer.
+        // Do not wait for drbdadm: it might not exit until the daemon has answered a query from
+        // DRBD, and waiting here would block that answer.
         runBounded(["drbdadm", step.verb, step.name], COMMAND).catch(() => {});
         return true;
       case "answer":

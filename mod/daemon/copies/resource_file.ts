@@ -23,8 +23,8 @@ export function deviceIn(text: string): string {
 
 /**
  * Returns an id for a disk and its two nodes, which serves as DRBD's shared secret although it is
- * not confidential. DRBD accepts a peer from any address, so without this id, a node whose copy has
- * moved to another node could reconnect and be mistaken for that node.
+ * not confidential. DRBD accepts a peer from any address, so without this id, a former peer could
+ * reconnect and be mistaken for the node that replaced it.
  */
 export function pairOf(name: string, { nodes }: Pick<ReplicatedDisk, "nodes">): string {
   return `pair-${crc32(encodeText([name, ...nodes].join()))}`;

@@ -59,8 +59,7 @@ export class ReplicatedDisks {
   /** The disks whose local copy is not fully set up yet. */
   readonly #unfinished = new Set<string>();
   /**
-   * For each disk, the id ({@link pairOf}) of the two nodes that this host's DRBD configuration
-   * names.
+   * For each disk, the id of the node pair ({@link pairOf}) in this host's DRBD configuration.
    */
   readonly #pairs = new Map<string, string>();
   #repairedAt = 0;
@@ -71,8 +70,8 @@ export class ReplicatedDisks {
   #timer: ReturnType<typeof setInterval> | undefined;
   #isBusy = false;
   /**
-   * True if a check for queries and state changes was requested during the previous check, so that
-   * another must follow.
+   * True if another check for DRBD queries and state changes was requested during the current one,
+   * and must run after it.
    */
   #isBehind = false;
   #isClosed = false;
@@ -93,8 +92,8 @@ export class ReplicatedDisks {
       ? this.#parts.runtime.node.config.list(DISKS_FOLDER) ?? []
       : fact.changes;
     const names = changed.flatMap(({ path }) => diskAt(path) ?? []);
-    // When the whole tree is loaded, also check the disks that are set up on this host: one may
-    // have been removed while this node was offline.
+    // On a full load of the configuration, also check the disks that are set up on this host: one
+    // may have been removed while this node was offline.
     const before = fact.whole ? disksHere(this.#places) : [];
     for (const name of new Set([...names, ...before])) this.#enqueue(name);
   }
@@ -259,8 +258,8 @@ export class ReplicatedDisks {
   }
 
   /**
-   * Reports an error once. Work that failed for lack of a majority is retried until the cluster has
-   * one again.
+   * Logs an error unless it repeats the previous one. The lack of a majority is not logged, because
+   * the work is retried until a majority is restored.
    */
   #fail(error: unknown): void {
     const why = messageOf(error);
@@ -292,8 +291,8 @@ function settled(disk: ReplicatedDisk, self: string, copy: SetUpCopy | Error): R
     return { ...disk, faults, overwritten, offered, devices: { ...disk.devices, [self]: place } };
   }
   const others = disk.current.filter((node) => node !== self);
-  // If this node's copy is lost and another one is current, remove this node from the list of
-  // current copies. Only then will it create a new copy.
+  // If this node's copy is lost and the other copy is current, remove this node from the list of
+  // current copies: a node creates a new copy only if it is not on that list.
   const isReplaced = copy instanceof EmptyDeviceError && others.length > 0;
   if (disk.faults[self] === copy.message && !isReplaced) return disk;
   const faults = { ...disk.faults, [self]: copy.message };

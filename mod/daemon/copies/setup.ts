@@ -24,7 +24,10 @@ import {
 const FILES = "/etc/drbd.d";
 /** Suffix for the backup of a resource file that existed before pentad; DRBD reads only `*.res`. */
 const FORMER = ".before-pentad";
-/** The program that the kernel runs for each event; by default drbdadm, which reads the handlers. */
+/**
+ * The module parameter that names the program that DRBD runs for each event. The default is
+ * drbdadm, which looks up the configured handlers.
+ */
 const HELPER_PARAMETER = "/sys/module/drbd/parameters/usermode_helper";
 /** Exit status of blkid(8) if it finds no known signature. */
 const BLANK = 2;
@@ -39,8 +42,8 @@ export function resourceFile(name: string): string {
 }
 
 /**
- * Returns the id of the two nodes that this host's DRBD resource file for a disk names; null if
- * pentad has written no such file.
+ * Returns the id of the node pair ({@link pairOf}) in this host's DRBD resource file for a disk;
+ * null if pentad has written no such file.
  */
 export function configuredPair(name: string): string | null {
   const path = resourceFile(name);
@@ -70,7 +73,10 @@ export interface CopyParts {
 export interface SetUpCopy {
   /** Path of the device or file that holds the copy. */
   readonly place: string;
-  /** Size of the device, if the disk is new and takes its size from its devices; otherwise null. */
+  /**
+   * Size of this host's backing device, if the disk is new and its size is derived from the backing
+   * devices; otherwise null.
+   */
   readonly offered: number | null;
   /** False if part of the setup must be retried shortly. */
   readonly isComplete: boolean;

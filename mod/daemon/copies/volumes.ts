@@ -11,7 +11,10 @@ import { diskBytesAt, freeBytesAt } from "../../host/linux/fs/free_space.ts";
 import { must, run, WITHOUT_DRBD } from "./programs.ts";
 
 const GIB = 1024 ** 3;
-/** DRBD's metadata: one bit per 4 KiB, and less than 1 MiB for everything else. */
+/**
+ * Bytes of DRBD bitmap per GiB of data (one bit per 4 KiB). The rest of DRBD's metadata takes less
+ * than 1 MiB.
+ */
 const BITMAP_PER_GIB = 32 * 1024;
 const METADATA_BYTES = 1024 ** 2;
 /** Fraction of a file system that a new file leaves free. */
@@ -172,8 +175,8 @@ function allowDiscard(loop: string, isAllowed: boolean): void {
     const bytes = isAllowed ? Deno.readTextFileSync(`${queue}/discard_max_hw_bytes`) : "0";
     Deno.writeTextFileSync(`${queue}/discard_max_bytes`, bytes);
   } catch {
-    // Ignore the error: the kernel rejects the setting if the file system does not support
-    // discards.
+    // Ignore the error: the kernel rejects a loop device's discard limit if the underlying file
+    // system does not support discards.
   }
 }
 

@@ -25,9 +25,9 @@ const REASON_MAX = 240;
 const LOG_BYTES_MAX = 1024 * 1024;
 
 /**
- * Shell script that runs a command with its output, and that of any server it starts, appended to
- * the log file `$0`. It also lets the kernel kill these processes when memory runs out, which the
- * daemon is exempt from.
+ * Shell script that runs a command and appends its output, and that of any server it starts, to the
+ * log file `$0`. It also resets oom_score_adj, so that these processes do not inherit the daemon's
+ * exemption from the OOM killer.
  */
 const INTO_LOG = '{ echo 0 >/proc/self/oom_score_adj; } 2>/dev/null; exec >>"$0" 2>&1; exec "$@"';
 

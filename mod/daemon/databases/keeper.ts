@@ -1,6 +1,7 @@
 /**
- * Keeps this host's instance of one database in its role: the writer waits for its followers, and
- * every other instance follows it. The decisions are made in `mod/storage/copies/databases.ts`.
+ * Keeps this host's instance of one database in its role: either the writer, which waits for its
+ * followers to receive each transaction, or a follower, which replicates from the writer. The
+ * decisions are made in `mod/storage/copies/databases.ts`.
  *
  * @module
  */
@@ -18,7 +19,7 @@ import {
 import type { DatabaseAgent } from "./agent.ts";
 import type { DatabaseServer, Instance } from "./server.ts";
 
-/** How often to check an instance while nothing changes in the cluster. */
+/** How often to check a database instance when nothing changes in the cluster. */
 const LOOK_MS: Millis = 1000;
 /** Minimum and maximum delay before a failed step is retried. */
 const PAUSE_MS = { min: 500, max: 10_000 } as const;
@@ -138,7 +139,7 @@ export class DatabaseKeeper {
       while (!this.#isClosed && await this.#doNext(local));
     } catch (error) {
       // A ProblemError means that the cluster has no majority. Ignore it: the work is retried until
-      // there is one again.
+      // a majority is restored.
       if (!(error instanceof ProblemError)) throw error;
     }
   }
@@ -216,8 +217,9 @@ export class DatabaseKeeper {
     const check = database?.checks[self];
     if (database === null || check === undefined) return false;
     try {
-      // Check the instance's setup once, and recheck a faulty one only until the database first has
-      // a writer. After that the check no longer applies, because the instances can swap roles.
+      // Check the instance's initial setup once. Repeat a failed check only until the database has
+      // its first writer: from then on the instances can swap roles, so the check no longer
+      // applies.
       if (check === null || (check !== "" && database.generation === 0)) {
         const why = await local.server.fault(self in database.current) ?? "";
         if (why !== "") this.#againAt = performance.now() + PAUSE_MS.max;

@@ -65,7 +65,7 @@ type Position = readonly [file: number, offset: number];
 export class MariaDb implements DatabaseServer {
   readonly #agent: DatabaseAgent;
   readonly #addressOf: (node: string) => string;
-  /** The followers that the server waits for, and its log position when it started waiting. */
+  /** The server's synchronous followers, and its log position when that list was set. */
   #waits: { readonly nodes: readonly string[]; readonly position: Position } | null = null;
 
   constructor(agent: DatabaseAgent, addressOf: (node: string) => string) {
@@ -132,8 +132,8 @@ export class MariaDb implements DatabaseServer {
     if (self.get("logs") !== "1") {
       return "it keeps no log for its followers: add log_bin=mysql-bin to its configuration";
     }
-    // Every instance but the first must be a copy with a known replication position. Without one,
-    // it would miss the data that was written before replication began.
+    // Every additional instance must be a copy of the first, with a known replication position.
+    // Otherwise it would miss the data that was written before replication began.
     return isFirst || this.#pointOf(self) !== ""
       ? null
       : `it is not a copy of the first instance: ${NEW_COPY}`;
@@ -301,7 +301,7 @@ export class MariaDb implements DatabaseServer {
     return this.#agent.parts.action.parameters.socket ?? "/var/run/mysqld/mysqld.sock";
   }
 
-  /** The user that changes the server's settings; the agent uses the same one. */
+  /** The MariaDB account used to change the server's settings; the OCF agent uses the same one. */
   get #user(): string {
     return this.#agent.parts.action.parameters.test_user ?? "root";
   }

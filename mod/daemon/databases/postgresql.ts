@@ -27,8 +27,8 @@ const RELOAD_MS: Millis = 10_000;
 const LOOK_MS: Millis = 50;
 
 /**
- * Server states as pg_controldata(1) prints them: that of a follower that crashed, and the pattern
- * for a clean shutdown.
+ * The state that pg_controldata(1) prints for a crashed follower, and a pattern that matches the
+ * states after a clean shutdown.
  */
 const CRASHED = { follower: "in archive recovery", clean: /^shut down/ } as const;
 
@@ -84,7 +84,7 @@ exit $status`;
 
 export class PostgreSql implements DatabaseServer {
   readonly #agent: DatabaseAgent;
-  /** The followers that the server waits for, and its log position when it started waiting. */
+  /** The server's synchronous followers, and its log position when that list was set. */
   #waits: { readonly nodes: readonly string[]; readonly position: string } | null = null;
 
   constructor(agent: DatabaseAgent) {
@@ -221,8 +221,8 @@ export class PostgreSql implements DatabaseServer {
   }
 
   /**
-   * Returns the followers that have all confirmed transactions. There is no need to wait for the
-   * unconfirmed ones: the server sends them when the OCF agent demotes it.
+   * Returns the followers that have received every confirmed transaction. There is no need to wait
+   * for unconfirmed transactions: the server sends them when the OCF agent demotes it.
    */
   async settle(): Promise<readonly string[]> {
     const { followers } = await this.look();

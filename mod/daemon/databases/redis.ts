@@ -44,8 +44,8 @@ export class Redis implements DatabaseServer {
   /** Returns the node with this address; null if no member has it. */
   readonly #nodeAt: (address: string) => string | null;
   /**
-   * The followers that the server waits for, with the server's run id and replication offset when
-   * it started waiting.
+   * The followers that the server needs in order to accept writes, with the server's run id and
+   * replication offset when that list was set.
    */
   #waits:
     | { readonly nodes: readonly string[]; readonly run: string; readonly offset: number }
@@ -72,8 +72,8 @@ export class Redis implements DatabaseServer {
       ? this.#waits
       : null;
     const followers = await this.#followers(info, waits?.offset ?? Infinity);
-    // Make sure that the server did not restart in the meantime. Its followers would then appear
-    // disconnected, although they still have all the data.
+    // Make sure that the server did not restart during these queries. Its followers would then
+    // appear disconnected, although they still have all the data.
     if ((await this.#info()).get("run_id") !== run) throw new Error("The server was restarted");
     return { role, run, isDurable, isFollowing, waitsFor: waits?.nodes ?? null, followers };
   }
@@ -204,7 +204,7 @@ export class Redis implements DatabaseServer {
     return out.replaceAll("\r", "");
   }
 
-  /** Returns the password, which is looked up the same way as in the agent. */
+  /** Reads the server's password from its configuration file, the same way as the OCF agent. */
   #password(): string {
     const { config = CONFIG } = this.#agent.parts.action.parameters;
     const text = isThere(config) ? smallText(config, CONFIG_BYTES_MAX) : "";

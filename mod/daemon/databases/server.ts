@@ -6,7 +6,7 @@ import type { Follower, InstanceIdentity } from "../../storage/mod.ts";
 /** The state of a database instance, as its server reports it. */
 export interface Instance extends InstanceIdentity {
   readonly role: "writer" | "follower" | "down";
-  /** True if it is a follower that is currently receiving transactions. */
+  /** True if the instance is a follower that is currently receiving transactions. */
   readonly isFollowing: boolean;
   /** The followers that must have a transaction before it is confirmed; null if unknown. */
   readonly waitsFor: readonly string[] | null;
@@ -37,8 +37,8 @@ export interface DatabaseServer {
    */
   follow(writer: string, how: Following): Promise<void>;
   /**
-   * Makes the server confirm a transaction only once all followers in `nodes` have it. If the list
-   * is empty, a follower prepares to be promoted.
+   * Makes the server confirm a transaction only once all followers in `nodes` have it. Calling this
+   * on a follower with an empty list prepares it for promotion.
    */
   waitFor(nodes: readonly string[]): Promise<void>;
   /** Stops all writes; returns the followers that have received everything. */

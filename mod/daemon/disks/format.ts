@@ -112,10 +112,10 @@ async function ours(disk: Disk, path: string, ask: FormatRequest): Promise<strin
 }
 
 /**
- * Refuses a disk on which another cluster or program has registered a key. A registered host may
- * write to the disk, and as long as it is registered, no node can win a tie-break there.
- * Registrations survive both wiping the disk and the cluster that created them. A disk that cannot
- * report registrations is assumed to have none.
+ * Refuses a disk on which another cluster or program has registered a reservation key. A registered
+ * host may write to the disk, and as long as it is registered, no node can win a tie-break there.
+ * Registrations remain even after the disk is wiped or the cluster that created them is gone. A
+ * disk that cannot report registrations is assumed to have none.
  */
 async function mustBeNobodys(
   disk: Disk,

@@ -90,8 +90,8 @@ export class SharedDisks implements StorageNode {
     const { steps, warnings } = planWitness(this.#situation(), disks);
     const after = steps.length === 0 ? before : steps.at(-1) ?? null;
     if (!commit) return { before, after, steps, warnings };
-    // Remove the former location of the witness from the tree first. Otherwise the nodes would give
-    // that witness its vote back automatically.
+    // Remove the old witness's location from the configuration before taking away its vote.
+    // Otherwise the nodes would automatically give the vote back to it.
     const leavesHome = this.#places.home !== null && (after === null || after !== this.#uuidAtHome);
     if (leavesHome) await this.#removeHome();
     if (steps.length > 0) {
@@ -178,7 +178,7 @@ export class SharedDisks implements StorageNode {
 
   /**
    * Changes the witness in the cluster spec, step by step: each step is the uuid of a disk, or null
-   * for no witness. The text `rest` is appended to the error if the first step fails.
+   * for no witness. If the first step fails, `rest` is appended to the error message.
    */
   async #change(steps: readonly (string | null)[], rest = ""): Promise<void> {
     if (this.#changing) {

@@ -14,7 +14,7 @@ import type { Fact } from "../../streams.ts";
 /** A test result as the API shows it. */
 export interface ShownTest {
   readonly by: KeptTest["by"];
-  /** RFC 3339, UTC. */
+  /** When the test ended, as an RFC 3339 timestamp in UTC. */
   readonly at: string;
   readonly verdict: KeptTest["verdict"];
   readonly failed: readonly string[];
@@ -44,7 +44,10 @@ export class DiskTests {
     this.#say = say;
   }
 
-  /** Reads the results of earlier runs; must be called before {@link past}. */
+  /**
+   * Loads the disk test results stored before the daemon started; must be called before
+   * {@link past}.
+   */
   async load(): Promise<void> {
     this.#past = await read(this.#state);
     for (const fault of this.#past.faults) {

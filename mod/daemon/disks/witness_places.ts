@@ -32,8 +32,8 @@ export class WitnessPlaces implements DiskPort {
   readonly #disks: DiskPort;
   readonly #memory: string;
   /**
-   * Identifies this node's connections to a witness. It stays the same until the daemon exits,
-   * so that a new connection keeps the node's registration.
+   * Identifies this node's connections to a witness, like a SCSI I_T nexus. It stays the same until
+   * the daemon exits, so that the node's reservation key remains registered after a reconnect.
    */
   readonly #nexus = toHex(randomBytes(8));
   #home: WitnessHome | null = null;
@@ -77,8 +77,8 @@ export class WitnessPlaces implements DiskPort {
   }
 
   /**
-   * Returns the port that opens a witness at a location. It need not be the witness of this cluster
-   * yet.
+   * Returns a `DiskPort` for the witness at the location `home`, which need not be this cluster's
+   * witness yet.
    */
   portOf(home: WitnessHome): DiskPort {
     const memory = fileMemory(this.#memory, homeName(home));
@@ -111,7 +111,7 @@ export class WitnessPlaces implements DiskPort {
     throw new ProblemError("witness.bad-ticket", why);
   }
 
-  /** Claims the volume of a witness server for this cluster, with the ticket for that volume. */
+  /** Redeems a ticket to claim a storage area on a witness server for this cluster. */
   claim(ticket: string, spec: ClusterSpec, self: NodeId): Promise<WitnessHome> {
     const { id, name } = spec;
     return claimTicket(ticket, { id, name, node: nameOf(spec, self) });

@@ -56,8 +56,8 @@ export function planWitness(situation: WitnessSituation, names: readonly string[
   const before = spec.witness?.disk ?? null;
   if (before === disk) return { steps: [], warnings: [] };
   mustBeDecidable(situation);
-  // A different disk is a different voter, so it is added only after the former witness has been
-  // removed.
+  // Replacing the witness disk takes two steps, because each disk is a separate voter: remove the
+  // old one, then add the new one.
   const both = before !== null && disk !== null && witnessVotes(spec);
   return { steps: both ? [null, disk] : [disk], warnings: warningsOf(situation, disk) };
 }

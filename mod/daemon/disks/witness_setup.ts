@@ -14,12 +14,12 @@ import type { Disk, DiskPort } from "../../host/ports.ts";
 import { BLOCK_BYTES, decodeLabel, freshBlocks, LABEL_BLOCK } from "../../storage/mod.ts";
 import { diskCall } from "./format.ts";
 
-/** What {@link prepareWitness} found at the location. */
+/** What {@link prepareWitness} found at the intended witness location. */
 export interface PreparedWitness {
-  /** UUID of the label that the location has now, or would get. */
+  /** UUID in the witness's label: the existing one, or the one that would be written. */
   readonly uuid: string;
   readonly isNew: boolean;
-  /** How long one write to the location took; null if nothing was written. */
+  /** How long one write to the witness took; null if nothing was written. */
   readonly changeMs: Millis | null;
 }
 
@@ -71,7 +71,7 @@ async function writeLabel(
   const wallSeconds = Math.floor(Date.now() / 1000);
   const input = { uuid, cluster: spec.id, clusterName: spec.name, self, wallSeconds, group: [] };
   let slowest = 0;
-  // The location is empty, so write only blocks with content, and the label last.
+  // The new witness is still empty, so skip all-zero blocks. The label is written last.
   for (const { offset, bytes } of freshBlocks(input)) {
     if (bytes.every((byte) => byte === 0)) continue;
     const begun = performance.now();

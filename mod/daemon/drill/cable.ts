@@ -35,7 +35,7 @@ export class NodeCable {
   #isCut = false;
   readonly #lines = new Set<Line>();
 
-  /** True while all traffic is blocked. */
+  /** True if a drill is currently blocking all traffic to and from the other nodes. */
   get isCut(): boolean {
     return this.#isCut;
   }

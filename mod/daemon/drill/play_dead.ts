@@ -64,8 +64,8 @@ export function endServices(
 }
 
 /**
- * Stops a node and its services, and resolves after `ms`; sooner if the daemon is told to stop, but
- * never while anything is still running.
+ * Stops a node and kills its services. Resolves after `ms` milliseconds, or sooner if the daemon is
+ * told to stop, but never before all services are gone.
  */
 export async function lieDead(
   { runtime, ports }: Pick<Running, "runtime" | "ports">,

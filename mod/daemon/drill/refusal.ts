@@ -21,9 +21,9 @@ export interface Circumstances {
 }
 
 /**
- * Returns why this node refuses the order; null if it accepts it. `pentad drill` has already made
- * more thorough checks, but the cluster may have changed since, and the order could also have been
- * written to the file directly.
+ * Returns why this node refuses a requested drill; null if it accepts it. `pentad drill` has
+ * already made more thorough checks, but the cluster may have changed since, and someone could have
+ * written the request to `ha/drill` directly.
  */
 export function refusalOf(drill: Drill, now: Circumstances): string | null {
   const { quorate, ha, nodes } = now.overview;

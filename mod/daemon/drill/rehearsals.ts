@@ -27,7 +27,7 @@ const AGAIN_MS = 3_600_000;
  */
 const LIMIT_MS = 600_000;
 /**
- * Rehearsal results older than this are not logged, because they are not news. A node sees such
+ * Rehearsal results older than this are not logged, because they are stale. A node sees such
  * results when it catches up, or when an older version of the results file is restored.
  */
 const NEWS_MS = 600_000;
@@ -132,8 +132,8 @@ export async function runRehearsal(
 }
 
 /**
- * Makes the child process `pid` the first that the kernel kills if memory runs out: proc(5),
- * oom_score_adj. It would otherwise inherit the value of the daemon, which must never be killed.
+ * Makes the child process `pid` the first that the kernel kills if memory runs out. It would
+ * otherwise inherit the oom_score_adj (see proc(5)) of the daemon, which must never be killed.
  */
 function endFirst(pid: number): void {
   try {

@@ -56,14 +56,14 @@ export class Drills {
     this.#parts = parts;
   }
 
-  /** Wraps the ports between the node and its host, so that a drill can inject faults. */
+  /** Wraps the node's I/O interfaces and watchdog, so that a drill can inject faults. */
   around<T extends Ports>(ports: T): T {
     return { ...this.cable.around(ports), watchdog: this.watchdog.around(ports.watchdog) };
   }
 
   /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
-    // Ignore orders that are read at startup or from a snapshot: they are stale.
+    // Ignore drill requests that are loaded at startup or from a Raft snapshot: they are stale.
     if (fact.fact !== "config.applied" || fact.whole) return;
     for (const { path, data, version } of fact.changes) {
       if (path === DRILL_FILE) this.#onDrill(parseDrill(data), version);
@@ -161,7 +161,7 @@ function resetHost(): void {
  */
 async function restartFault(host: boolean, isArmed: boolean): Promise<string | null> {
   if (!host && !isArmed) return null;
-  // systemd sets this for each run of a service: systemd.exec(5).
+  // systemd sets INVOCATION_ID for each run of a service; see systemd.exec(5).
   const isService = systemdRuns() && Deno.env.get("INVOCATION_ID") !== undefined;
   if (!isService) return "systemd did not start this daemon, so nothing would restart it";
   const { success } = await systemctl("is-enabled", "--quiet", "pentad.service");

@@ -1,7 +1,7 @@
 /**
- * Answers queries about the history from a database file alone: that of a running node (in a
- * Worker, because some queries are slow), that of a stopped node, or a backup. Errors are thrown
- * as ProblemErrors.
+ * Answers queries about the configuration history using only a database file, which can belong to a
+ * running node, a stopped node or a backup. For a running node this happens in a Worker, because
+ * some queries are slow. Errors are thrown as ProblemErrors.
  *
  * @module
  */
@@ -46,7 +46,7 @@ export const NEWEST_FIRST = {
   ...{ below: Number.MAX_SAFE_INTEGER, from: 0, limit: -1, undo: false },
 } as const;
 
-/** The cluster spec in force; null if the log never had one. */
+/** Returns the cluster spec that is in force in a database; null if none was ever applied. */
 export function specIn(view: DatabaseView): SpecEntry | null {
   const bodies = view.entries().filter(({ index }) => index <= view.meta.applied)
     .map(({ body }) => body);
@@ -101,8 +101,8 @@ export function damagedEntry(index: number, why: string): HistoryEntry {
 }
 
 /**
- * Converts a database record to a history entry; null if it concerns neither the path nor
- * anything below it, or is unreadable.
+ * Converts a database record to a history entry; null if the record is unreadable, or affects
+ * nothing at or below `path`.
  */
 export function entryOf(
   record: HistoryRecord,

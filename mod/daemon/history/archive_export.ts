@@ -15,7 +15,7 @@ export function* exportPieces(view: DatabaseView, point: Point): Generator<Uint8
   const rows = new Map([...all].filter(([path]) => !isWithheld(path)));
   const head: ExportHead = { schema: "pentad.export/1", at, entries: rows.size };
   let piece = `${JSON.stringify(head)}\n`;
-  // Sorted, so that a directory comes before its content.
+  // Sort by path, so that each directory comes before its contents.
   for (const [path, { kind, mtime, data }] of [...rows].sort(([a], [b]) => a < b ? -1 : 1)) {
     const mode = modeOf(kind, path);
     const entry: ExportEntry = { path, kind, mode, mtime, data: data.toBase64() };

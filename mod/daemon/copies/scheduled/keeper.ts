@@ -10,7 +10,7 @@ import { type CopyParts, CopySteps } from "./steps.ts";
 
 /** How long to wait before retrying a failed step. */
 const PAUSE_MS = 30_000;
-/** How often to check this host's data and snapshots while nothing changes in the cluster. */
+/** How often to check this host's data and snapshots when nothing changes in the cluster. */
 const LOOK_MS = 10_000;
 
 /** A step that has failed. */
@@ -52,7 +52,7 @@ export class CopyKeeper {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#transfer.abort();
-    // Ignore errors here: the caller of work() receives them.
+    // Wait for the work in progress, but ignore its errors: the caller of work() receives them.
     await this.#work?.catch(() => {});
   }
 
@@ -65,7 +65,7 @@ export class CopyKeeper {
       this.#quiet = { scene, at: this.#parts.now() };
     } catch (error) {
       // A ProblemError means that the cluster has no majority. Ignore it: the work is retried until
-      // there is one again.
+      // a majority is restored.
       if (!(error instanceof ProblemError)) throw error;
     }
   }

@@ -76,8 +76,8 @@ export class ScheduledCopies {
       ? this.#parts.runtime.node.config.list(SCHEDULED_FOLDER) ?? []
       : fact.changes;
     const names = changed.flatMap(({ path }) => scheduledAt(path) ?? []);
-    // When the whole tree is loaded, clean up after copies that were removed while this node was
-    // offline.
+    // On a full load of the configuration, clean up after scheduled copies that were removed while
+    // this node was offline.
     if (fact.whole) removeCommands(this.#places, names);
     for (const name of names) this.#follow(name);
   }

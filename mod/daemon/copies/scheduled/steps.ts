@@ -85,8 +85,8 @@ export class CopySteps {
   readonly #name: string;
   readonly #parts: CopyParts;
   /**
-   * The start requests from resource drivers that were pending when a majority stored this node's
-   * claim to be the source of the copy.
+   * The requests to start the resource that were pending when a majority recorded this node as the
+   * source of the scheduled copy.
    */
   #claimed: readonly string[] = [];
 
@@ -223,8 +223,8 @@ export class CopySteps {
     const { here, there, now } = this.#parts;
     const host = this.#host(copy);
     const { id, at: takenAt } = newest;
-    // Skip the transfer if this host already has the snapshot, and only the copy's record does not
-    // list it yet.
+    // Skip the transfer if this host already has the snapshot, even though the copy's record does
+    // not list it yet.
     if (bases.includes(id)) return { id, at: await host.timeOf(id) };
     await host.clean();
     const askedAt = now();

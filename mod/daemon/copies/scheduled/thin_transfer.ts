@@ -11,7 +11,7 @@ import type { SnapshotId } from "../../../base/cluster/scheduled_copy.ts";
 
 /** Fraction of a pool that a transfer leaves free for the other volumes. */
 const SPARE = 0.05;
-/** Only one program at a time can read the metadata of a pool that is in use. */
+/** A lock file: only one program at a time can read the metadata of an active LVM thin pool. */
 const LOCK = "/run/lock/pentad-thin";
 
 /**

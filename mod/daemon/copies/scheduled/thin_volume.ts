@@ -186,7 +186,7 @@ export class ThinVolume implements CopyVolume {
     return `/dev/${kept}`;
   }
 
-  /** The name of a snapshot that is not complete yet. */
+  /** Returns the temporary volume name that a snapshot has until it is complete. */
   #part(id: SnapshotId): string {
     return `${this.#prefix.slice(this.#group.length + 1)}-${id}.part`;
   }

@@ -34,13 +34,14 @@ export interface VolumeState {
 
 /** The data of a scheduled copy on one host, and its snapshots. */
 export interface CopyVolume {
-  /** The kind of volume, such as "a btrfs subvolume", and the location of the snapshots. */
+  /** The kind of volume, such as "a btrfs subvolume". */
   readonly kind: string;
+  /** Where the snapshots are stored. */
   readonly place: string;
   look(): Promise<VolumeState>;
   /**
-   * Creates the location for snapshots. Throws an Error with the reason if this host cannot take
-   * part.
+   * Creates the location for snapshots. Throws an Error with the reason if this host cannot hold
+   * the scheduled copy.
    */
   setUp(): Promise<void>;
   setReadOnly(isReadOnly: boolean): Promise<void>;
@@ -52,7 +53,7 @@ export interface CopyVolume {
   timeOf(id: SnapshotId): Promise<number>;
   /** Recreates the data from a snapshot. */
   restore(id: SnapshotId): Promise<void>;
-  /** Removes the data, which is known to exist elsewhere. */
+  /** Deletes this host's working copy of the data, which is known to exist elsewhere. */
   discard(): Promise<void>;
   /** Moves the data aside and keeps it. Returns the new location. */
   keepData(at: Date): Promise<string>;
@@ -74,7 +75,10 @@ export interface TransferScripts {
   readonly receive: string;
 }
 
-/** Returns the name suffix for data that is kept because no other node took it over. */
+/**
+ * Returns the name suffix for data that is set aside because it may contain writes that were left
+ * behind in a takeover.
+ */
 export function keptName(at: Date): string {
   return `not-taken-over-${at.toISOString().slice(0, 19).replaceAll(":", "")}`;
 }

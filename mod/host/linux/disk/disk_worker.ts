@@ -18,7 +18,7 @@ type Result = DiskAnswer["result"];
 const READ_BYTES = 64 * 1024;
 const DETAIL_LENGTH_MAX = 300;
 
-/** Serves calls from stdin until it closes; then the process exits. */
+/** Executes the disk requests that arrive on stdin, and exits the process when stdin closes. */
 // deno-lint-ignore require-await -- a main function: it never returns
 export async function diskWorker(): Promise<never> {
   const nexus = toHex(crypto.getRandomValues(new Uint8Array(8)));

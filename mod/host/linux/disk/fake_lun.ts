@@ -90,7 +90,7 @@ export class LunFile implements WorkerDisk {
   }
 
   /**
-   * Returns immediately: no earlier write can be pending, because each process counts as a separate
+   * There are never any pending writes to drain, because each process counts as a separate
    * initiator and holds the file lock while it writes.
    */
   drain(): DiskFailure | null {

@@ -22,7 +22,7 @@ import { REGISTRATIONS_MAX } from "../../scsi/reply.ts";
 /** Maximum length of a state file; a longer one is malformed. */
 export const STATE_BYTES_MAX = 64 * 1024;
 
-/** The registration of one nexus. */
+/** The reservation key that one SCSI I_T nexus (initiator session) has registered. */
 export interface Registration {
   /** Id of the nexus: 16 hex digits. */
   readonly nexus: string;
@@ -30,7 +30,7 @@ export interface Registration {
   readonly key: string;
 }
 
-/** How real targets deviate from the standard. */
+/** Ways in which real storage targets deviate from the SCSI standard for reservations. */
 export interface Habits {
   /**
    * The amount by which PRGENERATION increases for each registration that READ KEYS lists. 3PAR and
@@ -39,13 +39,13 @@ export interface Habits {
    */
   readonly counts: number;
   /**
-   * A PREEMPT by the holder of the reservation only changes its type and removes no registration,
-   * as with the Linux target for NVMe.
+   * True if a PREEMPT by the reservation holder only changes the reservation type and removes no
+   * registration, as with the Linux target for NVMe.
    */
   readonly spares: boolean;
 }
 
-/** A target without deviations. */
+/** The behaviour of a storage target that follows the SCSI standard exactly. */
 export const STANDARD: Habits = { counts: 1, spares: false };
 
 /** What a target remembers about its reservations; with APTPL, even across its restarts. */
@@ -53,8 +53,8 @@ export interface LunState {
   readonly generation: number;
   readonly registrations: readonly Registration[];
   /**
-   * The nexus that holds the reservation; null if there is none. With types 7 and 8, every
-   * registrant holds it.
+   * The nexus that holds the reservation; null if there is none. With the "all registrants"
+   * reservation types (7 and 8), every registered nexus holds it.
    */
   readonly holder: string | null;
   readonly type: ReservationType | null;

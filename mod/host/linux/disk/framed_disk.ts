@@ -81,7 +81,7 @@ export class FramedDisk implements Disk {
   }
 
   register(key: string, done: (failure: DiskFailure | null) => void): void {
-    // A key of zero would remove the registration.
+    // Reject a reservation key of zero: registering it would unregister this host instead.
     if (key === NO_KEY) return queueMicrotask(() => done(notAKey(key)));
     this.command({ kind: "register", old: null, key, ...WHERE_IT_CAN }, done);
   }
@@ -142,7 +142,7 @@ const WHERE_IT_CAN = { persist: null, allTargetPorts: false, initiatorPorts: [] 
 
 type Framed = Extract<DiskCall, { kind: "command" }>["command"];
 
-/** Returns the command in the form in which it is sent, with defaults for any omitted fields. */
+/** Returns a reservation command in its wire form, with defaults for any omitted fields. */
 export function complete(command: ReservationCommand): Framed {
   if (command.kind === "preempt") return { ...command, abort: command.abort ?? true };
   if (command.kind !== "register") return command;

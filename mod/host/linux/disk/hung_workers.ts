@@ -19,8 +19,8 @@ export function heldProcess(data: string, parent = Deno.ppid): number | null {
   for (const { name } of Deno.readDirSync("/proc")) {
     const pid = Number(name);
     if (!Number.isInteger(pid) || pid === Deno.pid) continue;
-    // Check the command line last. It is read from the memory of the process, and if the process
-    // is stuck on any disk, that read may hang as well.
+    // Call `isDiskWorker` last: it reads /proc/PID/cmdline, which comes from the process's memory
+    // and can hang if the process is stuck on any disk.
     if (opens(pid, data) && isGivenUp(pid, parent) && isDiskWorker(pid)) return pid;
   }
   return null;
@@ -60,7 +60,7 @@ function opens(pid: number, file: string): boolean {
       if (linkOf(`${folder}/${name}`) === file) return true;
     }
   } catch {
-    // If the directory cannot be read, the process has exited in the meantime.
+    // If its directory in /proc cannot be read, the process has exited in the meantime.
   }
   return false;
 }

@@ -49,7 +49,7 @@ export class NvmeWay implements ReservationWay {
     this.#files = files;
   }
 
-  /** Opens every path that can be opened. */
+  /** Opens all paths to an NVMe namespace; fails only if none of them can be opened. */
   static open(names: readonly string[]): NvmeWay | DiskFailure {
     const files: NvmeFile[] = [];
     let failure: DiskFailure = { failure: "absent", detail: "There is no path to the disk" };

@@ -1,8 +1,7 @@
 /**
- * The disk port. It starts one child process for each open disk: this same program, running as a
- * disk worker. For a file or witness folder that stands in for a disk, the child is also the nexus
- * (the session of an initiator): its registration stays after the child has exited, and a new child
- * is a new nexus.
+ * Implements `DiskPort` with one child process per open disk: pentad itself, running as a disk
+ * worker. If a file or witness folder emulates the disk, each child also acts as a separate SCSI
+ * initiator session (nexus), whose reservation key stays registered after the child exits.
  *
  * @module
  */
@@ -25,8 +24,8 @@ import {
 } from "./framed_disk.ts";
 
 /**
- * The environment variable that tells a disk process where to store the highest revision that it
- * has seen for each witness folder ({@link DiskProcessOptions.memory}).
+ * The environment variable that tells a disk process where to store the highest revision number
+ * that it has seen of each witness folder's content ({@link DiskProcessOptions.memory}).
  */
 export const MEMORY_VARIABLE = "PENTAD_WITNESS_MEMORY";
 /** The argument that starts the program as a disk worker. */
@@ -44,8 +43,8 @@ export interface DiskProcessOptions {
   /** How to start this same program: `[deno, "run", flags…, "main.ts"]`, or `[executable]`. */
   readonly selfCommand: readonly string[];
   /**
-   * The directory in which disk processes store the highest revision that they have seen for each
-   * witness folder.
+   * The directory in which disk processes store the highest revision number that they have seen of
+   * each witness folder's content.
    */
   readonly memory?: string;
 }

@@ -68,8 +68,8 @@ export interface Snapshot {
 }
 
 /**
- * How far commands get over a path. `unit`: the disk. `target`: only the target, which reports that
- * the disk must be accessed over another path. `nowhere`: nothing responds.
+ * What a SCSI path can reach. `unit`: the disk. `target`: only the storage target, which reports
+ * that the disk must be accessed over another path. `nowhere`: nothing responds.
  */
 export type Reach = "unit" | "target" | "nowhere";
 
@@ -152,8 +152,8 @@ export class ScsiPath {
   }
 
   /**
-   * Called once the registrations have been read, after every path has reported its unit
-   * attentions. Resets {@link ejected}.
+   * Resets {@link ejected}. Call this after clearing the SCSI unit attentions on every path and
+   * then reading the disk's registrations.
    */
   looked(): void {
     this.#ejected = false;
@@ -225,8 +225,8 @@ export class ScsiPath {
   }
 
   /**
-   * Retries a command with a larger allocation length while the response does not fit, or leaves
-   * fewer than `spare` bytes unused.
+   * Retries a command with a larger allocation length until the response fits with at least `spare`
+   * bytes left over.
    */
   #whole(
     build: (length: number) => ScsiCommand,

@@ -55,8 +55,8 @@ const JOINS_MAX = 4;
 /** Options for {@link ScsiWay.open}. */
 export interface ScsiWayOptions {
   /**
-   * Returns the current paths to the disk, if they may change. Called whenever the registrations
-   * are read.
+   * For a disk whose paths can change, returns the current paths. Called whenever the disk's
+   * registrations are read.
    */
   readonly list?: () => readonly string[];
   readonly openFile?: OpenScsi;
@@ -82,7 +82,7 @@ export class ScsiWay implements ReservationWay {
   }
 
   /**
-   * Opens every path. A path that has just disappeared counts as a failure only if all paths have.
+   * Opens all paths to a disk. Paths that have disappeared are skipped, unless none is left.
    */
   static open(names: readonly string[], options: ScsiWayOptions = {}): ScsiWay | DiskFailure {
     const paths: ScsiPath[] = [];
@@ -151,18 +151,19 @@ export class ScsiWay implements ReservationWay {
   }
 
   /**
-   * Sends a COMPARE AND WRITE that uses the same random block as the expected and the new data: it
-   * changes nothing, whatever is on the disk, but the target treats it as a write. A target without
-   * this command gets a zero-length WRITE. It may accept that without checking the reservation, as
-   * LIO does, but a conflict is conclusive.
+   * Tests whether this host is allowed to write to the disk. Sends a COMPARE AND WRITE that uses
+   * the same random block as the expected and the new data: it changes nothing, whatever is on the
+   * disk, but the target treats it as a write. A target without this command gets a zero-length
+   * WRITE. Some targets, such as LIO, accept that without checking the reservation, so only a
+   * reservation conflict is conclusive.
    */
   tryWrite(): DiskFailure | null {
     const path = this.#answering();
     if (isFailure(path)) return path;
     const size = readCapacity();
     const told = path.run(size);
-    // The Linux target (LIO) refuses even READ CAPACITY to a nexus that may not read. Such a nexus
-    // may not write either.
+    // The Linux target (LIO) refuses even READ CAPACITY to a nexus without read access. Such a
+    // nexus has no write access either.
     if (told.end !== "good") return onPath(path, told, size.name);
     const capacity = decodeCapacity(told.data);
     if (capacity === null) return damaged(size.name, told.data);

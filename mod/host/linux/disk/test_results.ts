@@ -55,7 +55,7 @@ export async function keptDiskTests(state: string): Promise<KeptTests> {
   const tests: KeptTest[] = [];
   const faults: string[] = [];
   for (const name of (await namesIn(folder)).slice(0, TESTS_MAX)) {
-    // Read the files one at a time, because they are small and few.
+    // The result files are small and few, so there is no need to read them in parallel.
     const read = await readOne(`${folder}/${name}`);
     if (typeof read === "string") faults.push(`"${folder}/${name}" ${read}`);
     else tests.push(read);
@@ -111,7 +111,7 @@ async function prune(folder: string): Promise<void> {
   }
 }
 
-/** A temporary file that is older than this will never be renamed. */
+/** A temporary file older than this is left over from an interrupted write. */
 const HALF_MS = 60 * 60 * 1000;
 
 async function namesIn(folder: string): Promise<string[]> {

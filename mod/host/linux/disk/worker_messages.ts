@@ -31,7 +31,7 @@ import { TRANSFER_BYTES_MAX } from "./direct_io.ts";
  * message.
  */
 export const FRAME_BYTES_MAX = TRANSFER_BYTES_MAX + 4096;
-/** Maximum length of a path: linux/limits.h, PATH_MAX. */
+/** Maximum length of a path (PATH_MAX in linux/limits.h). */
 export const PATH_BYTES_MAX = 4096;
 /** Maximum number of initiator ports in one registration. */
 export const PORTS_MAX = 64;

@@ -24,9 +24,9 @@ export function bytesDurable(path: string, bytes: Uint8Array<ArrayBuffer>): void
 }
 
 /**
- * Throws if this many bytes cannot be written to the file system that contains a directory, because
- * it is full, read-only or broken. The bytes are actually written, because statfs(2) also counts
- * blocks that ext4 never allocates.
+ * Throws if `bytes` bytes cannot be written in `folder` because its file system is full, read-only
+ * or broken. It really writes them, because the free space that statfs(2) reports includes blocks
+ * that ext4 never allocates.
  */
 export function mustHold(folder: string, bytes: number): void {
   const path = `${folder}/room`;
@@ -42,8 +42,8 @@ export function mustHold(folder: string, bytes: number): void {
 }
 
 /**
- * Creates the temporary file for the write test. If that fails only because the file system has run
- * out of inodes, the error says so.
+ * Creates the temporary file with which {@link mustHold} tests for free space. If that fails only
+ * because the file system has run out of inodes, the error says so.
  */
 function openRoom(path: string, folder: string): Deno.FsFile {
   try {

@@ -50,7 +50,7 @@ export class FreeSpace {
     this.#tell = tell;
   }
 
-  /** True while the free space is so low that administrators should be warned. */
+  /** True if the free space is so low that administrators should be warned. */
   get isLow(): boolean {
     const free = this.freeBytes;
     return free !== null && free < LOW_SPACE_BYTES;

@@ -34,10 +34,10 @@ const STICKY = 0o1000;
 
 /**
  * Returns a message that explains how another user could replace a file that this user writes in a
- * directory; null if no other user could. A user who owns a directory above the file, or may write
- * in one, can replace everything below: two calls with the same path may then reach different
- * files. `sudoer` is the user who ran sudo, and is trusted because they could act as this user
- * anyway.
+ * directory; null if no other user could. A user who owns a directory above the file, or can write
+ * to one, can replace everything below it, so that the same path leads to a different file from one
+ * system call to the next. `sudoer` is the user who ran sudo, and is trusted because they could act
+ * as this user anyway.
  */
 export function exchangeFault(directory: string, sudoer: Account | null = null): string | null {
   const users = [0, Deno.uid(), sudoer?.uid];

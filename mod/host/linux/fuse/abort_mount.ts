@@ -40,8 +40,8 @@ export async function endStuckMount({ daemon, target }: DaemonMount): Promise<bo
   try {
     Deno.writeTextFileSync(`${CONNECTIONS}/${connection}/abort`, "1", { create: false });
   } catch {
-    // Not every host has the `abort` file. A forced unmount aborts the connection, too, and removes
-    // an unused mount.
+    // Not every host has the `abort` file under /sys/fs/fuse/connections. Fall back to a forced
+    // unmount, which also aborts the FUSE connection, and removes the mount if it is unused.
     await unmount(path, MNT_FORCE | UMOUNT_NOFOLLOW);
   }
   return true;

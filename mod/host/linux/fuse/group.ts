@@ -8,8 +8,8 @@
 const GROUP = "www-data";
 
 /**
- * Returns the id of the group that may read the tree; 0 (root's group) if this host has no
- * such group.
+ * Returns the id of the group that may read the mounted configuration; 0 (root's group) if this
+ * host has no such group.
  */
 export function treeGroup(path = "/etc/group"): number {
   return groupId(GROUP, path) ?? 0;

@@ -46,8 +46,8 @@ export async function freeMountPoint(state: string): Promise<boolean> {
   try {
     Deno.removeSync(`${state}/${FILE}`);
   } catch {
-    // If the file that records the mount point cannot be removed, for example because the disk is
-    // read-only, the immutable attribute is cleared again later, which is harmless.
+    // Failing to remove the file that records the mount point (on a read-only disk, say) is
+    // harmless: a later call just clears the directory's immutable attribute a second time.
   }
   return true;
 }

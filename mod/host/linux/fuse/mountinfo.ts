@@ -67,7 +67,7 @@ export function mountBelow(mounts: readonly Mount[], path: string): Mount | null
   return mountAt(mounts, "/");
 }
 
-/** Decodes space, tab, newline, `#` and backslash, which are written as three octal digits. */
+/** Decodes the octal escapes that mountinfo uses for space, tab, newline, `#` and backslash. */
 function plain(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, digits) => String.fromCharCode(parseInt(digits, 8)));
 }

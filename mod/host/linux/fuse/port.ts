@@ -18,8 +18,8 @@ import { prepareTarget, TYPE } from "./mount_point.ts";
 import { mountAt, readMounts } from "./mountinfo.ts";
 
 /**
- * Size of the buffer for requests: the largest has 1 MiB of data
- * (config/fuse/protocol/constants.ts) and its headers.
+ * Size of the buffer for FUSE requests: up to 1 MiB of data (see
+ * config/fuse/protocol/constants.ts), plus headers.
  */
 const BUFFER_BYTES = 1024 * 1024 + 4096;
 

@@ -29,8 +29,8 @@ export const SPIN_MS = 0.03;
  */
 export const TURN_MS = 2;
 /**
- * Maximum number of notifications to the kernel that are written at a time. The kernel may block
- * each of them, which occupies one of about 30 threads.
+ * Maximum number of notifications to the kernel that are written concurrently. Each write can block
+ * in the kernel, and then ties up one of the runtime's roughly 30 pool threads.
  */
 export const NOTICES_AT_ONCE_MAX = 4;
 /** Maximum number of notifications waiting to be written; more are dropped. */
@@ -68,7 +68,7 @@ export class LinuxFuseSession implements FuseSession {
   /** Notifications to the kernel that are waiting to be written. */
   #notices: Uint8Array[] = [];
   readonly #writing = new Set<Promise<void>>();
-  /** Why the session is ending; null while it runs. */
+  /** Why the session is ending; null until it begins to end. */
   #end: string | null = null;
   #ending: Promise<void> | null = null;
   #closed = false;
@@ -160,9 +160,8 @@ export class LinuxFuseSession implements FuseSession {
   }
 
   /**
-   * First tries a normal unmount, while requests are still answered. If files are open, or requests
-   * are no longer answered, it uses force: MNT_FORCE aborts pending requests, so that no program
-   * waits forever for a reply.
+   * Unmounts the file system. If a normal unmount fails, for example because files are open, it
+   * forces one: MNT_FORCE aborts pending requests, so that no program waits forever for a reply.
    */
   async #unmount(): Promise<void> {
     for (const flags of [0, MNT_DETACH | MNT_FORCE]) {

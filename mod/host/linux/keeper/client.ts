@@ -109,8 +109,8 @@ export class Keeper {
 
   /**
    * Sends a request; resolves with null if the keeper replies `ok`, and otherwise with the reason
-   * for the failure. A request that contains its own send time is passed as a function, because the
-   * keeper may have to be started first, which takes seconds on a busy host.
+   * for the failure. Pass a timestamped request as a function, so that it is built just before it
+   * is sent: the keeper may have to be started first, which takes seconds on a busy host.
    */
   async ask(
     ask: KeeperRequest | (() => KeeperRequest),
@@ -125,7 +125,7 @@ export class Keeper {
   }
 
   /**
-   * Sends a message without waiting for the reply. While no keeper is connected, the message is
+   * Sends a message without waiting for the reply. If no keeper is connected, the message is
    * dropped, because the callbacks registered with {@link onConnect} will resend it.
    */
   tell(ask: KeeperRequest): void {

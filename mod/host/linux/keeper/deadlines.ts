@@ -18,8 +18,8 @@ import type { ProcessName } from "../process/proc.ts";
 const PAUSE_MS_MIN: Millis = 50;
 /**
  * Maximum pause between two attempts to kill all resources. The pause doubles after each failed
- * attempt, because the next one runs the failed cleanup command again. The maximum is shorter than
- * the shortest watchdog timeout.
+ * attempt, so that a failing cleanup command is not rerun in a tight loop. The maximum is shorter
+ * than the shortest watchdog timeout.
  */
 const PAUSE_MS_MAX: Millis = 1000;
 
@@ -52,7 +52,7 @@ export class KeeperDuty {
     this.#lease = until;
   }
 
-  /** True while resources may run. Before the first lease, none may. */
+  /** True if resources are allowed to run at `now`; always false before the first lease. */
   held(now: Instant): boolean {
     return this.#lease !== null && now < this.#lease && this.#wanted === this.#killed;
   }
@@ -127,8 +127,8 @@ export class KeeperDuty {
   }
 
   /**
-   * Returns the action that is due at `now`. It changes nothing: a message that was sent in time may
-   * still be read before the caller acts.
+   * Returns the action that is due at `now`. It has no side effects, because the caller might still
+   * read a message that extends the deadline before it acts.
    */
   due(now: Instant): Duty {
     if (this.#armed !== null && now >= this.#armed.until) return "bite";

@@ -37,7 +37,7 @@ const IDLE_MS: Millis = 400;
 const SILENCE_MS: Millis = 2000;
 /**
  * Number of consecutive idle checks after which the keeper exits. One is not enough, because the
- * daemon may have died in the middle of a start.
+ * daemon may have died in the middle of starting a resource.
  */
 const IDLE_LOOKS = 3;
 /** Exit code of a keeper that is no longer needed. */
@@ -62,8 +62,8 @@ export async function keeperMain(args: readonly string[]): Promise<number> {
   try {
     Deno.writeTextFileSync("/proc/self/oom_score_adj", "-1000");
   } catch {
-    // Only root may lower oom_score_adj. Otherwise the kernel may kill the keeper when memory runs
-    // out.
+    // Only root can lower oom_score_adj. A keeper that is not root carries on without protection
+    // from the OOM killer.
   }
   const self = `${Deno.pid} ${readStat(Deno.pid)?.start ?? 0}`;
   let listener: Deno.Listener<Deno.UnixConn> | null;
@@ -123,7 +123,7 @@ class Keeper {
   readonly #self: string;
   readonly #listener: Deno.Listener<Deno.UnixConn>;
   readonly #ended = Promise.withResolvers<number>();
-  /** Resources that the daemon may start at any moment. */
+  /** Resources that the daemon has announced it is about to start. */
   readonly #pending = new Set<ResourceId>();
   /** Callbacks for unanswered `kill-all` requests. */
   #waiting: ((why: string | null) => void)[] = [];
@@ -191,8 +191,8 @@ class Keeper {
     if (connection === null || this.#connection !== connection) return;
     this.#connection = null;
     connection.close();
-    // Any resource that the daemon was about to start is either running by now or will never start.
-    // So if the lease has ended, kill everything once more.
+    // The daemon has disconnected, so any resource that it was about to start is either running by
+    // now or will never start. If the lease has ended, kill everything once more to catch those.
     if (this.#pending.size > 0 && !this.#duty.held(boottime())) this.#duty.want();
     this.#pending.clear();
     this.#turn();
@@ -360,7 +360,7 @@ class Keeper {
       : `found daemon ${daemon.pid} dead`;
     this.#write(`${what}; ${left.length} processes are left`);
     this.#pending.clear();
-    // Keep retrying while anything is left. Another daemon may have connected by now and be waiting
+    // Retry the cleanup until it succeeds. Another daemon may have connected by now and be waiting
     // for the reply to a `kill-all`.
     for (let why = await this.#undoAll(); why !== null; why = await this.#undoAll()) {
       for (const done of this.#waiting.splice(0)) done(why);
@@ -422,7 +422,7 @@ class Keeper {
       if (file.statSync().size > LOG_BYTES_MAX) file.truncateSync(0);
       file.writeSync(ENCODER.encode(`${new Date().toISOString()} ${text}\n`));
     } catch {
-      // Only the log entry is lost: a full or missing run directory must not stop the keeper.
+      // Ignore a failed log write: a full or missing run directory must not stop the keeper.
     }
   }
 }

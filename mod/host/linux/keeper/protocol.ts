@@ -38,7 +38,7 @@ export const KEEPER_ARGUMENT = "keeper";
 /** A keeper prints this once it is listening; any other output explains why it could not start. */
 export const KEEPER_READY = "ready";
 
-/** A request from the daemon, as in the table at the top of this file. */
+/** A request from the daemon to the keeper; the module comment describes each verb. */
 export type KeeperRequest =
   | { readonly verb: "hello"; readonly protocol: number }
   | { readonly verb: "guard"; readonly until: Instant; readonly sentAt: Instant }
@@ -157,8 +157,7 @@ function whole(word: string | undefined): number | null {
 
 /**
  * Parses an instant, which may be infinite: `Infinity` means never, `-Infinity` long ago.
- * JavaScript prints a fraction with as many digits as the number needs, at most 17 significant
- * ones.
+ * Long fractions are accepted, because JavaScript prints up to 17 significant digits.
  */
 function time(word: string | undefined): Instant | null {
   const fine = word !== undefined && /^-?(?:Infinity|\d{1,15}(?:\.\d{1,20})?)$/.test(word);

@@ -11,7 +11,7 @@ import type { Keeper } from "./client.ts";
 import type { KeeperRequest } from "./protocol.ts";
 import { readStat } from "../process/proc.ts";
 
-/** The process watchdog. At most one is armed at a time. */
+/** A software watchdog that the keeper process implements. At most one is armed at a time. */
 export class ProcessWatchdogPort implements WatchdogPort {
   readonly #keeper: Keeper;
   #armed: { readonly timeoutMs: Millis } | null = null;

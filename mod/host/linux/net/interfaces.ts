@@ -33,8 +33,8 @@ function outwardIp(address: string): Uint8Array | null {
 export class OwnInterfaces {
   readonly #wanted: readonly { readonly address: string; readonly ip: string }[];
   /**
-   * The interface that last had each address, because some hosts remove an address when its
-   * interface loses the carrier.
+   * The interface that last had each address. This must be remembered, because some hosts remove an
+   * address when its interface loses the carrier.
    */
   readonly #last = new Map<string, number>();
   #found: readonly OwnInterface[] = [];

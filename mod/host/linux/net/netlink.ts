@@ -161,7 +161,7 @@ export function readNews(bytes: Uint8Array, seq: number): NetlinkNews | null {
   const addresses: AddressInfo[] = [];
   let end: number | null = null;
   let torn = false;
-  // This loop terminates, because every message is at least as long as its header.
+  // This loop terminates, because each iteration advances by at least one message header.
   for (let at = 0; at + HEADER <= bytes.length;) {
     const length = view.getUint32(at, true);
     if (length < HEADER || at + length > bytes.length) return null;

@@ -18,8 +18,8 @@ export interface PathSize {
 }
 
 /**
- * Size of a packet that every host must accept (RFC 791). It is tried in the first round, to see
- * whether the host answers at all.
+ * Size of a packet that every host must accept (RFC 791). It is among the first sizes probed, to
+ * see whether the host answers at all.
  */
 const SMALL_BYTES = 576;
 /** Largest packet size that is tried. Only the loopback interface supports larger packets. */
@@ -106,7 +106,7 @@ async function longest(echoes: Echoes, sends: number): Promise<number> {
   return takes;
 }
 
-/** Sends echoes of different sizes to one host. */
+/** Sends ICMP echo requests of different sizes to one host. */
 class Echoes {
   readonly #socket: RawSocket;
   readonly #family: Family;
@@ -119,7 +119,7 @@ class Echoes {
     this.#to = to;
   }
 
-  /** Sends one round of echoes; returns the packet sizes that were answered. */
+  /** Pings the host with packets of each size in `sizes`; returns the sizes that were answered. */
   async round(sizes: readonly number[]): Promise<Set<number>> {
     const answered = new Set<number>();
     for (let tried = 0; tried < TRIES && answered.size < sizes.length; tried++) {
@@ -136,8 +136,8 @@ class Echoes {
   }
 
   /**
-   * Sends an echo with the packet size as its sequence number, so that the reply identifies the
-   * size.
+   * Sends an ICMP echo request with the packet size as its sequence number, so that the reply
+   * identifies the size.
    */
   #send(size: number): void {
     const bytes = new Uint8Array(Math.max(ECHO_BYTES, size - this.#family.headerBytes));
@@ -151,7 +151,8 @@ class Echoes {
   }
 
   #sizeIn(packet: Bytes): number | null {
-    // A raw IPv4 socket receives the IP header, too; its length is given in words.
+    // A raw IPv4 socket receives the IP header, too; the header gives its own length in 32-bit
+    // words.
     const start = this.#family === V4 ? 4 * ((packet[0] ?? 0) & 15) : 0;
     if (packet.length < start + ECHO_BYTES || packet[start] !== this.#family.answer) return null;
     const view = new DataView(packet.buffer, start);

@@ -206,7 +206,7 @@ class Connection implements TcpConnection {
           this.#queued = Math.max(0, this.#queued - length);
         }
       } catch {
-        // Closing also aborts the read, which then reports that the connection is closed.
+        // The write failed. Closing aborts the pending read, which then reports the disconnect.
         this.close();
       }
     }

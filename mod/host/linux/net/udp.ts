@@ -105,7 +105,7 @@ class Socket implements LinuxUdpSocket {
   }
 
   /**
-   * Returns the parsed form of an address. Each address is parsed only once, because peers are few
+   * Parses an address. The result is cached, because peers are few
    * and their addresses never change.
    */
   #addressOf(text: string): Deno.NetAddr | null {

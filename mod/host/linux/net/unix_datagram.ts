@@ -77,6 +77,6 @@ function remove(path: string): void {
   try {
     Deno.removeSync(path);
   } catch {
-    // There is no socket: it never existed, or its directory was removed.
+    // There is no socket file to remove: it never existed, or its directory was removed.
   }
 }
