@@ -25,7 +25,7 @@ import { printIncident, printNow } from "../output/incident.ts";
 import { safeText } from "../output/print.ts";
 import { localDate } from "../output/status.ts";
 
-/** How many events are read; on a quiet cluster, this covers months. */
+/** How many events `pentad explain` reads; on an uneventful cluster, this covers months. */
 const EVENTS_MAX = 5000;
 /** How many recent events are printed when a code is explained. */
 const CODE_EVENTS_MAX = 3;
@@ -110,7 +110,7 @@ function fixOf({ id, wanted, state }: ResourceStatus): string {
   return `find out why it is not running with pentad explain ${id}`;
 }
 
-/** Returns the members if the subject is a group of resources, otherwise null. */
+/** Returns the members of the resource group named `subject`; null if it is not a group. */
 async function membersOf(cli: Cli, subject: string | undefined): Promise<string[] | null> {
   if (subject === undefined || groupNameIn(subject) === null) return null;
   const group = await cli.client.get<{ members: readonly ResourceStatus[] }>(addressOf(subject));
@@ -140,8 +140,8 @@ function mustBeKnown(subject: string | undefined, status: StatusDocument | null)
 }
 
 /**
- * The events up to this node's last start, when it logged how its previous run had ended. Later
- * events cannot explain why it went down.
+ * Returns the events that may explain why this node went down: those up to its last start, when it
+ * logged how its previous run had ended.
  */
 function untilStart(events: readonly PastEvent[]): readonly PastEvent[] {
   const start = events.findLastIndex(({ text }) => / is running, boot=/.test(text));

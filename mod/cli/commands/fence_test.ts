@@ -1,5 +1,5 @@
 /**
- * `pentad node fence-device test`: switches a node off and on again, to test its fence devices
+ * `pentad node fence-device test`: power-cycles a node to test its fence devices
  * before they are needed.
  *
  * @module
@@ -14,7 +14,7 @@ import { backAgain, mustBeOkToStop, untilEmpty } from "./node/drain.ts";
 
 const RISK = "not-ok-to-stop";
 /**
- * Time limit for switching a node off and on. It covers three runs of the fence agent, of at most
+ * Time limit for power-cycling a node. It covers three runs of the fence agent, of at most
  * 300 s each, plus a margin.
  */
 const CYCLE_MS = 930_000;

@@ -45,8 +45,8 @@ export function pageCommand(cli: Cli): CommandUnknownOpts {
 }
 
 /**
- * Reads the certificate; null if there is none. Without one, the page is served on this host only,
- * because its token would cross the network unencrypted.
+ * Reads the TLS certificate; null if none was given. Without one, the web page is served on
+ * localhost only, because its access token would otherwise cross the network unencrypted.
  */
 async function certificateFrom(host: string, certificate?: string, key?: string) {
   if (certificate !== undefined && key !== undefined) {

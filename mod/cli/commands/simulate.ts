@@ -127,8 +127,8 @@ export async function dryRun(
 }
 
 /**
- * Adds `events` to a description of the current cluster, and validates the result like a file, so
- * that errors are reported before the simulation begins.
+ * Adds `events` to a description of the current cluster, and validates the result as if it were a
+ * user's simulation file, so that errors are reported before the simulation begins.
  */
 async function withEvents(
   live: SimulationFile,

@@ -18,7 +18,7 @@ const STATES: Readonly<Record<string, "mains" | "battery" | "low">> = {
   FSD: "low",
   SHUTDOWN: "low",
 };
-/** The event after which upsmon switches the host off. */
+/** The event after which the UPS monitor, upsmon(8), powers off the host. */
 const LAST = "SHUTDOWN";
 
 export function upsCommand(cli: Cli): CommandUnknownOpts {

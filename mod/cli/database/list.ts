@@ -1,4 +1,4 @@
-/** `pentad database list`. @module */
+/** `pentad database list`: lists the replicated databases. @module */
 import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
 import type { Cli } from "../cli.ts";
 import { safeText } from "../output/print.ts";

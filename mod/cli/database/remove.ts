@@ -1,4 +1,4 @@
-/** `pentad database remove`. @module */
+/** `pentad database remove`: removes a replicated database from the cluster. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";

@@ -1,7 +1,7 @@
 /**
- * `pentad database use`: lets an administrator promote an old instance when the newer one will not
- * come back. The newer instance is then left untouched and unused until `pentad database overwrite`
- * discards its data.
+ * `pentad database use`: lets an administrator promote an out-of-date instance when the newer one
+ * will not come back. The newer instance is then left untouched and unused until `pentad database
+ * overwrite` discards its data.
  *
  * @module
  */

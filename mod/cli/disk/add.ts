@@ -119,7 +119,9 @@ function placeText({ devices, size }: ReplicatedDisk, node: string): string {
   return `of ${bytes} in ${place.startsWith("/") ? `a file in ${place}` : `volume group ${place}`}`;
 }
 
-/** Describes a disk that does not exist yet. Throws if the locations or nodes are invalid. Pure. */
+/**
+ * Builds the record for a new replicated disk. Throws if the locations or nodes are invalid. Pure.
+ */
 export function newDisk(
   { nodes, request, disks }: {
     readonly nodes: readonly string[];

@@ -1,4 +1,4 @@
-/** `pentad disk grow`. @module */
+/** `pentad disk grow`: enlarges a replicated disk. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 import { formatBytes, parseSize } from "../../base/size.ts";
 import type { StatusDocument } from "../../node/view.ts";

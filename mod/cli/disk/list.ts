@@ -1,4 +1,4 @@
-/** `pentad disk list`. @module */
+/** `pentad disk list`: lists the replicated disks. @module */
 import { currentText, workText } from "../../explain/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";

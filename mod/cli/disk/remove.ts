@@ -1,4 +1,4 @@
-/** `pentad disk remove`. @module */
+/** `pentad disk remove`: removes a replicated disk from the cluster. @module */
 import { isToBeMade } from "../../base/cluster/disk_place.ts";
 import { diskPath, parseDisk } from "../../base/cluster/replicated_disk.ts";
 import { encodeText } from "../../base/codec/bytes.ts";

@@ -60,8 +60,8 @@ function refuseWriter({ name, nodes, writer, size_bytes: size }: DiskStatus, fro
 }
 
 /**
- * Returns the disk with one copy at a new location, where that copy is initially empty. Throws if
- * data would be lost. Pure.
+ * Returns an updated disk record in which one copy is replaced by an empty one at a new location.
+ * Throws if data would be lost. Pure.
  */
 export function withCopyAt(
   disk: ReplicatedDisk,

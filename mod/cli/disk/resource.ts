@@ -14,8 +14,8 @@ import { untilSettled } from "../client/outcome.ts";
 import { editTreeFile, removeTreeFile } from "../client/tree_file.ts";
 
 /**
- * Time limit for taking over a DRBD disk that is in use. Each node checks whether it is writing to
- * the disk, and the limit allows for failed checks, which are retried after a minute.
+ * Time limit for taking over a DRBD disk that is in use. It leaves time for retries: each node
+ * checks whether it is the disk's writer, and repeats a failed check after a minute.
  */
 const ADOPT_MS = 300_000;
 

@@ -36,12 +36,15 @@ export async function readCopy(
   return { copy: parseScheduled(encodeText(text)), version };
 }
 
-/** True if this is the name of a scheduled copy. */
+/** True if `name` is a scheduled copy: a disk that is replicated by periodic snapshots. */
 export async function isScheduled(cli: Cli, name: string): Promise<boolean> {
   return isDiskName(name) && (await readCopy(cli, name)).version > 0;
 }
 
-/** The columns of `pentad disk list`: name, path, nodes, which data is current, and since when. */
+/**
+ * Returns the `pentad disk list` row for a disk replicated by snapshots: name, path, nodes, how
+ * recent each node's data is, and the time of the oldest copy.
+ */
 export function scheduledRow(name: string, copy: ScheduledCopy | null): readonly string[] {
   if (copy === null) return [name, "–", "–", "this disk's definition cannot be read", "–"];
   const { source, snapshots, faults } = copy;

@@ -58,7 +58,10 @@ export async function addScheduled(
   await addResource(cli, name, Object.keys(copy.snapshots));
 }
 
-/** Describes a copy that does not exist yet. Throws if the request is invalid. Pure. */
+/**
+ * Builds the record for a new disk that is replicated by periodic snapshots. Throws if the request
+ * is invalid. Pure.
+ */
 export function newCopy(
   nodes: readonly { readonly name: string; readonly self: boolean }[],
   { from, everyMs, maxLossMs, on, to }: ScheduledRequest,

@@ -1,4 +1,4 @@
-/** `pentad disk remove` for a scheduled copy. @module */
+/** `pentad disk remove` for a disk that is replicated by periodic snapshots. @module */
 import { scheduledPath, snapshotFolder } from "../../base/cluster/scheduled_copy.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";

@@ -15,8 +15,8 @@ import { localDate } from "../output/status.ts";
 import { readCopy } from "./scheduled.ts";
 
 /**
- * Lets a node take over with an older copy. Without `acceptLoss`, it throws a ProblemError that says
- * what would be lost.
+ * Lets a node take over a disk from its last snapshot, losing any later writes. Without
+ * `acceptLoss`, it throws a ProblemError that says what would be lost.
  */
 export async function useScheduled(
   cli: Cli,

@@ -40,7 +40,9 @@ export async function useCopy(
   );
 }
 
-/** Returns the disk with the old copy on `node` as its only current copy. Pure. */
+/**
+ * Returns an updated disk record in which the old copy on `node` is the only current copy. Pure.
+ */
 export function withLoss(disk: ReplicatedDisk, node: string): ReplicatedDisk {
   if (!disk.nodes.includes(node)) {
     throw new ProblemError(

@@ -1,4 +1,4 @@
-/** `pentad disk verify`. @module */
+/** `pentad disk verify`: compares the two copies of a replicated disk. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 import { formatBytes } from "../../base/size.ts";
 import type { Cli } from "../cli.ts";

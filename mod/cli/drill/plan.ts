@@ -51,7 +51,7 @@ export function movesIn({ lines }: Pick<Simulation, "lines">): readonly Move[] {
  */
 const REST_SECONDS = 10;
 
-/** How long a drill lasts by default: until everything should run elsewhere, and a little longer. */
+/** Returns a drill's default length in seconds: the expected takeover time plus a margin. */
 export function lengthOf(status: StatusDocument, moves: readonly Move[]): number {
   const { deadMs, fenceWaitMs } = timingOf(profileOf(status));
   const last = Math.max(deadMs + fenceWaitMs, ...moves.map(({ startedMs }) => startedMs));

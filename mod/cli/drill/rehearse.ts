@@ -38,9 +38,9 @@ interface Verdict {
 }
 
 /**
- * Rehearses the failure of the named node, or by default of the next node in turn. If `isRecorded`
- * is true, the result is stored as that of the scheduled rehearsal, and every node logs it as an
- * event.
+ * Rehearses the failure of the named node, or by default of the next node in round-robin order. If
+ * `isRecorded` is true, the result is stored in the rehearsal schedule, and every node logs it as
+ * an event.
  */
 export async function rehearseDrill(
   cli: Cli,

@@ -192,8 +192,8 @@ async function order(cli: Cli, drill: Drill): Promise<Drill> {
 }
 
 /**
- * Reads the drill's state file from this node's local copy of the tree, because a two-node cluster
- * may already have lost its quorum because of the drill.
+ * Reads the drill's state file from this node's local copy of the configuration, because the drill
+ * may already have cost a two-node cluster its quorum.
  */
 async function readHere(
   cli: Cli,

@@ -17,10 +17,16 @@ import { makeFoldersAbove, readTreeFile, writeTreeFile } from "../client/tree_fi
 import { localDate } from "../output/status.ts";
 
 const DAYS = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
-/** Default time of day: early enough for the result to be ready at the start of the working day. */
+/**
+ * Default time of a rehearsal, in minutes after midnight: early enough for the result to be ready
+ * at the start of the working day.
+ */
 const MINUTE = 4 * 60;
 
-/** The options given by the user; with none, the schedule is enabled or left unchanged. */
+/**
+ * The options given by the user; with none, an existing schedule is kept, or else the default one
+ * is created.
+ */
 export interface ScheduleRequest {
   readonly what: "monthly" | "weekly" | "off" | "show" | undefined;
   readonly day: number | undefined;

@@ -42,7 +42,7 @@ export interface Away {
   readonly resetMs: Millis | null;
 }
 
-/** A phase is too slow if it exceeds its expected duration times `factor`, plus `ms`. */
+/** A takeover phase is too slow if it takes longer than `factor` × its expected time + `ms`. */
 const SLOW = { factor: 1.25, ms: 3000 } as const;
 
 /** The course of one drill. */
@@ -80,8 +80,8 @@ export class Timeline {
     const isHere = isThere(node?.state ?? "");
     if (!isHere) this.#detectedMs ??= ms;
     if (status.ha.dead.includes(name)) this.#deadMs ??= ms;
-    // In a two-node cluster, the survivor has no quorum until the tie-break is over, so a missing
-    // quorum counts only after the time at which the death should have been proven.
+    // In a two-node cluster, the survivor has no quorum until the tie-break is over, so record a
+    // loss of quorum only after the failed node should have been proven dead.
     const provenMs = this.#plan.moves[0]?.deadMs ?? Infinity;
     if (!status.quorate && ms > provenMs) this.#hadQuorum = false;
     for (const { id, state, node: to } of status.resources) {
@@ -90,8 +90,8 @@ export class Timeline {
         this.#services.set(id, { to, startedMs: ms });
       }
     }
-    // A new incarnation means that the target node has restarted. An unknown incarnation does not:
-    // it only means that no node is hearing from the target node.
+    // A new incarnation means that the target node has restarted. If its incarnation is unknown,
+    // assume no restart: that only means that no node is hearing from it.
     if ((node?.boot ?? this.#away.boot) !== this.#away.boot) this.#hasRestarted = true;
     const isReturned = this.#hasRestarted || (!this.#away.restarts && ms >= this.#away.ms);
     if (isHere && isReturned) this.#backMs ??= ms;

@@ -40,8 +40,8 @@ const STEPS: Readonly<Record<keyof typeof PROGRAMS, readonly string[]>> = {
 };
 
 /**
- * Takes over everything in the plan, which was read from `path`. Returns the resources with their
- * nodes.
+ * Takes over all resources in `plan`, the configuration imported from `path`. Returns the resources
+ * and the nodes that they run on.
  */
 export async function adoptPlan(
   cli: Cli,
@@ -136,8 +136,9 @@ async function adoptGuests(cli: Cli, plan: Plan, folder: string): Promise<readon
       `specify /etc/pve on a Proxmox VE node`;
     throw new ProblemError("import.no-adoption", why);
   }
-  // Only pentad writes the field `form` to `ha/manager_status`, so its presence shows that the
-  // directory is pentad's own tree. The user must not be told to remove resources from that tree.
+  // Only pentad writes the field `form` to `ha/manager_status`, so if it is present, the directory
+  // holds pentad's own configuration, not Proxmox VE's. The user must not be told to remove
+  // resources from it.
   const status = await Deno.readTextFile(`${folder}/ha/manager_status`).catch(() => "");
   if (/"form":/.test(status)) {
     const why = `"${folder}" is this cluster's own tree, not Proxmox VE's`;
@@ -149,8 +150,8 @@ async function adoptGuests(cli: Cli, plan: Plan, folder: string): Promise<readon
   const left = async () => {
     const text = await Deno.readTextFile(file).catch(async (error) => {
       if (!(error instanceof Deno.errors.NotFound)) throw error;
-      // Throw if the `nodes` directory is missing too: /etc/pve is then not mounted, so the missing
-      // resource file does not mean that the guests have been removed from HA.
+      // A missing resource file means that no guests are left in Proxmox VE's HA, but only if
+      // /etc/pve is mounted. Throw if it is not, as shown by a missing `nodes` directory.
       await Deno.stat(`${folder}/nodes`);
       return "";
     });

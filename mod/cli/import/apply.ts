@@ -1,4 +1,4 @@
-/** Writes an import into the running cluster, and leaves HA disarmed. @module */
+/** Applies an imported configuration to the running cluster, and leaves HA disarmed. @module */
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 import { untilDone } from "../client/outcome.ts";

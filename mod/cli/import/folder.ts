@@ -26,7 +26,7 @@ export async function readFolder(root: string): Promise<Folder> {
   const visit = async (folder: string, depth: number): Promise<void> => {
     for (const { name, isDirectory, isFile } of await namesIn(`${root}/${folder}`)) {
       const path = `${folder}${name}`;
-      // Top-level dotfiles are virtual files that Proxmox VE generates when they are read.
+      // Skip the top-level dotfiles of /etc/pve: Proxmox VE generates them when they are read.
       const isMadeUp = isPve && folder === "" && (name.startsWith(".") || LINKS.includes(name));
       if (isMadeUp || (!isFile && !isDirectory)) continue;
       if (name === "priv") files.set(path, new Uint8Array(0));

@@ -17,8 +17,8 @@ import { verifyCommand } from "./verify.ts";
 
 const VERSION_MAX = 1e15 - 1;
 /**
- * Maximum size of the content that this command reads, in bytes; the daemon decides whether it fits
- * into the tree.
+ * Maximum size in bytes of a file that `pentad config` reads as input; the daemon decides whether
+ * it fits into the replicated configuration.
  */
 const CONTENT_BYTES_MAX = 1024 * 1024;
 

@@ -1,4 +1,4 @@
-/** `pentad config watch`: shows changes to the tree as they are applied. @module */
+/** `pentad config watch`: shows configuration changes as they are applied. @module */
 import { txnText } from "../../../base/id.ts";
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { Cli } from "../../cli.ts";
@@ -51,9 +51,9 @@ export function watchCommand(cli: Cli): CommandUnknownOpts {
 function printEvent(cli: Cli, { event, data }: SseEvent): void {
   if (event === "begin") {
     const { after, applied } = JSON.parse(data) as { after: number; applied?: number };
-    // The `--after` transaction may lie in the future if it comes from another cluster, or from
-    // before a restore. Warn the user, because the empty output would suggest that nothing is
-    // changing.
+    // The ID given with `--after` can exceed that of the newest transaction if it comes from
+    // another cluster, or from before a restore. Warn the user, because the empty output would
+    // suggest that nothing is changing.
     if (applied !== undefined && after > applied) {
       const [from, newest] = [after, applied].map(txnText);
       cli.io.err(

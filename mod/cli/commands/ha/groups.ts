@@ -32,7 +32,7 @@ type Options = GroupOptions & Readonly<Record<string, unknown>>;
 /** A group, as the API returns it. */
 type Group = ResourceStatus & { readonly members: readonly ResourceStatus[] };
 
-/** Throws if options for groups are used for a single resource. */
+/** Throws if a group-only option, such as `--members`, is given for a single resource. */
 export function mustBeSingle({ members, addMembers, removeMembers }: GroupOptions): void {
   if ((members ?? addMembers ?? removeMembers) === undefined) return;
   const why = "only a group has members, for example: pentad ha add group:shop --members " +
@@ -40,7 +40,7 @@ export function mustBeSingle({ members, addMembers, removeMembers }: GroupOption
   throw new ProblemError("cli.usage", why);
 }
 
-/** `ha add group:NAME --members …`. */
+/** Creates a resource group: `ha add group:NAME --members …`. */
 export async function addGroup(cli: Cli, id: string, options: Options, dry: boolean) {
   const { members: text, ...others } = options;
   mustBeForGroup(id, others, []);
@@ -93,7 +93,7 @@ export async function setGroup(cli: Cli, id: string, options: Options, dry: bool
   if (cli.waits) await untilSettled(cli, addressOf(id));
 }
 
-/** `ha show group:NAME`. */
+/** Prints the state of a resource group: `ha show group:NAME`. */
 export async function showGroup(cli: Cli, id: string): Promise<void> {
   const group = await cli.client.get<Group>(addressOf(id));
   if (cli.print.format === "json") return cli.print.json({ schema: "pentad.group/1", ...group });
@@ -154,7 +154,7 @@ function mustBeForGroup(id: string, others: Options, more: readonly string[]): v
   );
 }
 
-/** Simulates a change to a group. Throws if the change itself would be refused. */
+/** Simulates a change to a resource group. Throws if the daemon would refuse the change. */
 async function rehearse(cli: Cli, json: Readonly<Record<string, unknown>>): Promise<void> {
   const { text } = await cli.client.change<{ text: string }>("POST", `${GROUPS}-preview`, {
     json,

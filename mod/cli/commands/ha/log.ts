@@ -12,7 +12,7 @@ import { addressOf, groupNameIn } from "./orders.ts";
 type Line = ResourceLog["lines"][number];
 type Story = ResourceLog & { readonly here: readonly EventLine[] };
 
-/** Maximum number of lines in a chain of causes. */
+/** Maximum number of log lines to follow when tracing a resource's state to its root cause. */
 const CHAIN_MAX = 16;
 
 export function haLogCommand(cli: Cli): CommandUnknownOpts {

@@ -49,7 +49,10 @@ import { RESOURCE_HEAD, resourceRows } from "../../output/resources.ts";
 /** The status of a resource, with its complete definition from `ha/resources.cfg`. */
 type FullResource = ResourceStatus & {
   readonly properties: Record<string, string>;
-  /** Errors and ineffective properties in the definition; older daemons omit this field. */
+  /**
+   * Errors in the resource's definition, and properties that have no effect; older daemons omit
+   * this field.
+   */
   readonly remarks?: string;
 };
 interface ResourcesAnswer {
@@ -91,7 +94,7 @@ const MEMBERS = [
 const TRIES_MAX = 100;
 const SECONDS_MAX = 86_400;
 
-/** The options of a resource, by their names on the command line. */
+/** The command-line options that set a resource's properties. */
 interface Properties {
   readonly command?: string | undefined;
   readonly state?: string | undefined;
@@ -506,7 +509,7 @@ function bodyOf(options: Properties): Record<string, string | number> {
   for (const [name, value] of Object.entries(plain)) {
     // Convert the name of the option, such as maxRestart, to that of the property: max_restart.
     const key = name === "autoRebalance"
-      ? "auto-rebalance" // Proxmox VE spells this property with a hyphen.
+      ? "auto-rebalance" // Proxmox VE spells `auto-rebalance` with a hyphen.
       : name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
     if (value !== undefined) body[key] = value;
   }

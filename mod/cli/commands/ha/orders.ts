@@ -42,7 +42,7 @@ export function wantCommand(cli: Cli, state: "started" | "stopped"): CommandUnkn
       if (dry === true) {
         const want = (each: ResourceStatus, to: "disabled" | typeof state) =>
           ({ event: "service", id: checkedId(each.id), state: to }) as const;
-        // To make the simulation retry a failed resource, disable the resource briefly first.
+        // Disable each failed resource briefly in the dry run, so that it is then started again.
         const failed = runs ? all.filter((each) => each.state === "error") : [];
         const reset = failed.length === 0 ? [] : [
           ...failed.map((each) => want(each, "disabled")),
@@ -231,8 +231,8 @@ export function checkedId(id: string): ResourceId {
 }
 
 /**
- * If HA is disarmed, prints that the change has no effect yet. With `--wait`, the code that waits
- * reports this instead.
+ * If HA is disarmed, tells the user that their command has no effect yet. Not needed with `--wait`,
+ * which reports a disarmed cluster itself.
  */
 export async function noteDisarmed(cli: Cli): Promise<void> {
   const { ha } = await cli.client.get<StatusDocument>("/v1/status");
@@ -241,7 +241,7 @@ export async function noteDisarmed(cli: Cli): Promise<void> {
   }
 }
 
-/** Sends a change; prints the answer if the output format is JSON. */
+/** Sends a write request to the daemon; prints the response if the output format is JSON. */
 export async function send(
   cli: Cli,
   method: string,

@@ -167,7 +167,7 @@ function checkCommand(cli: Cli): CommandUnknownOpts {
     });
 }
 
-/** Formats an error in the rules. An older daemon does not name the file. */
+/** Formats an error in an HA rule. `file` has a default because older daemons omit it. */
 function told({ file = "ha/rules.cfg", line, why }: RulesAnswer["faults"][number]): string {
   return safeText(`${file} line ${line}: ${why}`);
 }

@@ -12,7 +12,7 @@ import { provenOf, WEEK_MS, worstText } from "./proven.ts";
 
 const RISK = "false-alarms";
 /**
- * How long heartbeats must have been recorded before the `quiet` profile is allowed. A full day
+ * How much heartbeat history is needed before the `quiet` profile is allowed. A full day
  * covers the nightly backups and the busiest hour.
  */
 const QUIET_RECORD_MS = 24 * 3_600_000;
@@ -77,7 +77,7 @@ async function mustBeProven(cli: Cli, profile: ProfileName, now: ProfileName): P
 async function change(cli: Cli, profile: ProfileName, { ha }: StatusDocument): Promise<void> {
   const ask = (method: string, path: string, json = {}) =>
     cli.client.change(method, path, { json, limitMs: cli.waitMs });
-  // HA is disarmed during the change. Re-arm it afterwards only if this command disarmed it.
+  // Disarm HA while the profile changes. Re-arm it afterwards only if this command disarmed it.
   const isOurs = ha.mode !== "disarmed";
   if (isOurs) await ask("POST", "/v1/ha/disarm");
   try {

@@ -1,4 +1,4 @@
-/** `pentad join HOST` and `pentad join --ticket T`. @module */
+/** `pentad join HOST` and `pentad join --ticket T`: add this host to a cluster. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { Cli } from "../../cli.ts";

@@ -10,8 +10,8 @@ import { distrust, linked, ownTrust, readTrusted, trust } from "../../join/trust
 const INPUT_BYTES_MAX = 64 * 1024;
 
 /**
- * Parses `[USER@]HOST[:PORT]`; as for ssh, an IPv6 address without a port needs no brackets. Throws
- * a ProblemError if the text is invalid.
+ * Parses `[USER@]HOST[:PORT]`; as with ssh, an IPv6 address without a port needs no brackets.
+ * Throws a ProblemError if the text is invalid.
  */
 export function sshTarget(text: string): SshTarget {
   const plain = text.slice(text.indexOf("@") + 1);

@@ -2,7 +2,7 @@
 import { Argument, Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { Cli } from "../../cli.ts";
 
-/** The subcommands and options that the shell offers as completions after one command. */
+/** The subcommands and options that the shell offers as completions for a given command. */
 export interface Words {
   /** The command with its parent commands, such as `config set`; empty for the program itself. */
   readonly chain: string;
@@ -28,7 +28,7 @@ export function completionFor(shell: typeof SHELLS[number], program: CommandUnkn
   return shell === "fish" ? fish(all) : shell === "zsh" ? zsh(all) : bash(all);
 }
 
-/** Subcommands and options of every command in the tree. */
+/** Lists the subcommands and options of `command` and, recursively, of its subcommands. */
 export function wordsOf(command: CommandUnknownOpts, chain = ""): Words[] {
   const names = command.commands.map((child) => child.name());
   const options = command.options.flatMap((option) => option.long ? [option.long] : []);

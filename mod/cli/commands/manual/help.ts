@@ -14,7 +14,7 @@ export function helpCommand(
 }
 
 /**
- * Returns the command for a chain of names, such as `config` and `member`. Throws `cli.usage` at
+ * Looks up a subcommand by its path, such as `["config", "member"]`. Throws `cli.usage` at
  * the first unknown name.
  */
 function find(program: CommandUnknownOpts, words: readonly string[]): CommandUnknownOpts {

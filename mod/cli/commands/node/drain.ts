@@ -18,10 +18,10 @@ import { dryRun, rehearseLive } from "../simulate.ts";
 
 /** States in which a resource is not running on its node. */
 const AT_REST: readonly string[] = ["stopped", "error", "recovery", "unknown"];
-/** How many seconds a clean shutdown of a node takes in the simulation. */
+/** How many seconds a clean shutdown is assumed to take when simulating a node's power-off. */
 const GONE_SECONDS = 30;
 /**
- * Time limit for a reboot, which includes emptying the node, the slow firmware startup of a large
+ * Time limit for a reboot, which includes draining the node, the slow firmware startup of a large
  * server, and the return of its resources.
  */
 const REBOOT_MS = 1_800_000;
@@ -57,8 +57,8 @@ export function drainCommand(cli: Cli, order: Order): CommandUnknownOpts {
       // comes back.
       if (names.length === 1) await tellEmptied(cli, node);
       if (dry === true) {
-        // Each node is back before the next one is emptied, so it is enough to simulate one node:
-        // the first that has resources.
+        // Only one node is drained at a time, so the dry run needs to simulate only one: the first
+        // node that has resources.
         const status = await statusOf(cli);
         const busy = names.find((each) =>
           status.nodes.some(({ name, resources }) => name === each && resources.length > 0)
@@ -78,8 +78,8 @@ export function drainCommand(cli: Cli, order: Order): CommandUnknownOpts {
 export async function untilMaintained(cli: Cli, node: string, on: boolean): Promise<void> {
   await untilDone(cli, async () => {
     const { state } = nodeOf(await statusOf(cli), node);
-    // Any state but `online` will do: a silent node gets no resources, and enters maintenance when
-    // it is back.
+    // When waiting for a node to enter maintenance, accept any state but `online`: a silent node
+    // gets no resources either, and enters maintenance when it is back.
     const reached = on ? state !== "online" : state !== "maintenance";
     if (!reached) return { now: `"${node}" is still ${state}` };
     const how = state === "maintenance" ? "" : `: it is ${state}`;
@@ -132,8 +132,8 @@ export async function mustBeOkToStop(cli: Cli, node: string): Promise<void> {
   if (lost.length > 0) {
     throw new ProblemError("node.not-ok-to-stop", `${lost.join(", ")} would not run anywhere`);
   }
-  // Ignore the exit code of the simulation, because it also counts resources that are already not
-  // running anywhere.
+  // Reset the exit code: the simulated shutdown sets it to an error even for resources that were
+  // already down.
   cli.exit = EXIT.ok;
 }
 

@@ -14,7 +14,7 @@ import { dryRun } from "../simulate.ts";
 import { NODE_HEAD, nodeRow } from "../../output/status.ts";
 
 /**
- * How many seconds a node is silent in the simulation before an administrator confirms its death.
+ * In a dry run of `confirm-dead`, the simulated time between a node's failure and the confirmation.
  */
 const SILENT_SECONDS = 10;
 

@@ -54,7 +54,7 @@ export function checkCommand(cli: Cli): CommandUnknownOpts {
         const about = { name: report.name, model: report.model };
         let seen: Checked | null = null;
         // A storage array may treat two paths to a disk as one, with a single SCSI registration for
-        // both. If the test finds that, retry with the next path.
+        // both. In that case, repeat the test with the next path.
         for (const path of others) {
           const other = await hold(path);
           refuseOther(report, await other.report());

@@ -29,7 +29,8 @@ export function storageCommand(cli: Cli): CommandUnknownOpts {
         "/v1/storage/format",
         { json: { path, with: more, commit }, limitMs: cli.waitMs },
       );
-      // Exit with the "changes pending" code if the disk is empty: `--commit` would label it.
+      // If the disk is empty, `--commit` would write this cluster's label to it, so exit with the
+      // "changes pending" code.
       if (!commit && answer.found === "nothing") cli.exit = EXIT.changes;
       if (cli.print.format === "json") return cli.print.json(answer);
       cli.print.line(`${path}\t${commit ? "labelled" : answer.found}\t${answer.uuid}`);

@@ -22,7 +22,7 @@ export const RISKS: readonly Risk[] = ["lock-out", "unprotect", "fence", "replac
 
 const NO_KEY = "0".repeat(16);
 
-/** A key without leading zeros, such as `0xa1`. */
+/** Formats a SCSI reservation key without leading zeros, such as `0xa1`. */
 export function keyText(key: string): string {
   return `0x${key.replace(/^0+(?=.)/, "")}`;
 }
@@ -119,7 +119,7 @@ export function consequenceOf(
   }
 }
 
-/** A report as JSON for scripts. */
+/** Converts the report on a disk's reservations to JSON, for use in scripts. */
 export function reportJson(device: string, report: DiskReport): Record<string, unknown> {
   const { state, capabilities, registrations, raw } = report;
   const hex = (bytes: Uint8Array | null) => bytes === null ? null : bytes.toHex();

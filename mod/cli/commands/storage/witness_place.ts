@@ -36,11 +36,12 @@ export async function placeOf(
   const [word = "", more] = words;
   if (word === "-" && more === undefined) {
     const text = decodeText(await bucket.stdin(TICKET_BYTES_MAX) ?? new Uint8Array(0)) ?? "";
-    // Remove white space from the ticket, because a mail program may have wrapped it.
+    // Remove whitespace from the pasted witness ticket: a mail program may have added line breaks.
     return { kind: "ticket", ticket: text.replace(/\s+/g, "") };
   }
   if (word.startsWith(TICKET)) {
-    // Join the arguments into one ticket, because a mail program or terminal may have wrapped it.
+    // Join the arguments: line wrapping in a mail program or terminal may have split the pasted
+    // witness ticket into several words.
     return { kind: "ticket", ticket: words.join("") };
   }
   if (more !== undefined) return null;

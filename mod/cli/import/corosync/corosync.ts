@@ -24,7 +24,7 @@ const MAJORITY: Fate = [
 ];
 const PAIR: Fate = ["by hand", THIRD_VOTE];
 
-/** What becomes of the settings that match a pattern; the first match wins. */
+/** What the import report says about each corosync setting; the first matching pattern wins. */
 const FATES: readonly (readonly [pattern: RegExp, fate: Fate | ((value: string) => Fate)])[] = [
   [/^totem\.config_version$/, ["built in", "every configuration change has a version"]],
   [/^totem\.version$/, ["built in", "the nodes agree on a protocol version automatically"]],
@@ -159,7 +159,7 @@ function tellNode(
   );
 }
 
-/** A node's name, or one derived from its first address or its number. */
+/** Returns a corosync node's name; if it has none, derives one from `ring0_addr` or its node ID. */
 function nameOf({ entries }: Block, at: number): string {
   const value = (wanted: string) => entries.find(({ name }) => name === wanted)?.value;
   const address = value("ring0_addr") ?? "";

@@ -10,8 +10,9 @@ export interface ConfigLine {
 }
 
 /**
- * keepalived's default configuration directory. The imported files may be a copy, so an `include`
- * below this directory is also looked for in the directory of the imported file.
+ * keepalived's default configuration directory. The configuration may have been copied elsewhere
+ * for the import, so an `include` path under this directory is also looked up next to the imported
+ * file.
  */
 const HOME = "/etc/keepalived/";
 const DEPTH_MAX = 16;
@@ -20,9 +21,9 @@ const FILES_MAX = 1000;
 const INCLUDE = /^\s*include[amrwb]?\s+(["']?)([^"'#!]+?)\1\s*([#!].*)?$/;
 
 /**
- * Replaces each `include` with the lines of the files that it names. `folder` is the directory of
- * the file; null if the text is from standard input. If a pattern matches no file, its `include`
- * line is kept.
+ * Replaces each `include` with the lines of the files that it names. `folder` is the directory that
+ * contains `file`, or null if `text` came from standard input. If a pattern matches no file, its
+ * `include` line is kept.
  */
 export async function withIncludes(
   file: string,

@@ -38,7 +38,7 @@ interface Instance {
 }
 
 /**
- * The VRRP priority of a host that sets none: `OWNER` with `state MASTER`, otherwise `PRIORITY`.
+ * Default VRRP priorities: `OWNER` if the host has `state MASTER`, otherwise `PRIORITY`.
  */
 const [PRIORITY, OWNER] = [100, 255];
 const ADDRESSES: readonly string[] = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
@@ -229,7 +229,10 @@ function tellSettings(
   }
 }
 
-/** Adds lines to the import report for everything outside the instances, scripts and groups. */
+/**
+ * Adds lines to the import report for all top-level statements other than VRRP instances, checks
+ * and sync groups.
+ */
 function tellOthers(writer: PlanWriter, { statements }: Host): void {
   for (const { place, words: [key = "", ...values], children } of statements) {
     if (/^vrrp_(instance|script|track_process|sync_group)$/.test(key)) continue;
@@ -269,7 +272,7 @@ function importSyncGroups(
       continue;
     }
     seen.add(name);
-    // Older configuration files list the instances directly, without a `group` block.
+    // Older files list a sync group's VRRP instances directly, without a nested `group` block.
     const group = children.find((each) => each.words[0] === "group")?.children ??
       children.filter(({ words: [option = ""] }) => members.has(option));
     const resources = group.flatMap((each) => each.words).flatMap((each) =>

@@ -1,4 +1,8 @@
-/** Maps the keepalived settings that do not depend on other settings. @module */
+/**
+ * What the import report says about keepalived settings that do not depend on other settings.
+ *
+ * @module
+ */
 import type { Outcome } from "../plan.ts";
 
 /**

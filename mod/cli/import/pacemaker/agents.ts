@@ -3,7 +3,7 @@ import { formatIp, isHostAddress, parseIp } from "../../../base/ip.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import type { CibValue } from "./values.ts";
 
-/** An agent as a CIB names it, and its parameters. */
+/** A resource agent and its parameters, as they appear in Pacemaker's configuration (CIB). */
 export interface CibAgent {
   readonly id: string;
   readonly standard: string;

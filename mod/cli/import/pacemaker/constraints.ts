@@ -162,7 +162,7 @@ function importOrder(
 }
 
 interface Step {
-  /** True if the resources of the step start one after the other, and not at the same time. */
+  /** True if the resources in this set start one after the other rather than in parallel. */
   readonly isSequence: boolean;
   readonly ids: readonly string[];
 }

@@ -11,7 +11,7 @@ export interface CibContext {
   readonly operationDefaults: ReadonlyMap<string, CibValue>;
 }
 
-/** An element that constraints can name. */
+/** A CIB element that constraints can refer to, such as a resource, group, tag or template. */
 export interface Target {
   /** IDs of the corresponding pentad resources, in the order in which they start. */
   readonly members: readonly string[];

@@ -67,8 +67,8 @@ export function importLocations(
       continue;
     }
     if (rule.properties.nodes === "") {
-      // No node is allowed, which a rule cannot express. Import the resources as stopped, because
-      // without a rule they could run on any node.
+      // The constraints ban these resources from every node, which a pentad rule cannot express.
+      // Import them as stopped, because without a rule they could run on any node.
       target.members.forEach((member) => context.writer.set(member, { state: "stopped" }));
       for (const { place, text } of found) {
         context.writer.tell(place, text, "none", `no node may run ${id}, so it stays stopped`);
@@ -94,7 +94,7 @@ function foundIn({ file }: CibContext, { attributes, name, line }: CibElement): 
   return { id, place: { file, line }, text: `${name} ${id}: ${words.join(" ")}`, remark };
 }
 
-/** The elements that a constraint names, directly, by a pattern or in sets. */
+/** Returns the IDs that a constraint refers to: directly, by a pattern, or in resource sets. */
 function namedIn({ attributes, children }: CibElement, targets: Targets): readonly string[] {
   const { rsc, "rsc-pattern": pattern } = attributes;
   if (rsc !== undefined) return [rsc];
@@ -115,7 +115,7 @@ function matcherOf(pattern: string): (id: string) => boolean {
   }
 }
 
-/** Returns the score of each node, or why the constraint has no fixed scores. */
+/** Returns the score that a location constraint gives each node, or why it has no fixed scores. */
 function scoresOf(
   { index }: CibContext,
   { attributes, children }: CibElement,

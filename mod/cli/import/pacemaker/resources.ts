@@ -33,7 +33,7 @@ export function importResources(context: CibContext, resources: CibElement): Tar
     const { template } = element.attributes;
     const alike = template === undefined ? undefined : targets.get(template);
     if (template !== undefined) {
-      // A constraint on a template applies to everything that uses it.
+      // A constraint on a resource template applies to every resource based on that template.
       const others = alike?.members.filter((each) => each !== template) ?? [];
       targets.set(template, {
         members: [...others, ...found.members],
@@ -189,7 +189,7 @@ function propertiesOf(options: ReadonlyMap<string, CibValue>): Record<string, st
     ...(/^stopped$/i.test(value("target-role") ?? "") && { state: "stopped" }),
     ...(isLeftAlone && { state: "ignored" }),
     // `migration-threshold` counts failures (0 means no limit), whereas `max_restart` counts
-    // restarts, of which there is one fewer.
+    // restarts. The last failure is not followed by a restart, so subtract one.
     ...(options.has("migration-threshold") && {
       max_restart: String(failures === 0 ? RESTARTS_MAX : Math.min(RESTARTS_MAX, failures - 1)),
     }),
@@ -224,7 +224,7 @@ function tellOptions(
   }
 }
 
-/** Reports what becomes of a resource that runs on several nodes. */
+/** Adds lines to the import report for a Pacemaker clone: a resource that runs on several nodes. */
 function tellClone({ writer, file, index }: CibContext, element: CibElement): void {
   const { id = "" } = element.attributes;
   const options = valuesIn(element, "meta_attributes", index).values;
