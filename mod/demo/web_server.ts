@@ -1,6 +1,7 @@
 /**
  * The demo's resource: a web server that counts its visitors in a file on "shared storage", and
- * records there when it runs, so that two concurrent instances cannot go unnoticed.
+ * also logs there the times at which it is running, so that two concurrent instances cannot go
+ * unnoticed.
  *
  * @module
  */
@@ -17,7 +18,7 @@ export const BROKEN = "Broken promise: ";
 /** The web server's response to each visitor. */
 export interface Answer {
   readonly node: string;
-  /** Unique to each process. */
+  /** Identifies the web server process that answered. */
   readonly token: string;
   readonly visits: number;
 }

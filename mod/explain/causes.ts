@@ -29,7 +29,7 @@ interface Meaning {
   readonly prevention?: string;
 }
 
-/** What happened, and when: milliseconds since 1970. */
+/** An event's code, and its time in milliseconds since the Unix epoch. */
 interface Happened {
   readonly code: string | null;
   readonly ms: number;
@@ -40,7 +40,7 @@ const SECOND_LINK =
 
 /**
  * Events that show a loss of contact with another node. A node that is cut off may lose the
- * tie-break, in which case the winner removes its registrations from the shared disks.
+ * tie-break, in which case the winner removes the loser's SCSI registrations from the shared disks.
  */
 const CUT_OFF = [
   ...["heartbeat.silent", "heartbeat.isolated", "heartbeat.unheard", "heartbeat.link-one-way"],
@@ -57,7 +57,7 @@ const TROUBLE: Readonly<Record<string, Meaning>> = {
   // start reports a crash.
   "node.died": { depth: "host", explainedBy: ["node.power", "ha.drill", ...UNWRITABLE] },
   "node.power": { depth: "host" },
-  // The keeper also kills resources when a node is cut off and its lease expires.
+  // A kill by the keeper may be only an effect: the node was cut off, so its lease expired.
   "node.keeper": {
     depth: "host",
     explainedBy: ["ha.drill"],
@@ -80,7 +80,7 @@ const TROUBLE: Readonly<Record<string, Meaning>> = {
   "node.disk-read-only": { depth: "host" },
   "node.database-failed": { depth: "host" },
   "heartbeat.no-carrier": { depth: "host", prevention: SECOND_LINK },
-  // A disk is also reported as lost when it rejects a node that is no longer registered on it.
+  // A healthy shared disk is reported as lost if it rejects a node whose SCSI registration is gone.
   "storage.disk-lost": { depth: "storage", explainedBy: REGISTRATION },
   "storage.registration-lost": { depth: "storage", after: CUT_OFF },
   "storage.forgotten": { depth: "storage" },
@@ -166,8 +166,8 @@ export function isEffectOf(event: Happened, other: Happened): boolean {
  * disk failure, the expiry of its lease, or a takeover that it decided on as the manager.
  */
 export function isForOthers(code: string): boolean {
-  // No report is needed: every node learns from the replicated file `ha/drill` that a drill is
-  // starting.
+  // A drill need not be reported to the other nodes: they all learn of it from the replicated file
+  // `ha/drill`.
   if (code === "ha.drill") return false;
   const depth = depthOf(code);
   return depth === "host" || depth === "storage" ||
@@ -184,7 +184,7 @@ export function preventionOf(code: string | null): string | null {
   return TROUBLE[code ?? ""]?.prevention ?? null;
 }
 
-/** True if an event belongs in a timeline. */
+/** True if an event with this code is worth showing in the timeline of an incident. */
 export function isTelling(code: string | null): boolean {
   return code !== null && !NOISE.has(code);
 }

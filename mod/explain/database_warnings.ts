@@ -13,8 +13,8 @@ export function deathText(
 }
 
 /**
- * Returns the warnings about databases that one more node failure would stop, and about their
- * nodes.
+ * Returns warnings for databases that have only one current copy left, and for database problems on
+ * individual nodes.
  */
 export function warningsOfDatabases(
   { databases = [] }: Pick<StatusDocument, "databases">,

@@ -9,8 +9,8 @@ import type { PastEvent } from "../node/view.ts";
 import { type Depth, depthOf, DEPTHS, isEffectOf, isTelling, preventionOf } from "./causes.ts";
 
 /**
- * Problems this close together belong to one incident: with the `standard` profile, a minute passes
- * between a node going silent and the takeover of its resources.
+ * Maximum gap between two problems of the same incident. It is long because, with the `standard`
+ * profile, a minute passes between a node going silent and the takeover of its resources.
  */
 const CALM_MS = 120_000;
 /** Only problems within this time of the start of an incident are candidates for its root cause. */
@@ -56,8 +56,8 @@ export function incidentsIn(all: readonly PastEvent[]): readonly Incident[] {
 
 /**
  * Classifies the problem that an event reports by whether it is more likely a root cause or an
- * effect; null if the event reports no problem. A restarted node also uses `node.died` to report
- * where its resources are now, which is not a problem.
+ * effect; null if the event reports no problem. Not every `node.died` event is a problem: a
+ * restarted node also uses that code to report where its resources are now.
  */
 function troubleIn({ code, text }: Pick<TimedEvent, "code" | "text">): Depth | null {
   return code === "node.died" && text.startsWith("the resources") ? null : depthOf(code);
@@ -101,8 +101,8 @@ const LOSSES = ["heartbeat.silent", "heartbeat.isolated", "heartbeat.unheard", "
 
 /**
  * True if the event is a daemon stall that did not cause the incident: contact with the other nodes
- * had already been lost, or this node stalled briefly while another node went silent, but kept its
- * own lease.
+ * had already been lost, or another node went silent, and this node's stall was too short to cost
+ * it its lease.
  */
 function isAside(event: TimedEvent, early: readonly TimedEvent[]): boolean {
   if (event.code !== "node.stalled") return false;
@@ -123,8 +123,8 @@ function stallBegan({ text, ms }: TimedEvent): number {
 }
 
 /**
- * True if a node fell silent only because its cable loses most heartbeats: it was neither restarted nor
- * replaced.
+ * True if a node fell silent only because of packet loss on its link: the node did not restart, and
+ * its resources were not taken over.
  */
 function isFromLoss(
   { code, args, ms }: TimedEvent,

@@ -1,4 +1,4 @@
-/** Shared wording for when a silent node's resources will be taken over. @module */
+/** Phrases that tell the user when a silent node's resources will be taken over. @module */
 import { outlookText, type ProofAhead, takeoverText } from "../base/cluster/death_outlook.ts";
 import type { NodeStatus } from "../node/view.ts";
 
@@ -8,7 +8,10 @@ import type { NodeStatus } from "../node/view.ts";
  */
 export const FORMER = /^node (\d+)$/;
 
-/** The name that `confirm-dead` accepts for a node; for a former member, its number. */
+/**
+ * Returns the `confirm-dead` argument for a node: its name, or `3` for a former member that is
+ * shown as `node 3`.
+ */
 export function wordOf(name: string): string {
   return FORMER.exec(name)?.[1] ?? name;
 }

@@ -3,8 +3,8 @@ import { type ProfileName, profileNamed } from "../base/timing.ts";
 import type { StatusDocument } from "../node/view.ts";
 
 /**
- * The number of witness votes that the remaining nodes can count on; 0 if the witness is not
- * healthy.
+ * Returns the number of votes that the witness can contribute if a node fails; 0 if the witness is
+ * not healthy.
  */
 export function witnessVotes({ votes, nodes, streams }: StatusDocument): number {
   const isWell = streams.some(({ name, state }) => name === "storage" && state === "ok");

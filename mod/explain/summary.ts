@@ -2,7 +2,7 @@
 import { depthOf } from "./causes.ts";
 import type { Incident, TimedEvent } from "./incident.ts";
 
-/** Matches how long a phase of a takeover took. */
+/** Matches the duration of a takeover phase in an event's text, such as `fence=1.5s`. */
 const PHASE = /\b(?:detect|fence|claim|start)=[\d.]+s/g;
 
 /** The parts of an incident summary; each is empty if there is nothing to report. */
@@ -27,9 +27,9 @@ export function summaryOf({ events, cause }: Incident): Summary {
 }
 
 /**
- * Describes the cause of an incident. If the cause is a heartbeat event, the description contains
- * both the event's text and its reason. For other events, the text and the reason would say the
- * same thing, so only the reason is used.
+ * Describes the cause of an incident. An event's text has two parts: what happened, and why. Both
+ * are used for a heartbeat event. For other events, the two parts say the same thing, so only the
+ * second is used.
  */
 function causeText(cause: TimedEvent): string {
   const { what, why } = partsOf(cause);
@@ -61,8 +61,8 @@ function lostAll(all: readonly TimedEvent[]): string | null {
 }
 
 /**
- * Returns an event's reason, which is a complete sentence, or the event's own text if it has no
- * reason.
+ * Returns the part of an event's text that says why it happened, which is a complete sentence. If
+ * there is no such part, returns the part that says what happened.
  */
 export function sentenceOf(event: Pick<TimedEvent, "text" | "node">): string {
   const { what, why } = partsOf(event);

@@ -1,6 +1,6 @@
 /** A warning about the state of a cluster. @module */
 
-/** One warning in the output. */
+/** A warning, as shown by `pentad status`. */
 export interface Warning {
   readonly grade: "bad" | "warn";
   /**

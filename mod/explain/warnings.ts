@@ -41,7 +41,7 @@ const MARGIN_LEAST = 1 / 3;
 const PAIR_ALONE = "if one node fails, the other cannot take over or change anything: there " +
   "is no third vote";
 
-/** Why no node takes over resources in a cluster with two votes. */
+/** Tells the user why there is no takeover in a two-node cluster without a witness. */
 const ONE_OF_TWO = "without a third vote, the remaining node cannot take over";
 
 /** Useful information that does not indicate a problem; it does not affect the exit code. */
@@ -109,8 +109,9 @@ function ofDeath({ death, at, resources, node }: StatusDocument): Note[] {
 }
 
 /**
- * Notes about rules that name an unknown node or resource, and about resources with nearly the same
- * name. These rules and resources still take effect, so the cluster does not count as degraded.
+ * Returns notes about rules that name an unknown node or resource, and about resources whose names
+ * differ only in case. These rules and resources still take effect, so the cluster does not count
+ * as degraded.
  */
 function ofRemarks({ ha: { remarks = [] }, mount }: StatusDocument): Note[] {
   return remarks.map(({ file, line, why }) => {
@@ -169,7 +170,7 @@ export function warningsOf(status: StatusDocument): Warning[] {
     const { title, remedy } = PROBLEMS["join.not-a-member"];
     return [{ grade: "warn", code: "join.not-a-member", what: title, fix: remedy }];
   }
-  // While the node is not running, the status contains no members, not even this node.
+  // Handle a starting or stopped node first: its status lists no members, not even itself.
   if (status.node?.boot === "") {
     const what = "the node is not running: it is starting, or it has stopped";
     return [{ grade: "warn", code: "node.starting", what, fix: "try again in a moment" }];
@@ -217,7 +218,7 @@ export function warningsOf(status: StatusDocument): Warning[] {
     .sort((a, b) => Number(b.grade === "bad") - Number(a.grade === "bad"));
 }
 
-/** Describes what happens to the resources that this node killed because it failed. */
+/** Describes what happens to the resources that were killed here when this node failed. */
 function whatBecomesOf({ resources, votes: { expected } }: StatusDocument): string {
   if (!resources.some(({ reason }) => reason.startsWith(ENDED_HERE))) return "";
   if (expected > 2) {
@@ -558,7 +559,7 @@ function ofFailed(node: NodeStatus, { ha, quorate, votes }: StatusDocument): War
 function ofVotes(status: StatusDocument): Warning[] {
   const { quorate, nodes, votes: { present, expected, needed } } = status;
   // Add the witness's vote separately: it is not counted for either node until one of them goes
-  // silent and the other claims it.
+  // silent and the other wins the tie-break.
   const left = nodes.filter(({ self, state }) => self || isThere(state))
     .reduce((sum, { vote }) => sum + vote, witnessVotes(status));
   if (!quorate || present >= expected || left - 1 >= needed) return [];
@@ -568,7 +569,7 @@ function ofVotes(status: StatusDocument): Warning[] {
 }
 
 function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument): Warning[] {
-  // Do not warn about missing watchdogs while HA is disarmed: they are released on purpose.
+  // Do not warn about missing watchdogs while HA is disarmed: they are switched off on purpose.
   if (ha.mode === "disarmed") return [];
   const warn = (name: string, because: string): Warning => ({
     grade: "warn",
@@ -593,8 +594,8 @@ function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument):
 
 /**
  * Warns about two members that can reach this node but not each other. Without this check, only
- * those two members would show a warning, so no notification would be sent unless one of them is
- * the manager.
+ * those two members would show a warning, so the manager, which sends the notifications, would miss
+ * the problem unless it is one of them.
  */
 function ofPairs({ nodes }: StatusDocument): Warning[] {
   // Skip members that have just come online and have not yet reported which nodes they can reach.

@@ -53,8 +53,8 @@ export interface IpAction {
   readonly kind: "ip";
   readonly address: string;
   /**
-   * Length of the network prefix; if null, that of the interface's existing address in the same
-   * network.
+   * Length of the network prefix; if null, it is copied from an address that the interface already
+   * has in the same network.
    */
   readonly prefix: number | null;
   /**
@@ -106,8 +106,8 @@ export interface VmAction {
    */
   readonly version?: string;
   /**
-   * Set if the virtual machine was created for a live migration, so that it did not run until the
-   * memory had arrived.
+   * Set if the virtual machine was created as the target of a live migration, and so did not run
+   * until its RAM had been transferred.
    */
   readonly received?: true;
   /** Names of the virtual machine's replicated disks, set when it is started. */
@@ -126,9 +126,9 @@ export interface CtAction {
 }
 
 /**
- * Programs that pentad can take over resources from, named as in /proc/PID/comm. They leave
- * their resources running if they are terminated in the right way. For a replicated disk, the
- * program is `drbdadm`, which an administrator or a script has used to promote one of the copies.
+ * Programs that pentad can take over resources from, named as in /proc/PID/comm. They can be
+ * stopped in a way that leaves their resources running. For a replicated disk, the program is
+ * `drbdadm`, which an administrator or a script has used to promote one of the copies.
  */
 export const FORMER_MANAGERS = ["keepalived", "pacemakerd", "drbdadm"] as const;
 /** The cluster manager that ran a resource before pentad. */

@@ -82,7 +82,7 @@ export const UNABLE = "It is not running here, and cannot start here: ";
  */
 export const DOUBTFUL = "It is not running here, and perhaps cannot start here: ";
 
-/** Encodes what was started and how, as a note that is saved until the resource has stopped. */
+/** Serializes the settings that a resource is started with; they are kept until it has stopped. */
 export function printNote(spec: StartSpec): string {
   return JSON.stringify(spec);
 }
@@ -162,7 +162,7 @@ export function unchecked(why: string): ProcessHealth {
   return { state: "running", why: `${UNCHECKED} ${why}` };
 }
 
-/** Returns a failure that may not occur again on the next attempt. */
+/** Returns a failure that might be transient, so the operation can be retried on this node. */
 export function once(why: string): Failure {
   return { why, scope: "once" };
 }

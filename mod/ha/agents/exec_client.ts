@@ -1,7 +1,8 @@
 /**
- * Commands that only ask another service to do the work, as `docker run` asks dockerd. What such a
- * client starts is not a process of the resource: it survives when the client is killed, and would
- * keep running while another node starts it again. So pentad needs a command that stops it.
+ * Handles client commands, which delegate their work to another service, as `docker run` does to
+ * dockerd. That work does not run in the resource's own processes: it survives when the client is
+ * killed, and would still be running when another node takes over. So pentad needs a separate
+ * command to stop it.
  *
  * @module
  */
@@ -25,7 +26,7 @@ export interface Supervised {
 /** Container engines with docker's command line. */
 const ENGINES: ReadonlySet<string> = new Set(["docker", "podman", "nerdctl"]);
 /**
- * Client programs that ask another service to start something only when they are run with certain
+ * Programs that delegate their work to another service, but only when they are run with certain
  * subcommands ({@link VERBS}).
  */
 const WITH_VERBS: ReadonlySet<string> = new Set([

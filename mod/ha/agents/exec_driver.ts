@@ -85,8 +85,8 @@ export class ExecDriver implements KindDriver<ExecAction> {
     this.#processes.stop(id, graceMs ?? GRACE_MS, (why, killed) => {
       this.#stopping.delete(id);
       if (why !== null) return done(once(why));
-      // Read the recorded cleanup command only now, because a monitor operation may have recorded
-      // it during the stop.
+      // Look up the resource's cleanup command only after its processes have stopped, because a
+      // concurrent monitor operation may have recorded one in the meantime.
       const action = this.#heldAction(id);
       if (action === null) return done(null);
       if (action.cleanup?.length !== 0) return undoHeld(this.#processes, id, done);
@@ -101,8 +101,8 @@ export class ExecDriver implements KindDriver<ExecAction> {
     const { id, action } = spec;
     this.#correct(spec);
     const timeoutMs = spec.timeoutMs ?? KIND_TIMEOUTS.exec.monitor ?? GRACE_MS;
-    // A changed monitor command takes effect immediately, so that a mistake in it shows up before
-    // the next start.
+    // Use the monitor command from the current definition, so that a mistake in an edited command
+    // shows up now rather than at the resource's next start.
     const { monitor } = spec.defined?.kind === "exec" ? spec.defined : action;
     this.#processes.monitor({ id, command: monitor, timeoutMs }, (health) => {
       if (health.state !== "running" || this.#stopping.has(id)) return done(health);

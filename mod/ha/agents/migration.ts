@@ -5,7 +5,7 @@
  */
 import type { ResourceId } from "../../base/id.ts";
 
-/** Where, on the target node, a new virtual machine waits for the memory of the migrating one. */
+/** The endpoint at which the target node listens for an incoming live migration. */
 export interface Arrival {
   readonly port: number;
   /**
@@ -16,20 +16,19 @@ export interface Arrival {
 }
 
 /**
- * What the target node needs to create a virtual machine that waits for the memory of the migrating
- * one.
+ * What the target node needs to create the virtual machine that receives a live migration.
  */
 export interface MigrationGround {
   readonly live: number;
   /** Name of the source node, whose directory still contains the virtual machine's definition. */
   readonly from: string;
-  /** The local address at which the new virtual machine waits for the memory. */
+  /** The local address on which to listen for the incoming migration. */
   readonly host: string;
   /** This node's incarnation: the current run of its daemon. */
   readonly boot: string;
 }
 
-/** Where the source node of a live migration sends the memory. */
+/** Where the source node of a live migration sends the virtual machine's memory. */
 export interface MigrationTarget extends Arrival {
   readonly host: string;
   /** The target node's incarnation: the current run of its daemon. */

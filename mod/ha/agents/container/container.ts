@@ -21,7 +21,10 @@ export interface ContainerAction {
 
 /** A container that is started with `docker run` or `podman run`. */
 export interface SingleContainer {
-  /** `REPOSITORY[:TAG]@sha256:…`; without the digest, nodes could run different versions. */
+  /**
+   * The container image, as `REPOSITORY[:TAG]@sha256:…`. Without the digest, nodes could run
+   * different versions.
+   */
   readonly image: string;
   /** Arguments to `run` that precede the image name. */
   readonly options: readonly string[];
@@ -58,7 +61,10 @@ const REPOSITORY = /^[A-Za-z0-9][\w.:/-]*$/;
 const DIGEST = /^sha256:[0-9a-f]{64}$/;
 const PUBLISHED = /^(?:(?:\[[0-9a-f:.]+\]|[\d.]+):)?(\d+)(?:-(\d+))?:\d+(?:-\d+)?(?:\/(tcp|udp))?$/;
 
-/** Options of `run` that pentad itself sets, or that would prevent it from managing the container. */
+/**
+ * Options of `docker run` that users must not specify, because pentad sets them itself or they
+ * would prevent it from managing the container.
+ */
 const OWN_OPTIONS: ReadonlySet<string> = new Set([
   ...["--name", "--detach", "-d", "--rm", "--pull", "--interactive", "-i", "--tty", "-t", "-it"],
   "--cidfile",

@@ -155,9 +155,9 @@ function commandOf(words: readonly string[]): readonly string[] {
   return ["/bin/sh", "-c", SCRIPT, ENGINE_SCRIPT, ...words];
 }
 
-/** Returns the engine's filter for the containers of a resource. */
+/** Returns the docker or podman `--filter` value that selects a resource's containers. */
 export function filterOf({ name, runs }: ContainerAction): string {
-  // podman-compose sets the same label as docker compose.
+  // podman-compose and docker compose set the same project label, so one filter works for both.
   return "compose" in runs
     ? `label=com.docker.compose.project=${name}`
     : `name=^${name.replaceAll(".", "[.]")}$`;

@@ -103,8 +103,8 @@ export class Images {
     }
     const next: Fetch = { key, state: "fetching" };
     this.#fetches.set(id, next);
-    // Run the download under a separate ID. Under the resource's own ID, the next check of the
-    // resource would cancel it.
+    // Run the image download under a made-up resource ID. Under the container's own ID, the
+    // container's next check would cancel the download.
     const own = resourceId(`image:${id.slice(id.indexOf(":") + 1)}`);
     const call = { id: own, words, timeoutMs: FETCH_MS, role: "look", output: "all" } as const;
     this.#engine.run(call, (result) => {
@@ -128,7 +128,7 @@ export function digestsIn(known: readonly string[], image: string): readonly str
   });
 }
 
-/** True for an image that no node can fetch. */
+/** True for a `localhost/` image, which is in no registry and so cannot be pulled. */
 export function isLocal(image: string): boolean {
   return LOCAL.test(image);
 }

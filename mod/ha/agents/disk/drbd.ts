@@ -19,8 +19,8 @@ const STATUS = {
   /** This node's copy of the disk is not set up in DRBD yet; the daemon sets it up at startup. */
   notReady: 10,
   /**
-   * The disk's DRBD role cannot change now: the device is in use, which may last for a moment after
-   * its user has exited, or DRBD still regards the other node as primary.
+   * The disk's DRBD role cannot change now: the device is in use (as it can be briefly after the
+   * process that used it has exited), or DRBD still regards the other node as primary.
    */
   busy: 11,
   /**
@@ -33,8 +33,8 @@ type Status = keyof typeof STATUS;
 const ENDED = /^Command '.*' terminated with exit code \d+$/;
 
 /**
- * Returns a shell script that runs `drbdadm $1 $2` again for a few seconds while it exits with one of the
- * statuses `again`. A status in `fine` is a success.
+ * Returns a shell script that retries `drbdadm $1 $2` for a few seconds, as long as its exit status
+ * is listed in `again`. A status listed in `fine` counts as success.
  */
 export function untilDone(again: readonly Status[], fine: readonly Status[] = []): string {
   const cases = [

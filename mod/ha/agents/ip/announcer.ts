@@ -1,8 +1,9 @@
 /**
- * Tells the neighbours on the network which node has an address. It does so several times at first,
- * because frames get lost, and again after a few seconds, because a switch may not forward frames
- * yet. Then it continues once a minute for as long as the node has the address, because nothing
- * else corrects what the neighbours learned from the losing side of a network partition.
+ * Announces to the other hosts on the network that this node has an IP address. It does so several
+ * times at first, because frames get lost, and again after a few seconds, because a switch may not
+ * forward frames yet. Then it continues once a minute for as long as the node has the address,
+ * because nothing else corrects what those hosts learned from the losing side of a network
+ * partition.
  *
  * @module
  */
@@ -13,9 +14,9 @@ import type { AddressPort, AddressSpec, ClockPort, TimerHandle } from "../../../
 /** The delay that follows each of the first few rounds of announcements. */
 const SOON_MS: readonly Millis[] = [1000, 1000, 3000];
 const SLOWLY_MS: Millis = 60_000;
-/** Number of frames of each type in the first round of announcements. */
+/** How many times each announcement frame is sent in the first round after taking an address. */
 const FIRST_TIMES = 5;
-/** Number of frames of each type in every later round. */
+/** How many times each announcement frame is sent in every round after the first. */
 const LATER_TIMES = 2;
 
 interface Course {

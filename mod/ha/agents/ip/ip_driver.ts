@@ -154,8 +154,8 @@ export class IpDriver implements KindDriver<IpAction> {
 }
 
 /**
- * Returns the address from the note that was saved when the resource started; null if the note
- * cannot be parsed.
+ * Extracts the IP address from `note`, the settings that were saved when the resource started; null
+ * if they cannot be parsed.
  */
 function placeIn(note: string): AddressSpec | null {
   const action = readNote(note)?.action;

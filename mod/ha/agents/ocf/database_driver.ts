@@ -143,7 +143,7 @@ export class DatabaseDriver {
   }
 }
 
-/** Returns why this node's instance may not become the writer; null if it may. */
+/** Returns why this node's instance is not allowed to become the writer; null if it is. */
 function refusalOf({ status, failure }: OperationResult, { id, node }: Spec): Failure | null {
   const name = id.slice(id.indexOf(":") + 1);
   switch (status) {

@@ -1,6 +1,6 @@
 /**
  * Parameters of the `ocf:heartbeat:mariadb` agent that pentad's replication model requires: one
- * node writes, and confirms nothing that its follower does not have.
+ * node writes, and acknowledges a transaction only once its follower has it.
  *
  * @module
  */
@@ -40,8 +40,8 @@ const OPTIONS = [
 
 /**
  * Makes a former writer discard the transactions that its follower has not received: they are in
- * its log, but were never confirmed. This option must not be used on an up-to-date instance, where
- * it would discard confirmed transactions.
+ * its log, but were never acknowledged to a client. This option must not be used on an up-to-date
+ * instance, where it would discard acknowledged transactions.
  */
 const WITHOUT_UNCONFIRMED = "--init-rpl-role=SLAVE";
 

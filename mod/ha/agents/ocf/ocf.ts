@@ -156,8 +156,8 @@ export function verdictOf(result: OperationResult): Failure | null {
 }
 
 /**
- * True if the agent rejected a stop without trying it. Then only a monitor operation shows whether
- * the resource still runs.
+ * True if the agent rejected a stop request without attempting to stop the resource. Only a monitor
+ * operation can then show whether the resource is still running.
  */
 export function isRefusal({ status, failure }: OperationResult): boolean {
   return failure?.absent === true || (status !== null && status >= 2 && status <= 6);

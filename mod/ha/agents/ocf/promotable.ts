@@ -46,8 +46,9 @@ export function engineOf({ provider, type }: Pick<OcfAction, "provider" | "type"
 export interface PromotableCall extends Omit<OcfCall, "operation"> {
   readonly operation: OcfCall["operation"] | "promote" | "demote" | "notify";
   /**
-   * The address of the writer to follow; null if there is none. Passing an address at startup
-   * declares this instance out of date, so any data that only this instance has may be discarded.
+   * The address of the writer to follow; null if there is none. Starting an instance with a
+   * writer's address marks that instance as out of date, so any data that only it has may be
+   * discarded.
    */
   readonly writer: string | null;
 }

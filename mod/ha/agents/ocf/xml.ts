@@ -1,7 +1,7 @@
 /**
  * Parses the part of XML 1.0 that agents' metadata needs: elements, attributes, text, comments,
- * CDATA, the five predefined entities and numeric character references. A document type is skipped,
- * and rejected if it contains definitions, so no other entity is ever expanded, and nothing is
+ * CDATA, the five predefined entities and numeric character references. A DOCTYPE is skipped, or
+ * rejected if it contains declarations, so no other entity is ever expanded, and nothing is
  * fetched.
  *
  * @module

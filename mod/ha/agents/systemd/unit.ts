@@ -8,7 +8,10 @@
 import type { OperationResult, ProcessHealth } from "../../../host/ports.ts";
 import type { Failure } from "../ocf/ocf.ts";
 
-/** Properties that name the units that start a given unit (org.freedesktop.systemd1(5)). */
+/**
+ * A unit's reverse dependencies: the systemd properties that list which other units start it
+ * (org.freedesktop.systemd1(5)).
+ */
 export const STARTERS = ["TriggeredBy", "RequiredBy", "BoundBy", "UpheldBy", "WantedBy"] as const;
 
 const PROPERTIES = "--property=Id,LoadState,ActiveState,SubState,UnitFileState,Result," +

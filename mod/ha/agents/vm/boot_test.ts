@@ -19,8 +19,8 @@ export interface TestMachine {
   /** True if the virtual machine has a guest agent, which can report when the guest is ready. */
   readonly hasAgent: boolean;
   /**
-   * Returns QEMU's command line; `files` are the frozen copies of the disks, keyed by the paths of
-   * the originals.
+   * Returns QEMU's command line; `files` maps the path of each original disk to that of its
+   * point-in-time copy.
    */
   command(ground: {
     readonly vmid: number;

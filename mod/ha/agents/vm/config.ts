@@ -55,8 +55,8 @@ export interface VmConfig {
   /** True if the guest runs Windows. */
   readonly windows: boolean;
   /**
-   * True if the hardware clock is set to local time; if null, it is set as the guest's operating
-   * system expects.
+   * True if the guest's hardware clock uses local time rather than UTC; if null, that depends on
+   * the guest's operating system.
    */
   readonly localtime: boolean | null;
   /**
@@ -66,7 +66,7 @@ export interface VmConfig {
   readonly uuid: string | null;
 }
 
-/** A message about a line of the definition. */
+/** An error or warning about one line of a virtual machine's definition file. */
 export interface Remark {
   readonly line: number;
   readonly why: string;
@@ -74,7 +74,10 @@ export interface Remark {
   readonly lacks?: true;
 }
 
-/** The content of a definition. If there are `faults`, the virtual machine must not be started. */
+/**
+ * The result of parsing a virtual machine's definition. If there are `faults`, the machine must not
+ * be started.
+ */
 export interface VmReading {
   readonly config: VmConfig;
   readonly faults: readonly Remark[];
@@ -122,8 +125,8 @@ const VOID_LOCKS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Parses a definition. It never throws: for a line that it cannot read, it reports the error and
- * how to correct it.
+ * Parses a virtual machine's definition file. It never throws: for a line that it cannot read, it
+ * reports the error and how to correct it.
  */
 export function readVmConfig(text: string): VmReading {
   const reader = new Reader();
@@ -143,7 +146,7 @@ class Reader {
   readonly #faults: Remark[] = [];
   readonly #warnings: Remark[] = [];
   readonly #sections: string[] = [];
-  /** Maps each key to the number of the line on which it first occurred. */
+  /** Maps each configuration key parsed so far to the line number of its first occurrence. */
   readonly #seen = new Map<string, number>();
 
   fault(line: number, why: string): void {
