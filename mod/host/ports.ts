@@ -1,7 +1,7 @@
 /**
- * The interfaces between pentad and the outside world. They use callbacks, never promises, so that
- * a driver in the simulator creates no microtask that the simulator does not see. `host/linux` and
- * `sim` both implement all of them; `tests/contract` runs the same tests against both.
+ * The interfaces between pentad and the outside world. They use callbacks, never promises, because
+ * a promise would schedule microtasks outside the simulator's control. `host/linux` and `sim` both
+ * implement all of them; `tests/contract` runs the same tests against both.
  *
  * @module
  */
@@ -89,7 +89,7 @@ export interface ClockPort {
 
 /** A timer, which fires once each time it is set. */
 export interface TimerHandle {
-  /** Sets the time; `NEVER` disables the timer. */
+  /** Sets when the timer fires; `NEVER` disables the timer. */
   set(at: Instant): void;
 }
 

@@ -30,12 +30,13 @@ export interface Operation {
   /** After this time the command gets SIGTERM, and SIGKILL soon after. */
   readonly timeoutMs: Millis;
   /**
-   * `start`: processes that the command leaves running belong to the resource; allowed only after
-   * {@link ProcessPort.hold}. `look`: a check, which leaves no process running. `undo`: a cleanup,
-   * which leaves no process running, and continues when the resources are killed.
+   * The command's purpose. `start`: processes that the command leaves running belong to the
+   * resource; allowed only after {@link ProcessPort.hold}. `look`: a check, which leaves no process
+   * running. `undo`: a cleanup, which leaves no process running, and is not interrupted when all
+   * resources are killed.
    */
   readonly role: "start" | "look" | "undo";
-  /** `stdout` omits the error output, for results that are parsed. */
+  /** Which output to capture. `stdout` omits stderr, for output that will be parsed. */
   readonly output: "all" | "stdout";
 }
 
@@ -145,13 +146,13 @@ export interface ProcessPort {
   /** Replaces the cleanup record that {@link hold} created for a resource. */
   amend(held: Held): void;
   /**
-   * Called before a resource creates something other than a process, such as an address. Returns
-   * why it must not be created, or null.
+   * Checks whether a resource is still allowed to create something other than a process, such as an
+   * IP address. Returns null if so, otherwise the reason, such as an expired lease.
    */
   refusal(id: ResourceId): string | null;
   /**
-   * Called after a resource has created something other than a process. Not needed after an
-   * operation with the role `start`.
+   * Tells the keeper that a resource has created something other than a process, such as an IP
+   * address. Not needed after an operation with the role `start`.
    */
   made(id: ResourceId): void;
   /**
@@ -198,7 +199,7 @@ export type FailureScope = "once" | "node" | "everywhere";
 
 /** Whether a resource is running, according to its monitor. */
 export type ProcessHealth =
-  /** `why` is a remark that should be reported even though the resource is running. */
+  /** `why` is a status message to report even though the resource is running. */
   | { readonly state: "running"; readonly why?: string }
   | { readonly state: "stopped" }
   | { readonly state: "failed"; readonly why: string; readonly scope?: FailureScope };

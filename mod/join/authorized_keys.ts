@@ -7,13 +7,13 @@
 import { isNodeName } from "../base/id.ts";
 import { KEY_TYPES, type PublicKey, publicKey } from "./host_key.ts";
 
-/** The path of the file in the replicated tree. */
+/** The path of the cluster's authorized_keys file in the replicated configuration. */
 export const AUTHORIZED_KEYS = "priv/authorized_keys";
 /** Maximum size of the file; a larger one is not read. */
 export const AUTHORIZED_KEYS_BYTES_MAX = 256 * 1024;
 /**
- * A node's key may log in to other nodes and run programs, which `deploy` and copying files need.
- * These options disable port, agent and X11 forwarding.
+ * Restrictions on a node's SSH key: no port, agent or X11 forwarding. The key can still log in and
+ * run programs, because `pentad deploy` and file transfers need that.
  */
 const OPTIONS = "no-agent-forwarding,no-port-forwarding,no-X11-forwarding,no-user-rc";
 /** Marks the lines that pentad wrote, as opposed to those that administrators added. */

@@ -20,7 +20,7 @@ const ALL_NAMESPACES = 0xffffffff;
 export function healthLog(): NvmeCommand {
   return {
     ...{ name: "Get Log Page", admin: true, opcode: GET_LOG_PAGE, namespace: ALL_NAMESPACES },
-    // NUMDL, the length in double words minus one, and LID.
+    // Command dword 10 holds the length in dwords minus one (NUMDL), and the log page ID (LID).
     ...{ cdw10: ((PAGE_BYTES / 4 - 1) << 16) + SMART, cdw11: 0 },
     transfer: { way: "in", lengthMax: PAGE_BYTES },
   };

@@ -20,7 +20,7 @@ const POWER_CYCLES = 12;
 /** SMART READ DATA, for a drive behind the kernel's SCSI-to-ATA translation. */
 export function smartReadData(): ScsiCommand {
   const cdb = new Uint8Array(16);
-  // PIO Data-In; one block of 512 bytes from the drive, as given in the count field
+  // ATA PASS-THROUGH (16) with the PIO Data-In protocol: read one 512-byte block from the drive.
   cdb.set([0x85, 4 << 1, 0x0e]);
   // The SMART command with the READ DATA feature, and the signature that it requires
   [cdb[4], cdb[6], cdb[10], cdb[12], cdb[14]] = [0xd0, 1, 0x4f, 0xc2, 0xb0];

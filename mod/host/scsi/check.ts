@@ -1,9 +1,10 @@
 /**
- * Tests whether a shared disk can really fence. The test is a pure generator of calls. Its driver
- * makes each call on the first or the second path to the disk (two I_T nexuses) and passes the
- * result back. The test writes nothing but registrations, and removes them at the end.
+ * Tests whether a shared disk can really be used for fencing. The test is a pure generator that
+ * yields disk operations. The caller performs each one on the first or the second path to the disk
+ * (two I_T nexuses) and passes the result back. The test writes nothing but SCSI registrations, and
+ * removes them at the end.
  *
- * Anything that cannot be tested with a single path is reported as unseen, never assumed.
+ * Anything that cannot be tested with a single path is reported as untested, never assumed to work.
  *
  * @module
  */
@@ -11,11 +12,11 @@ import type { DiskFailure, DiskReport, ReservationCommand } from "../ports.ts";
 
 /** Selects one of the two paths to the disk. */
 export type CheckSide = "first" | "second";
-/** One call on one of the paths. */
+/** An operation that the disk test requests on one of the two paths to the disk. */
 export type CheckCall =
   | { readonly on: CheckSide; readonly call: "inspect" | "tryWrite" }
   | { readonly on: CheckSide; readonly call: "command"; readonly command: ReservationCommand };
-/** The result of a call; null means success without further data. */
+/** The result of one operation in the disk test; null means success without further data. */
 export type CheckAnswer = DiskReport | DiskFailure | null;
 
 /** One capability that the disk needs. */
@@ -49,7 +50,7 @@ export interface CheckResult {
 
 /** The options for testing a disk. */
 export interface CheckOptions {
-  /** Two different keys that are not in use, 16 hex digits each. */
+  /** Two different SCSI reservation keys that are not in use, 16 hex digits each. */
   readonly keys: readonly [first: string, second: string];
   /** True if there is a second path. */
   readonly pair: boolean;
@@ -60,7 +61,7 @@ const TYPE = 5;
 const NO_KEY = "0".repeat(16);
 const FLAGS = { persist: null, allTargetPorts: false, initiatorPorts: [] } as const;
 
-/** A part of the test, which yields calls and returns a `T`. */
+/** A part of the disk test: a generator that yields disk operations and returns a `T`. */
 export type Check<T> = Generator<CheckCall, T, CheckAnswer>;
 
 /** Runs the test on a disk that has no registrations; see {@link isInUse}. */
@@ -68,8 +69,8 @@ export function* checkDisk(options: CheckOptions): Check<CheckResult> {
   const steps: CheckStep[] = [];
   const [first, second] = options.keys;
   const shared = yield* run(steps, options);
-  // Always remove our keys, whatever happened. If a path is not registered, the disk responds with
-  // a conflict, which does no harm.
+  // Always unregister the test's reservation keys. On a path that is not registered, the disk
+  // responds with a harmless reservation conflict.
   for (const [on, key] of [["second", second], ["first", first]] as const) {
     if (on === "first" || options.pair) yield register(on, key, NO_KEY);
   }
@@ -123,8 +124,8 @@ function* runPair(steps: CheckStep[], first: string, second: string): Check<bool
   const [foreign, own, ejects, refused, back] = PAIR_STEPS;
   const stranger = yield { on: "second", call: "tryWrite" };
   const joined = yield register("second", NO_KEY, second);
-  // The second path can write, and turns out to be registered although this test has not registered
-  // it. This happens because 3PAR and Clariion keep one registration for two ports.
+  // If the second path can write and was already registered before this test registered it, the
+  // paths share one registration: 3PAR and Clariion storage arrays keep one for two ports.
   if (stranger === null && isConflict(joined)) {
     const why = "both paths share one registration; specify a path through another adapter or host";
     steps.push(...PAIR_STEPS.map((what) => unseen(what, why)));

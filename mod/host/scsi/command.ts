@@ -71,7 +71,7 @@ export function isRegistration(name: string): boolean {
 
 /** The longest response that a 16-bit allocation length can request. */
 export const ALLOCATION_MAX = 0xffff;
-/** The zero key: the nexus is not registered, or its registration is to be removed. */
+/** The all-zero reservation key. It means "not registered" or, as a new key, "unregister". */
 export const NO_KEY = "0".repeat(16);
 
 /**
@@ -80,7 +80,7 @@ export const NO_KEY = "0".repeat(16);
 const SPEC_I_PT = 0x08;
 const ALL_TG_PT = 0x04;
 const APTPL = 0x01;
-/** The only scope that exists: the logical unit. */
+/** The only reservation scope that exists: the whole logical unit. */
 const SCOPE_LU = 0;
 const OPCODE = {
   ready: 0x00,
@@ -107,7 +107,10 @@ export function inquiry(page: number | null, lengthMax = 252): ScsiCommand {
   return { name: "INQUIRY", cdb: own(cdb), transfer: { way: "in", lengthMax } };
 }
 
-/** WRITE (16) of zero blocks: writes nothing and is not an error (SBC-3, "WRITE (16) command"). */
+/**
+ * WRITE (16) with a transfer length of 0: writes nothing and is not an error (SBC-3, "WRITE (16)
+ * command").
+ */
 export function writeNothing(): ScsiCommand {
   const cdb = new Writer(16).u8(OPCODE.write).u8(0).u64(0).u32(0).u16(0).finish();
   return { name: "WRITE (16) of no blocks", cdb: own(cdb), transfer: { way: "none" } };
@@ -143,7 +146,7 @@ export interface PrOut {
   readonly action: PrOutAction;
   /** RESERVATION KEY: the sender's own key, 16 hex digits; ignored by REGISTER AND IGNORE. */
   readonly key: string;
-  /** SERVICE ACTION RESERVATION KEY: the new key, or the victim's. */
+  /** SERVICE ACTION RESERVATION KEY: the key to register, or the key to preempt. */
   readonly actionKey?: string;
   /** The reservation type, for RESERVE, RELEASE and both PREEMPTs. */
   readonly type?: ReservationType;

@@ -92,7 +92,10 @@ export function pageBytes(page: Uint8Array): number | null {
   return reader.ok() ? HEADER_BYTES + length : null;
 }
 
-/** MAXIMUM COMPARE AND WRITE LENGTH from page B0h, in blocks; 0 if the disk lacks the command. */
+/**
+ * MAXIMUM COMPARE AND WRITE LENGTH from page B0h, in blocks; 0 if the disk does not support that
+ * command.
+ */
 export function decodeCompareBlocks(page: Uint8Array): number | null {
   return page[1] === PAGE.blockLimits ? page[5] ?? null : null;
 }

@@ -18,7 +18,7 @@ import {
   tellsOfEjection,
 } from "./sense.ts";
 
-/** The data that the kernel returns. */
+/** What the kernel returns for a completed SCSI command. */
 export interface Completion {
   /** SCSI status: SAM-5, "Status codes". */
   readonly status: number;
@@ -115,9 +115,9 @@ export function isAstray(outcome: Outcome): boolean {
 }
 
 /**
- * LOGICAL UNIT COMMUNICATION FAILURE (02/08/00). LIO reports this after it has carried out a
- * registration but could not save its list of registrations, because the `pr` directory of its
- * configuration is missing. No package creates that directory.
+ * LOGICAL UNIT COMMUNICATION FAILURE (02/08/00). LIO, the Linux SCSI target, reports this when it
+ * has carried out a registration but could not save its list of registrations, because the `pr`
+ * directory of its configuration is missing. No package creates that directory.
  */
 export function isUnwritten(outcome: Outcome): boolean {
   return outcome.end === "sense" && isSense(outcome.sense, SENSE_KEY.notReady, 0x08, 0x00);

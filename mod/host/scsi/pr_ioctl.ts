@@ -34,7 +34,7 @@ export function prType(type: ReservationType): number {
   return TYPES.indexOf(type) + 1;
 }
 
-/** Converts the kernel's number to a reservation type; null if there is none. */
+/** Converts the kernel's `enum pr_type` value to a SCSI reservation type; null if unknown. */
 export function scsiType(number: number): ReservationType | null {
   return TYPES[number - 1] ?? null;
 }

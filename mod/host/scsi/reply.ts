@@ -35,7 +35,10 @@ export interface KeysReply {
   readonly keys: readonly string[];
 }
 
-/** The response to READ RESERVATION; with types 7 and 8 the holder's key is all zeros. */
+/**
+ * The response to READ RESERVATION; for the "All Registrants" reservation types (7 and 8), the
+ * holder's key is all zeros.
+ */
 export interface ReservationReply {
   readonly generation: number;
   readonly held: { readonly key: string; readonly type: ReservationType } | null;

@@ -11,9 +11,12 @@ import { decodeText, encodeText, toHex } from "../../base/codec/bytes.ts";
 
 /** PROTOCOL IDENTIFIER (SPC-4, "PROTOCOL IDENTIFIER values"). */
 const PROTOCOL = { fibreChannel: 0, parallel: 1, sas: 6, iscsi: 5, srp: 4 } as const;
-/** A name without commas, and optionally `,i,0x` with the 48 bits of an ISID (RFC 7143, 4.2.7). */
+/**
+ * Matches an iSCSI name without commas, optionally followed by `,i,0x` and a 48-bit session ID
+ * (ISID; RFC 7143, 4.2.7).
+ */
 const NAME = /^((?:iqn|eui|naa)\.[\x21-\x2b\x2d-\x7e]+)(,i,0x[0-9a-f]{12})?$/;
-/** Number of TPID FORMATs for iSCSI: the name alone, or with the session's identifier. */
+/** Number of TransportID formats for iSCSI: the name alone, or with the session's identifier. */
 const ISCSI_FORMATS = 2;
 /** RFC 7143: an iSCSI name has at most 223 bytes, not counting `,i,0x` and the ISID. */
 const NAME_BYTES_MAX = 223;

@@ -26,22 +26,22 @@ import {
 } from "./shared_volume.ts";
 import { VOLUME_BYTES } from "./volume.ts";
 
-/** Timeout for one call, including all its requests and pauses. */
+/** Timeout for one operation on the witness, including all its S3 requests and retry delays. */
 const CALL_MS = 5000;
 
 /** Options for {@link bucketPort}. */
 export interface BucketParts {
   readonly home: BucketHome;
   /**
-   * Identifies this node: 16 hex digits. Must stay the same for as long as the node is to keep its
-   * registration.
+   * Identifies this node: 16 hex digits. Must stay the same for as long as the node is to stay
+   * registered with the witness.
    */
   readonly nexus: string;
   /**
    * Stores the highest revision of this witness seen so far; by default it is kept in memory only.
    */
   readonly memory?: SightMemory;
-  /** Timeout after which a call fails as `hung`. */
+  /** Timeout after which an operation on the witness fails as `hung`. */
   readonly callMs?: number;
 }
 

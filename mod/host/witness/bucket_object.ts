@@ -96,7 +96,7 @@ async function readWhole(response: Response, most: number): Promise<S3Answer | n
   let length = 0;
   for await (const part of response.body ?? []) {
     length += part.length;
-    // Leaving the loop cancels the download.
+    // Returning early from `for await` cancels the download of an oversized response.
     if (length > most) return null;
     parts.push(part);
   }
@@ -163,7 +163,7 @@ function failed(failure: DiskFailure["failure"], detail: string): HomeAnswer {
   return { answer: "failed", failure: { failure, detail } };
 }
 
-/** Returns the end of the runtime's error message, where it names the cause. */
+/** Returns the last part of an error's message, which is where Deno states the cause. */
 function why(error: unknown): string {
   const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
   return (cause instanceof Error ? cause.message : String(cause)).slice(-WORDS_MAX);

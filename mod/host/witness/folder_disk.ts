@@ -1,4 +1,9 @@
-/** Makes a shared folder usable as a small disk with reservations, in a disk process. @module */
+/**
+ * Emulates a small disk with SCSI reservations in a shared folder. Runs in the helper process that
+ * performs a disk's I/O.
+ *
+ * @module
+ */
 import { toHex } from "../../base/codec/bytes.ts";
 import { type Mount, mountBelow, readMounts } from "../linux/fuse/mountinfo.ts";
 import { complete, type DiskResult, failureOf } from "../linux/disk/framed_disk.ts";
@@ -110,8 +115,8 @@ export class FolderDisk implements WorkerDisk {
         else answer = pause(value.ms);
       }
     } catch (error) {
-      // `FolderHome` returns its failures instead of throwing them, so this error comes from saving
-      // the highest revision seen (`SightMemory`).
+      // `FolderHome` returns its failures instead of throwing them, so an exception here means that
+      // the witness's highest known revision could not be saved locally (`SightMemory`).
       const detail = `Cannot store the last known state of "${this.#caller.place}": ${
         String(error)
       }`;

@@ -29,7 +29,7 @@ import { COPY_BYTES_MAX, type HomeAnswer, type HomeStep } from "./shared_volume.
 export const KEPT = 256;
 /** Maximum number of old revision files that are removed after one change. */
 const REMOVED_MAX = 32;
-/** A folder with more entries is not a witness. */
+/** Maximum number of entries in a witness folder; a folder with more is not a witness. */
 const ENTRIES_MAX = 4 * KEPT;
 
 /** Name of the marker file that is created with the first revision. */
@@ -75,8 +75,8 @@ export class FolderHome {
   }
 
   /**
-   * Called when the listing is outdated: changes the folder, which makes this client discard its
-   * cached listing.
+   * Handles a stale directory listing: creates and removes a file, which makes the NFS or SMB
+   * client discard its cached listing.
    */
   #old(): HomeAnswer {
     const name = this.#aside(0);
@@ -138,8 +138,8 @@ export class FolderHome {
   }
 
   /**
-   * Removes old files, the oldest first. Stops at a file that cannot be removed, because none after
-   * it may be removed either.
+   * Removes old revision files, oldest first. Stops at the first failure, because a revision must
+   * never be removed while an older one still exists.
    */
   #clear({ revisions, asides }: Listed): void {
     const first = (revisions.at(-1) ?? 0) - this.#kept;
@@ -189,7 +189,7 @@ function makeFolder(path: string): void {
   }
 }
 
-/** Creates a hard link; returns null if `to` is now a name of the file. */
+/** Creates a hard link; returns null on success, or a conflict if `to` already exists. */
 function linkOnce(from: string, to: string): HomeAnswer | null {
   try {
     Deno.linkSync(from, to);

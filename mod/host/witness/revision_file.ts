@@ -11,7 +11,7 @@ import type { SightMemory } from "./shared_volume.ts";
 
 const NUMBER = /^\d{1,15}\n$/;
 
-/** Keeps the revision in memory only, not on disk. */
+/** Keeps the highest known revision of a witness in memory only, not on disk. */
 export function shortMemory(): RevisionMemory {
   let highest = 0;
   return { load: () => highest, save: (revision) => void (highest = revision) };

@@ -1,12 +1,12 @@
 /**
- * An encrypted connection between a node and a witness server: the handshake of the peer channel,
- * followed by messages.
+ * An encrypted connection between a node and a witness server: the same Noise handshake as between
+ * nodes, followed by messages.
  *
  * ```
  * every message   u32 length, body
  * node    →       volume id 16 bytes, Noise message 1 (version)
  * server  ←       Noise message 2 (version, machine, start), or one byte: 0, the volume is unknown
- * both            sealed messages
+ * both            encrypted messages
  * ```
  *
  * The id is sent unencrypted, because it selects the key; it is bound into the transcript. Each
@@ -57,7 +57,10 @@ const PROLOGUE = encodeText("pentad witness connection");
 const LENGTH_BYTES = 4;
 const ID_BYTES = 16;
 const HELLO_BYTES = ID_BYTES + MESSAGE_OVERHEAD_BYTES + 2;
-/** Maximum length of the server's handshake reply. Later versions may report more than this one. */
+/**
+ * Maximum length of the server's handshake reply. It leaves room for future protocol versions to
+ * add fields.
+ */
 const ANSWER_BYTES_MAX = 1024;
 
 /** The parameters of a handshake; `secret` is 32 random bytes that must never be reused. */
@@ -112,7 +115,7 @@ export interface HostOptions {
 
 /**
  * A connection to a node that knows a key of the volume, or to an attacker who is replaying old
- * data. Only the former can then send a valid sealed message.
+ * data. Only the former can then send a valid encrypted message.
  */
 export interface Met {
   readonly stream: SealedStream;
@@ -131,8 +134,8 @@ export async function meetHello(socket: Socket, options: HostOptions): Promise<M
     const secret = options.random(32);
     const handshake = new Handshake({ psk, prologue: concat(PROLOGUE, named), secret });
     if (handshake.read(body.subarray(ID_BYTES)) === null) continue;
-    // A node that uses a different protocol version reads our version in this message, and reports
-    // the mismatch.
+    // Include the server's protocol version in the reply, so that a node with a different version
+    // can report the mismatch.
     const introduction = encode(INTRODUCTION, { version: WITNESS_VERSION, ...options.self });
     const answer = handshake.write(introduction);
     if (answer === null) return null;

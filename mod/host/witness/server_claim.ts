@@ -15,7 +15,7 @@ export interface ClaimingCluster {
   readonly name: string;
   /** The name of the node that sends the claim. */
   readonly node: string;
-  /** `machineMark()` of this host; tests may set another one. */
+  /** Identifies this host; defaults to `machineMark()`, and tests can override it. */
   readonly self?: string;
 }
 

@@ -25,7 +25,7 @@ export interface ServerDialOptions {
   readonly id: string;
   /** The secret of the volume, or of its ticket: 64 hex digits. */
   readonly secret: string;
-  /** `machineMark()` of this host; a witness on the same host is refused. */
+  /** Identifies this host (see `machineMark()`), so that a witness on the same host is refused. */
   readonly self: string;
   readonly greeting: Greeting;
   /** Aborts the attempt to connect. */

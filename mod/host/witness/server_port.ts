@@ -1,7 +1,7 @@
 /**
  * Makes a volume on a witness server available as a disk. Each open disk has its own connection,
- * which is reestablished when it breaks. The nexus stays the same, and so does the registration.
- * Calls made while there is no connection fail immediately.
+ * which is reestablished when it breaks. The client ID (nexus) does not change, so the node stays
+ * registered with the volume. Calls made while there is no connection fail immediately.
  *
  * @module
  */
@@ -33,7 +33,7 @@ export interface WitnessServerPortOptions {
   readonly home: ServerHome;
   /** Identifies this run of the daemon to the server: 16 random hex digits. */
   readonly nexus: string;
-  /** `machineMark()` of this host. */
+  /** Identifies this host until its next boot; see `machineMark()`. */
   readonly self: string;
   /**
    * Stores the highest revision of this volume seen so far. Each volume needs its own
@@ -57,8 +57,8 @@ export function witnessServerPort(options: WitnessServerPortOptions): DiskPort {
         const detail = `Only the configured witness, "${homeName(options.home)}", can be opened`;
         return queueMicrotask(() => done({ failure: "absent", detail }));
       }
-      // The server serves one connection per nexus, so two open disks would keep closing each
-      // other's connection.
+      // Close the previously opened disk: the server allows one connection per client, so two open
+      // disks would keep displacing each other's connection.
       shared.line?.end();
       const line = shared.line = new ServerLine(shared);
       line.connect(how?.anew === true ? "yes" : "no").then((opened) => {
@@ -178,7 +178,8 @@ class ServerLine implements DiskLine {
     try {
       this.#shared.memory.save(revision);
     } catch {
-      // The disk may be full. This daemon still remembers the revision, and saves the next change.
+      // Ignore a failed save (the local disk may be full): the witness's revision is still held in
+      // memory, and is saved when it next increases.
     }
   }
 

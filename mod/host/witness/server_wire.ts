@@ -1,5 +1,5 @@
 /**
- * The messages between a node and a witness server, inside a sealed connection
+ * The messages between a node and a witness server, sent over an encrypted connection
  * (`sealed_stream.ts`). The node sends a greeting, which the server accepts or refuses. After that
  * they exchange the calls and answers of `disk/worker_messages.ts`.
  *

@@ -39,8 +39,8 @@ export const COPY_BYTES_MAX = VOLUME_TEXT_MAX + CHANGES_MAX * 32 + 64;
 /** Maximum number of attempts per call. */
 const TRIES_MAX = 24;
 /**
- * The longest pause after the first conflict. Pauses double with each attempt and are random, so
- * that two colliding nodes do not collide again.
+ * Maximum backoff after the first write conflict. The backoff is random, and its limit doubles with
+ * each attempt, so that two colliding nodes do not collide again.
  */
 const PAUSE_MS = 5;
 const BUSY_PAUSE_MS = 200;
@@ -78,7 +78,7 @@ export type HomeAnswer =
 
 /** Identifies the caller and this call. */
 export interface Caller {
-  /** Identifies the registrant: 16 hex digits. */
+  /** Identifies the client that registers with the witness: 16 hex digits. */
   readonly nexus: string;
   /** Identifies this call: 16 random hex digits. */
   readonly change: string;
@@ -148,7 +148,7 @@ export function* callVolume(
   call: VolumeCall,
   caller: Caller,
 ): Generator<HomeStep, Result, HomeAnswer> {
-  /** The revision that our change was meant to replace, while it is unknown whether it did. */
+  /** The revision that our write tried to replace; null unless that write's outcome is unknown. */
   let tried: number | null = null;
   let why = "Other nodes changed the witness during each attempt";
   for (let round = 0; round < TRIES_MAX; round++) {

@@ -1,6 +1,6 @@
 /**
  * Tests the location of a witness when an administrator configures it: is it reachable and
- * writable, does it refuse to replace a version that was not read, and how long does a change take?
+ * writable, does it enforce conditional writes, and how long does a change take?
  *
  * @module
  */
@@ -25,8 +25,8 @@ const LOCAL: ReadonlySet<string> = new Set([
 const TRIAL_MS = 30_000;
 
 /**
- * Tests the folder or bucket that is to store a witness. `disks` must be the port that starts a
- * process for each disk, because access to a folder may hang.
+ * Tests the folder or bucket that is to store a witness. `disks` must be the implementation that
+ * does each disk's I/O in a separate process, because access to a folder may hang.
  */
 export function tryHome(
   home: FolderHome | BucketHome,
@@ -63,7 +63,10 @@ export function localType(mounts: readonly Mount[], path: string): string | null
   return LOCAL.has(type) ? type : null;
 }
 
-/** Tests a bucket with a second object beside the witness's object, and deletes it afterwards. */
+/**
+ * Tests a bucket by writing a temporary object next to the one that stores the witness, and then
+ * deletes the temporary object.
+ */
 async function tryBucket(home: BucketHome): Promise<HomeTrial | DiskFailure> {
   const signal = AbortSignal.timeout(TRIAL_MS);
   try {

@@ -26,11 +26,14 @@ import {
 } from "../linux/disk/fake_lun_state.ts";
 import type { DiskFailure } from "../ports.ts";
 
-/** The same size as the area that pentad uses on a disk (`storage/layout/layout.ts`). */
+/**
+ * Size of a witness volume: the same as the area that pentad uses on a shared disk
+ * (`storage/layout/layout.ts`).
+ */
 export const VOLUME_BYTES = (16 + 1024) * BLOCK_BYTES;
 /**
- * Maximum number of non-empty blocks: enough for the label, the register, the distress messages, and
- * the pulse slots of 64 members.
+ * Maximum number of non-empty blocks: enough for the disk label, the witness register, the nodes'
+ * problem reports ("distress messages"), and the pulses of 64 members.
  */
 export const BLOCKS_MAX = 80;
 /**
@@ -51,7 +54,7 @@ export interface Volume {
 /** A volume to which nothing has been written yet. */
 export const EMPTY_VOLUME: Volume = { revision: 0, reservations: FRESH, blocks: new Map() };
 
-/** Any call on an open disk. */
+/** An operation on a witness volume: any disk request except `open`. */
 export type VolumeCall = Exclude<DiskRequest["call"], { readonly kind: "open" }>;
 type Result = DiskAnswer["result"];
 

@@ -1,4 +1,9 @@
-/** Assigns a volume to the first cluster that presents its ticket. @module */
+/**
+ * Assigns a volume (a small emulated disk on a witness server) to the first cluster that presents
+ * its ticket.
+ *
+ * @module
+ */
 import type { Greeting, Welcome } from "../server_wire.ts";
 import type { VolumeFiles } from "./volume_files.ts";
 

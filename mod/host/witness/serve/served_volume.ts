@@ -33,7 +33,7 @@ const SLOTS_MS = 5 * 60_000;
 
 type Open = Extract<Greeting, { kind: "open" }>;
 
-/** One connection from a client (nexus), which is one run of a daemon or a command. */
+/** A connection from a client. Each run of a daemon or command is a separate client (nexus). */
 export interface Session {
   readonly nexus: string;
   readonly number: number;
@@ -53,7 +53,7 @@ export interface Answered {
 export class ServedVolume {
   readonly id: string;
   readonly #files: VolumeFiles;
-  /** The sessions by nexus; a newer connection replaces the previous one. */
+  /** The sessions by client ID; a client's new connection replaces its previous one. */
   readonly #sessions = new Map<string, Session>();
   #volume: Volume;
   /** The revision that is saved on disk. */
@@ -96,14 +96,17 @@ export class ServedVolume {
     });
   }
 
-  /** Carries out one call; does nothing and returns null if a newer connection took over. */
+  /**
+   * Performs one disk operation; does nothing and returns null if the client has since opened a
+   * newer connection.
+   */
   perform(session: Session, call: VolumeCall): Promise<Answered | null> {
     return this.#inTurn(async () => {
       const { nexus } = session;
       if (this.#sessions.get(nexus) !== session) return null;
       const { volume, result, durable } = perform(this.#volume, call, { nexus, model: MODEL });
-      // Save the first change of each session immediately. Otherwise a crash could bring back a
-      // pulse slot from an earlier incarnation of that node, which would look like a new pulse.
+      // Save the first change of each session immediately. Otherwise a server crash could bring
+      // back the pulse of the node's previous incarnation, which would look like a new pulse.
       const first = volume !== this.#volume && !session.wrote;
       if (durable || first) {
         const failure = await this.#save(volume);
@@ -149,9 +152,10 @@ export class ServedVolume {
   }
 
   /**
-   * Checks whether this volume is an older copy, which is proven if a node has seen a newer
-   * revision. Nodes that were preempted since may still be registered in such a copy. So no node is
-   * served until one accepts the copy, which raises the revision above any that was seen.
+   * Checks whether this volume was restored from an older copy, which is proven if a node has seen
+   * a newer revision. Such a copy may still contain the registrations of nodes that have since been
+   * preempted. So no node is served until one accepts the copy, which raises the revision above any
+   * that was seen.
    */
   async #judgeCopy({ seen, acceptCopy }: Open) {
     const lost = Math.max(seen, this.#files.record(this.id)?.lost ?? 0);

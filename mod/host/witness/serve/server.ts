@@ -35,7 +35,7 @@ const GREETING_MS = 5000;
 const GREETING_BYTES_MAX = 4096;
 /**
  * A node polls its witness at least every 10 s. If a connection is silent for this long, the node
- * is gone without having closed it.
+ * is assumed to have vanished without closing it.
  */
 const IDLE_MS = 90_000;
 const LOOK_MS = 1000;
@@ -47,7 +47,7 @@ export interface WitnessServerOptions {
   readonly files: VolumeFiles;
   /** The address to listen on, as `HOST:PORT`; port 0 selects a free one. */
   readonly listen: string;
-  /** Receives each line for the journal. */
+  /** Called with each log message. */
   readonly log: (line: string) => void;
   /** Replaces the result of `machineMark()` in tests, whose nodes all run on one host. */
   readonly machine?: string;
@@ -130,8 +130,8 @@ export class WitnessServer {
         ...{ self: this.#self, random: randomBytes, keysOf: (id) => keysOf(this.#record(id)) },
       });
       const first = await met?.stream.receive(GREETING_BYTES_MAX);
-      // A first message that decrypts authenticates the client: it proves that the client knows the
-      // volume's secret and is not replaying an old handshake.
+      // If its first message can be decrypted, the client is authenticated: it knows the volume's
+      // secret and is not replaying an old handshake.
       const greeting = first ? decode(GREETING, first) : null;
       if (met && greeting !== null) {
         this.#waiting.leave(guest.address, guest);
@@ -155,7 +155,7 @@ export class WitnessServer {
       return await say(welcome);
     }
     const record = this.#record(met.id);
-    // The volume has just been removed; the next handshake will report that.
+    // If the volume has just been removed, the client will find out at its next handshake.
     if (record === null) return;
     if (record.claim === null) return await say(refused("unclaimed"));
     if (met.key > 0) return await say(refused("used"));

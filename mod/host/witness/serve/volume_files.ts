@@ -210,8 +210,9 @@ export class VolumeFiles {
   }
 
   /**
-   * Opens a lock file, and creates it if it is missing. Does not follow links: the other commands
-   * run as root, and the server's user could plant a link here to one of root's files.
+   * Opens a lock file, and creates it if it is missing. Does not follow symlinks: administrative
+   * commands run this code as root, and the user that the server runs as could plant a link to one
+   * of root's files.
    */
   #open(name: string): Deno.FsFile {
     const path = `${this.folder}/${name}`;
@@ -242,7 +243,7 @@ function printRecord(record: VolumeRecord): string {
   return `${JSON.stringify({ form: FORM, ...record }, null, 2)}\n`;
 }
 
-/** Parses a record; null if the text is not in the format of {@link printRecord}. */
+/** Parses a volume's `ID.json`; null if it is not in the format that {@link printRecord} writes. */
 export function parseRecord(text: string): VolumeRecord | null {
   let value: unknown;
   try {
