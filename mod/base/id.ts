@@ -80,7 +80,7 @@ export function isNodeName(text: string): boolean {
   return /^[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?$/.test(text);
 }
 
-/** Formats the number of a transaction as it is shown everywhere, for example `0x7f3e`. */
+/** Formats a transaction number for display, for example `0x7f3e`. */
 export function txnText(index: number): string {
   return `0x${index.toString(16)}`;
 }

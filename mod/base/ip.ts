@@ -52,7 +52,7 @@ function parseV4(text: string): Uint8Array<ArrayBuffer> | null {
 function parseV6(text: string): Uint8Array<ArrayBuffer> | null {
   const halves = text.split("::");
   if (halves.length > 2) return null;
-  // An IPv4 address is allowed only at the very end.
+  // An embedded IPv4 address is allowed only at the end of an IPv6 address.
   const [head, tail] = halves.map((half, at) => groupsIn(half, at === halves.length - 1));
   if (head === undefined || head === null || tail === null) return null;
   const given = head.length + (tail?.length ?? 0);
@@ -64,7 +64,10 @@ function parseV6(text: string): Uint8Array<ArrayBuffer> | null {
   return bytes;
 }
 
-/** Parses the groups on one side of `::`; the very last one may be an IPv4 address. */
+/**
+ * Parses the 16-bit groups on one side of the `::` in an IPv6 address. If `atEnd` is true, the text
+ * may end with an embedded IPv4 address.
+ */
 function groupsIn(text: string, atEnd: boolean): number[] | null {
   if (text === "") return [];
   const groups: number[] = [];

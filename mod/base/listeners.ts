@@ -2,8 +2,8 @@
 import { after, type Instant, type Millis, NEVER } from "./time.ts";
 
 /**
- * Interval between attempts to open the missing addresses. It is short, so that an address is
- * opened soon after its link comes up.
+ * Interval between attempts to listen on local addresses that could not be bound yet. It is short,
+ * so that an address is bound soon after its link comes up.
  */
 export const OPEN_AGAIN_MS: Millis = 1000;
 
@@ -12,12 +12,12 @@ interface Clock {
   timer(fire: () => void): { set(at: Instant): void };
 }
 
-/** How to open the addresses. */
+/** Options for listening on several local addresses. */
 export interface OpeningOptions<T> {
   readonly clock: Clock;
   /** Opens one address; throws if that is not possible. */
   readonly open: (place: string, at: number) => T;
-  /** Called once for each address that could not be opened at the start. */
+  /** Called once for each address that could not be opened on the first attempt. */
   readonly onMissing: (why: string) => void;
 }
 

@@ -268,7 +268,10 @@ export function withReason(text: string, because: Reason | null): string {
   return because === null ? text : `${text}  (${formatReason(because)})`;
 }
 
-/** Formats the sentence of a reason with its values; a missing value prints as `?`. */
+/**
+ * Formats a reason by filling its arguments into its message template; a missing argument prints as
+ * `?`.
+ */
 export function formatReason({ code, args }: Reason): string {
   return REASONS[code].replace(/\{(\w+)\}/g, (_whole, name: string) => String(args[name] ?? "?"));
 }

@@ -68,7 +68,10 @@ export interface Settings {
    * no watchdog.
    */
   readonly watchdog: WatchdogChoice;
-  /** With `auto`: load the kernel's software watchdog if the host has no other. */
+  /**
+   * Whether to load the kernel's software watchdog if the host has no other watchdog. Applies only
+   * if `watchdog` is `auto`.
+   */
   readonly softdog: boolean;
   /** The profile that `init` uses by default. */
   readonly profile: ProfileName;
@@ -99,8 +102,8 @@ export type BackupTime =
   | { readonly kind: "every"; readonly hours: number };
 
 /**
- * Minimum size of the history in MiB, so that the largest transaction fits: it takes 17 MiB,
- * together with the content that it replaces.
+ * Lowest allowed size limit for the configuration history, in MiB. The history must have room for
+ * the largest transaction plus the content that it replaces, which add up to 17 MiB.
  */
 const HISTORY_MEGABYTES_MIN = 32;
 /** Longest interval between two backups, in hours: one month. */
@@ -220,7 +223,9 @@ const FILE = z.strictObject({
   ),
 });
 
-/** The format of the file as a JSON Schema. Keys that may be omitted are optional in it. */
+/**
+ * Returns the JSON Schema of the settings file. Keys that may be omitted are marked as optional.
+ */
 export function settingsSchema(): Readonly<Record<string, unknown>> {
   return z.toJSONSchema(FILE, { io: "input" });
 }

@@ -3,10 +3,10 @@
  * consistent.
  *
  * Safety depends on timing, and on one inequality in particular. A node may act until `lease` after
- * it sent its last confirmed heartbeat. A watchdog that was reset at the end of that time fires
- * `watchdog` later. So no other node may take over its resources before `lease + watchdog + slack`
- * after that heartbeat. The other nodes start counting when they consider the node DOWN, which is
- * at least `dead` after the same heartbeat.
+ * it sent its last confirmed heartbeat. A watchdog whose timer was restarted at the end of that
+ * time fires `watchdog` later. Therefore, no other node may take over that node's resources before
+ * `lease + watchdog + slack` after that heartbeat. The other nodes start counting when they
+ * consider the node DOWN, which is at least `dead` after the same heartbeat.
  *
  * `lease` is longer than `dead` (`mod/heartbeat/DESIGN.md` explains why): the surviving node of a
  * pair must be able to win the tie-break on the disk between DOWN and the end of its own lease.
@@ -91,17 +91,20 @@ export interface Timing {
   readonly watchdogMs: Millis;
   /** Time from DOWN until a node is known to be dead, if there is no better proof. */
   readonly fenceWaitMs: Millis;
-  /** The minimum for `fenceWaitMs`: until then, the silent node may still be running something. */
+  /**
+   * Lower bound for `fenceWaitMs`: a node may still be running resources for this long after it is
+   * declared DOWN.
+   */
   readonly fenceWaitMinMs: Millis;
   readonly slackMs: Millis;
   /**
-   * In a tie-break, how long the node whose resources depend less on shared disks waits before it
-   * claims the witness vote.
+   * In a tie-break, how long the node with the lower priority waits before it claims the witness
+   * vote, which gives the other node a head start.
    */
   readonly headStartMs: Millis;
   /** How long a node's attempt to claim the witness vote may take before it counts as failed. */
   readonly claimMs: Millis;
-  /** Interval at which a running watchdog is reset. */
+  /** Interval at which an armed watchdog's timer is restarted. */
   readonly petMs: Millis;
   /** Timeout for a single disk operation, after which the disk counts as hung. */
   readonly diskCallMs: Millis;
@@ -112,7 +115,7 @@ export interface Timing {
   readonly haRoundMs: Millis;
   /** How long a client's write may wait for a leader and a majority. */
   readonly proposeMs: Millis;
-  /** How long a program that accesses the mount may wait for an answer. */
+  /** How long a file operation on the FUSE mount may wait for an answer. */
   readonly fuseCallMs: Millis;
 }
 
@@ -149,8 +152,8 @@ export function timingOf(profile: ProfileName): Timing {
 }
 
 /**
- * Another node may take a lock below `priv/lock` that has not been renewed for this long (as in
- * Proxmox VE).
+ * A lock in the directory `priv/lock` expires if it is not renewed for this long, and another node
+ * can then take it (as in Proxmox VE).
  */
 export const LOCK_EXPIRY_MS: Millis = 120_000;
 /**

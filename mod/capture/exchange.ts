@@ -1,6 +1,6 @@
 /**
- * The messages that a node sends and receives, in the form in which the node's thread passes them
- * to a packet capture: decrypted, but not decoded, because that thread has more urgent work.
+ * The format in which a node passes the messages that it sends and receives to a packet capture.
+ * They are decrypted but not decoded, because the node's event loop has more urgent work.
  *
  * @module
  */
@@ -22,7 +22,7 @@ const FORMS = [
   ...["unknown", "heartbeat", "config", "ha", "storage", "join-hello", "join-answer"] as const,
 ] as const;
 
-/** Larger messages are captured without their content. */
+/** Messages larger than this are captured without their content. */
 export const EXCHANGE_BYTES_MAX = 2 * 1024 * 1024;
 
 const END = struct({

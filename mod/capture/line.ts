@@ -13,7 +13,7 @@ import type { Exchange } from "./exchange.ts";
 
 /** Maximum length of a line, in characters. */
 const LINE_MAX = 300;
-/** Maximum number of entries or resources that one line names. */
+/** Maximum number of items, such as log entries or resources, in a message's one-line summary. */
 const NAMED_MAX = 4;
 
 /** Returns a summary of a message, without its sender and receiver. */

@@ -17,7 +17,7 @@ export interface Wiring {
   daemon(settings: Settings, flags: DaemonFlags): Promise<number>;
   diskWorker(args: readonly string[]): Promise<unknown>;
   keeper(args: readonly string[]): Promise<unknown>;
-  /** The disks of this host, each accessed by a process of its own. */
+  /** Provides access to this host's disks, through a separate process for each disk. */
   disks(): Promise<DiskPort>;
   /** The single executable that this program was started from; null if it runs from source. */
   readonly file: string | null;
@@ -59,7 +59,10 @@ export class Cli {
   #client: Client | null = null;
   #printer: Printer | null = null;
 
-  /** `wiring` is null in a program whose only command queries the daemon. */
+  /**
+   * `wiring` is null in the status-only entry point (`status_main.ts`), which just queries the
+   * daemon.
+   */
   constructor(io: Io, wiring: Wiring | null) {
     this.io = io;
     this.#wiring = wiring;

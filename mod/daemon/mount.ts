@@ -25,7 +25,7 @@ export interface MountingParts {
   readonly runtime: Mountable;
   readonly fuse: FusePort;
   readonly target: string;
-  /** True if the directory underneath the mount must refuse new files while nothing is mounted. */
+  /** True if creating files in the mount point directory must fail whenever nothing is mounted. */
   readonly guardFolder: boolean;
   /** Logs an event. */
   readonly say: (text: string) => void;

@@ -52,8 +52,8 @@ export function linuxPorts(
   const memory = `${settings.state}/witnesses`;
   const processes = new DiskProcessPort({ selfCommand, memory });
   const places = new WitnessPlaces(processes, memory);
-  // Every member's database is created before its identity file, so if it is missing now, it has
-  // been lost, and must not be silently recreated.
+  // A member's database is always created before its identity file, so a missing database has been
+  // lost, and must not be silently recreated.
   const options = { limits: historyLimits(settings), mustExist: true };
   const database = linuxDatabase(settings.state, options);
   const watchdog = watchdogOf(settings, keeper);

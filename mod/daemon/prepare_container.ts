@@ -54,7 +54,7 @@ class Look {
   constructor(processes: ProcessPort, name: string) {
     this.#engine = new Engine(processes);
     // Run the container engine's commands under an id that differs from the resource's. Otherwise
-    // the resource's own health checks would terminate these commands.
+    // they would be killed as leftover processes when one of the resource's health checks finishes.
     this.#id = resourceId(`new:${name}`);
   }
 
@@ -70,7 +70,9 @@ class Look {
   }
 }
 
-/** Returns why the container could not run on this node, apart from its image; null if it could. */
+/**
+ * Returns why the container cannot run on this node, or null if it can. Does not check its image.
+ */
 async function placeFault(look: Look, action: ContainerAction): Promise<string | null> {
   const { runs } = action;
   const containers = readContainers(await look.run(["list", filterOf(action)]));

@@ -1,6 +1,6 @@
 /**
- * Passes the requests of the API to a running member. Each request becomes an event of the node,
- * and the outcome comes back as a fact that carries the request's tag.
+ * Passes the requests of the API to a running member. Each request gets a tag and is sent to the
+ * node as an event; the outcome comes back as a notification (a `Fact`) with the same tag.
  *
  * @module
  */
@@ -28,8 +28,8 @@ const WAITING_MAX = 1024;
 const VERIFY_MS = 10 * 60_000;
 
 /**
- * Maximum number of attempts to make a change while an earlier change is in progress, or has not
- * reached a member that must know about it.
+ * Maximum number of attempts at a change that is refused because an earlier change is still in
+ * progress, or has not yet reached a member that must know about it.
  */
 const BUSY_TRIES = 100;
 /** Pause between attempts to change the membership. */
@@ -239,7 +239,7 @@ export class NodeRequests {
     return { ok: false, problem: { ...outcome.problem, code: "join.removed" } };
   }
 
-  /** Sends a request to the node and waits for the fact that carries the request's tag. */
+  /** Sends a request to the node and waits for the reply, a `Fact` with the same tag. */
   ask(make: (tag: Tag) => Request, longMs?: number): Promise<Fact> {
     return this.#wait((tag) => this.#runtime.request(make(tag)), "node.stopped", longMs);
   }

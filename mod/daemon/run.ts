@@ -101,8 +101,8 @@ export async function runDaemon(
 }
 
 /**
- * Returns the read-only API socket for the group that the `readers` setting names. A missing group
- * does not keep the node from starting.
+ * Returns the read-only API socket for the group that the `readers` setting names. If the host has
+ * no such group, the node starts without that socket.
  */
 function readersOf({ readers, run }: Settings, say: (text: string) => void) {
   const group = readers === null ? null : groupId(readers);

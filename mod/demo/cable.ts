@@ -16,7 +16,7 @@ export class Cable {
   readonly #carriers: Carrier[] = [];
   readonly #connections = new Set<Deno.TcpConn>();
   #plugged = true;
-  /** Called for each datagram that arrives, even while the cable is cut. */
+  /** Called for each datagram that arrives, even if the simulated link is cut. */
   tap: ((bytes: Uint8Array) => void) | null = null;
 
   /** Forwards datagrams that arrive at `from` to `to` (both `HOST:PORT`). */

@@ -52,7 +52,7 @@ export class Demo {
   readonly #cables: (() => void)[] = [];
   readonly #quiet = new AbortController();
   readonly #takeovers: EventLine[] = [];
-  /** The directory that both web servers share. */
+  /** The directory shared by the demo's web server instances on the two nodes. */
   readonly #shared: string;
   readonly #address: string;
   /** True while routine events, which occur with every heartbeat, are also printed. */
@@ -305,8 +305,8 @@ export class Demo {
   }
 
   /**
-   * Checks that the node that took over has logged the phases of the takeover. They are logged when
-   * the resource is reported as running, shortly after it first responds.
+   * Checks that the node that took over has logged how long each phase of the takeover took. It
+   * logs this when the resource is reported as running, shortly after it first responds.
    */
   async #phases(winner: LocalNode): Promise<void> {
     const told = () => this.#takeovers.filter((line) => line.node === winner.name).at(-1)?.text;

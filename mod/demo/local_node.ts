@@ -19,7 +19,7 @@ const DECODER = new TextDecoder();
 /** Polling interval while waiting for killed processes to exit. */
 const LOOK_MS = 10;
 
-/** The program and its first arguments; pentad's own arguments follow. */
+/** The executable and leading arguments that start pentad; its own arguments are appended. */
 export type PentadCommand = readonly [string, ...string[]];
 
 /** Output and exit code of one command. */
@@ -79,7 +79,7 @@ export class LocalNode {
   readonly folder: string;
   readonly settings: string;
   readonly socket: string;
-  /** Carries all traffic to this node. */
+  /** The network proxy that carries all traffic to this node, and that tests can cut. */
   readonly cable = new Cable();
   readonly #command: PentadCommand;
   #daemon: Deno.ChildProcess | null = null;

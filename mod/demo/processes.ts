@@ -35,7 +35,7 @@ export function commandLine(pid: number): string {
   return textOf(`/proc/${pid}/cmdline`) ?? "";
 }
 
-/** `NAME=value` pairs separated by NUL, as of the process's start; "" if unknown. */
+/** A process's initial environment, as NUL-separated `NAME=value` pairs; "" if unknown. */
 export function readEnvironment(pid: number): string {
   return textOf(`/proc/${pid}/environ`) ?? "";
 }

@@ -473,7 +473,10 @@ export function problem(code: ProblemCode, why: string): Problem {
   return { code, why };
 }
 
-/** A problem as an exception, for the CLI, the API and settings; cores return {@link Problem}. */
+/**
+ * An exception that carries a {@link Problem}. The CLI, the API and the settings parser throw it;
+ * cores return a plain `Problem` instead.
+ */
 export class ProblemError extends Error {
   override readonly name = "ProblemError";
   readonly problem: Problem;

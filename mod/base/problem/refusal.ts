@@ -11,7 +11,7 @@ import type { ResourceId } from "../id.ts";
  * explanations follow it.
  */
 const REFUSED = "refused: ";
-/** Maximum length of the reason in characters; a transaction has room for 300. */
+/** Maximum length of a refusal in characters; a transaction's `reason` field has room for 300. */
 const LENGTH_MAX = 280;
 
 /** Builds the `reason` text for a transaction in which the manager refuses commands. */
@@ -26,8 +26,8 @@ export function refusalOf(why: readonly string[]): string {
  */
 export function refuses(text: string, id: ResourceId, node?: string): boolean {
   if (!text.startsWith(REFUSED)) return false;
-  // Match the whole phrase: the explanations may name other resources, and "a1" is a prefix of
-  // "a10".
+  // Match the resource id together with the words around it: the text may also name other
+  // resources, and "a1" is a prefix of "a10".
   const said = node === undefined
     ? [` ${id} is not moved to `, `"migrate ${id} `]
     : [` ${id} is not moved to ${node}:`, `"migrate ${id} ${node}"`, `"migrate ${id} ${node} `];

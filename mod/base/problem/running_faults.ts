@@ -14,7 +14,7 @@ export const UNSTARTABLE = "it runs, but would not start again";
  */
 export const OUTDATED = "it still runs with its old definition";
 /**
- * The start of a message that a resource's health is unknown; the rest of the sentence says what is
- * wrong with its health check.
+ * Prefix of the message that reports a resource's health as unknown; the rest of the message says
+ * what is wrong with its health check.
  */
 export const UNCHECKED = "it runs, but its check";

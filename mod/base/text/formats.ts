@@ -11,7 +11,7 @@
 export interface Formats {
   /** Format version of heartbeat packets. */
   readonly beat: number;
-  /** Format version of the config core's connections between nodes. */
+  /** Version of the protocol that nodes use to replicate the configuration. */
   readonly peer: number;
   /** Format version of the messages exchanged when a node joins. */
   readonly join: number;

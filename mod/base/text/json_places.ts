@@ -8,8 +8,8 @@
 import { nearest } from "./nearest.ts";
 
 /**
- * Some Windows editors write this at the start of a file; RFC 8259 section 8.1 allows a parser to
- * ignore it.
+ * Some Windows editors write a byte order mark at the start of a file; RFC 8259 section 8.1 allows
+ * a parser to ignore it.
  */
 const BYTE_ORDER_MARK = "\ufeff";
 /** Maximum nesting depth. */
@@ -176,14 +176,14 @@ class Scanner {
   }
 
   /**
-   * Called after an element: returns true if the bracket closes here, false if another element
-   * follows.
+   * Called after each element of an array or object. Returns true if the closing `bracket` comes
+   * next, or false if another element follows.
    */
   #ends(bracket: string): boolean {
     const line = this.#line;
     if (this.#closes(bracket)) return true;
     if (this.#text[this.#at] !== ",") {
-      // Report the line where the comma belongs, not the line of the next token.
+      // Report a missing comma on the line where it belongs, not on the line of the next token.
       throw new Fault(
         line,
         this.#comment() ?? `"," or "${bracket}" is missing at the end of the line`,

@@ -1,6 +1,8 @@
 /** Suggests the most likely correction for a mistyped word. @module */
 
-/** Longer words are not compared, because users do not type them from memory. */
+/**
+ * Maximum length of a word to suggest a correction for; users do not type longer words from memory.
+ */
 const WORD_MAX = 64;
 
 /**

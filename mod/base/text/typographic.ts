@@ -15,8 +15,9 @@ const MARKS: ReadonlyMap<string, string> = new Map([
 const INVISIBLE = /[\u00ad\u200b-\u200f\u2060\ufeff]/;
 
 /**
- * Returns a clause that explains how a command was altered after it was typed; null if nothing
- * seems wrong. Typographic marks within a word may be intentional, as in `--title "It’s up"`.
+ * Describes a typographic mark (such as a curly quote) or an invisible character in a pasted
+ * command; null if there is none. Marks inside a word are accepted, because they may be
+ * intentional, as in `--title "It’s up"`.
  */
 export function typographicFault(words: readonly string[]): string | null {
   for (const word of words) {

@@ -2,8 +2,8 @@
 import { shellWord } from "./shell_word.ts";
 
 /**
- * Characters that a backslash escapes in double quotes; before any other character it is literal
- * (POSIX, XCU 2.2.3).
+ * Characters that a backslash escapes in double quotes; before any other character, the backslash
+ * is literal (POSIX, XCU 2.2.3).
  */
 const ESCAPED = /[$`"\\\n]/;
 

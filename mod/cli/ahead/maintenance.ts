@@ -44,7 +44,7 @@ function isIdle({ state }: Resource): boolean {
   return state === "stopped" || state === "error";
 }
 
-/** Before maintenance ends: names the resources that return to the node immediately. */
+/** Before a node leaves maintenance, tells the user which resources will move back to it. */
 export async function tellReturning(
   cli: Cli,
   { node, stay }: { readonly node: string; readonly stay: boolean },

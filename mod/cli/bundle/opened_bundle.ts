@@ -23,7 +23,7 @@ export function isPacked(path: string): boolean {
     file.readSync(head);
     return head.every((byte, at) => byte === GZIP[at]);
   } catch {
-    // The path is a directory or cannot be read. Any error is reported later, when it is opened.
+    // The path is a directory or cannot be read. Opening it later will report any error.
     return false;
   }
 }

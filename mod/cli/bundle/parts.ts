@@ -112,8 +112,8 @@ async function settingsAt(cli: Cli, { settings }: PartsOptions): Promise<Setting
 }
 
 /**
- * Returns the settings without their tokens. A file that cannot be parsed is omitted from the
- * bundle, because it may contain anything.
+ * Returns the parsed settings with their API tokens redacted. A settings file that cannot be parsed
+ * is left out of the bundle, because it might contain secrets anywhere.
  */
 function open(settings: Settings): unknown {
   const { api } = settings;

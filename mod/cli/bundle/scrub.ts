@@ -11,7 +11,7 @@ export const REMOVED = "(removed)";
 /** Minimum length of a secret to remove; a shorter one would also match too much ordinary text. */
 const SECRET_CHARACTERS_MIN = 8;
 
-/** Patterns of text that is secret in any context. */
+/** Patterns that match secrets, such as join tickets and private keys, wherever they appear. */
 const SHAPES: readonly RegExp[] = [
   /pentad-ticket-[A-Za-z0-9_-]+/g,
   /-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----[\s\S]*?(?:-----END [A-Z0-9 ]*PRIVATE KEY-----|$)/g,

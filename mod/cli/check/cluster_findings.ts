@@ -8,7 +8,9 @@ export interface ClusterFacts {
   readonly status: StatusDocument;
   /** The pentad version that the daemon is running. */
   readonly version: string;
-  /** Heartbeats that could not be decrypted with the cluster key since the daemon started. */
+  /**
+   * Number of heartbeats that could not be decrypted with the cluster key since the daemon started.
+   */
   readonly unsealed: number;
   /**
    * Members from which no heartbeat arrives, although they accept config protocol connections.
@@ -59,8 +61,9 @@ export function clusterFindings(facts: ClusterFacts, own: string): Finding[] {
       "join again";
     found.push(ill("warn", "key", what, fix));
   }
-  // If members accept this node's connections but send it no heartbeats, it may have been removed
-  // without knowing it: members can only notify a removed node if they know its cluster key.
+  // If members accept this node's connections but send it no heartbeats, it might have been removed
+  // from the cluster without being told: a removed node can be notified only if the members still
+  // have the cluster key that it uses.
   if (aloof.length > 0) {
     const what = `${
       aloof.join(", ")

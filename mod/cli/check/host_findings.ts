@@ -26,7 +26,7 @@ const GIB = 1024 ** 3;
  * fit together with its history and backups.
  */
 const FREE_WARN_BYTES = 2 * GIB;
-/** Free space below which the check fails: the next snapshot may not fit. */
+/** Free space below which the check fails: the next snapshot might not fit. */
 const FREE_FAIL_BYTES = GIB / 4;
 /**
  * Warning threshold for the duration of a disk sync: slow syncs delay every commit, which has to
@@ -112,8 +112,8 @@ function ofKernel({ fuse, unifiedGroups, pressure }: HostFacts, { mount }: HostM
 }
 
 /**
- * Checks which watchdog would reset this host if it hung. Without one, the other nodes cannot
- * conclude from a timeout that the host is dead.
+ * Checks which watchdog would reset this host if it hung. Without a watchdog, the other nodes
+ * cannot conclude from a timeout that the host is dead.
  */
 export function watchdogFinding(
   facts: WatchdogHost,
@@ -139,8 +139,8 @@ export function watchdogFinding(
       `"watchdog" is "${watchdog}" in the settings: nothing resets this host if it hangs`;
     return ill("warn", name, what, 'set "watchdog": "auto" in the settings');
   }
-  // The daemon uses the first watchdog that resets the host, and the kernel's software watchdog
-  // only if there is no other.
+  // Choose as the daemon does: take the first watchdog that is able to reset the host, and fall
+  // back to the kernel's software watchdog only if there is no other.
   const fit = watchdogs.filter(({ idle }) => idle === null);
   const first = fit.find(({ identity }) => !isSoftdog(identity)) ?? fit[0] ?? watchdogs[0];
   if (first === undefined) {

@@ -34,7 +34,7 @@ export interface WayFacts {
  */
 const MTU_MIN = 1500;
 
-/** Checks the node's name: a default name that every host has does not identify the node. */
+/** Warns if the node has a default host name such as `localhost`, which does not identify it. */
 export function nameFindings(name: string, cluster: { readonly name: string } | null): Finding[] {
   if (!isAnybody(name)) return [];
   const what = `this node is called "${name}", the default for any unnamed host`;
@@ -90,9 +90,9 @@ export function addressFindings(
 }
 
 /**
- * Compares the settings of this node with the name and the addresses that the cluster has for it.
- * Without a quorum, a member cannot tell the cluster its new addresses, and other members that use
- * the old addresses do not hear from it.
+ * Compares the name and addresses in this node's settings with those in the cluster spec. They can
+ * differ, because a member needs a quorum to announce new addresses; until it does, the other
+ * members use its old addresses and do not hear from it.
  */
 export function knownFindings(
   settings: { readonly name: string; readonly links: readonly string[]; readonly peer: string },

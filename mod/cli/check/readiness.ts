@@ -58,7 +58,7 @@ export function votesWithout(
   const witness = witnessVotes(status);
   const votesOf = ({ touches }: NodeStatus, all: readonly NodeStatus[]) =>
     all.filter((each) => touches.includes(each.name)).reduce((sum, { vote }) => sum + vote, 0);
-  // Consider only voters that currently reach a majority: the others have no majority to lose.
+  // Consider only voters that currently have a quorum, because only they can lose it.
   const left = there.filter((node) =>
     node.vote > 0 && votesOf(node, nodes) + witness >= votes.needed
   )
@@ -67,7 +67,7 @@ export function votesWithout(
   return { left: fewest + witness, needed: votes.needed, witness };
 }
 
-/** Findings about a reboot of the responding node. */
+/** Checks whether the node that reported `status` can be rebooted now. */
 export function rebootFindings(
   status: StatusDocument,
   outlook: Outlook | null,
@@ -94,7 +94,10 @@ export function rebootFindings(
   ];
 }
 
-/** Findings about an upgrade of the responding node; `next` is null if no file was given. */
+/**
+ * Checks whether the node that reported `status` can be upgraded now; `next` is null if the user
+ * did not specify a new executable.
+ */
 export function upgradeFindings(
   status: StatusDocument,
   here: Installed,
@@ -183,7 +186,7 @@ function ofResources(
   }
   return running.flatMap(({ id, node }) => {
     const after = outlook.resources.find((each) => each.id === id);
-    // Mention a resource on another node only if it could not keep running without this node.
+    // Report a resource that runs on another node only if rebooting this node would stop it.
     if (after?.runs === true && node !== name) return [];
     if (after?.runs === true) return [well("resources", `${id} would move to ${after.node}`)];
     const why = after === undefined || after.why === "" ? "" : `: ${after.why}`;

@@ -1,5 +1,5 @@
 /**
- * Runs the same checks on another host over SSH, and compares that host's clock with this host's.
+ * Runs `pentad check` on another host over SSH, and compares that host's clock with this host's.
  *
  * @module
  */

@@ -47,7 +47,7 @@ const BEAT_PACKET_BYTES = 1500;
 /** The default names of keys created by ssh-keygen(1). */
 const SSH_KEYS = ["id_ed25519", "id_ecdsa", "id_rsa"];
 const NOBODY_ELSE = 0o077;
-/** Permissions that the settings file must not have; its group may read it. */
+/** Mode bits that are forbidden on the settings file: group write, and any access by others. */
 const NO_OTHERS = 0o027;
 
 /** All findings about this host; a check that fails to run is also a finding. */

@@ -9,7 +9,7 @@ import { getOver, type Head, type SocketAnswer } from "./socket_get.ts";
 
 /** Default path of the daemon's socket. */
 export const SOCKET_PATH = "/run/pentad/api.sock";
-/** The socket for users with read-only access: `readers` in the settings. */
+/** Path of the read-only API socket, for the user group that the `readers` setting names. */
 const READERS_PATH = "/run/pentad-readers/api.sock";
 
 /**

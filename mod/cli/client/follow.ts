@@ -12,7 +12,7 @@ export interface FollowOptions {
    * not an error.
    */
   readonly follow: boolean;
-  /** The ID of the last event that the user already has; null if there is none. */
+  /** The ID of the event after which the stream resumes; null if it is not being resumed. */
   readonly last: string | null;
   readonly print: (event: SseEvent) => void;
   /** Describes why the stream ended too early; `last` is the newest event ID that was received. */

@@ -5,23 +5,23 @@ import type { Cli } from "../cli.ts";
 import { silentLines } from "../output/outlook.ts";
 import { safeText } from "../output/print.ts";
 
-/** Polling interval while waiting for the goal. */
+/** Polling interval while waiting for an HA change to take effect. */
 const LOOK_MS = 200;
 
-/** The result of checking once whether a goal has been reached. */
+/** The result of one check of whether a command has had its intended effect. */
 export type Look =
   /**
-   * The goal has been reached. `done` is a sentence for the user; empty if this was only an
-   * intermediate step.
+   * The awaited state has been reached. `done` is a message for the user; it is empty if that state
+   * is only an intermediate step.
    */
   | { readonly done: string }
-  /** The goal will not be reached unless an administrator acts; `failed` is the reason. */
+  /** The awaited state will not be reached unless an administrator acts; `failed` says why. */
   | { readonly failed: string }
-  /** The goal has not been reached yet; `now` describes the current state. */
+  /** The awaited state has not been reached yet; `now` describes the current state. */
   | { readonly now: string };
 
 /**
- * Polls the function `look` until it reports that the goal has been reached. Throws
+ * Polls the function `look` until it reports that the awaited state has been reached. Throws
  * `ha.not-reached` if that will not happen, and `node.timeout` after the time given by `--wait`
  * (`limitMs` without that option).
  */
@@ -47,8 +47,8 @@ export async function untilDone(
 }
 
 /**
- * Returns `now`, a sentence about the current state. If the sentence mentions a silent node,
- * appends when that node's resources can be taken over.
+ * Extends the progress message `now`: if it mentions a silent node, appends a note on when that
+ * node's resources can be taken over.
  */
 async function withOutlook(cli: Cli, now: string): Promise<string> {
   const words = now.split(/[^A-Za-z0-9-]+/);

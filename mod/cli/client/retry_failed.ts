@@ -1,4 +1,4 @@
-/** Restarts failed resources after a user has removed the cause. @module */
+/** Restarts failed resources after a user has fixed the cause of their failure. @module */
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 

@@ -5,7 +5,7 @@ import { profileOf } from "../../explain/mod.ts";
 import type { Cli } from "../cli.ts";
 
 /**
- * How many missing heartbeats can be put down to occasional packet loss. A node that has missed
+ * How many missing heartbeats can be attributed to occasional packet loss. A node that has missed
  * more is probably down.
  */
 const LOST_BEATS = 3;

@@ -1,8 +1,8 @@
 /**
  * A GET request over a Unix socket (HTTP/1.1, RFC 9112), for commands that only read.
  *
- * Such a command makes a single request. For that, the runtime's `fetch` would load its support for
- * streams, forms and TLS, which takes longer than the whole command.
+ * Such a command makes a single request. It avoids the runtime's `fetch`, which would first load
+ * its support for streams, forms and TLS, and that takes longer than the whole command.
  *
  * @module
  */

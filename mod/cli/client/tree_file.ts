@@ -10,7 +10,7 @@ import type { Cli } from "../cli.ts";
 import { configAddress } from "./client.ts";
 import { existingVersion, isProblem } from "./config_change.ts";
 
-/** Maximum number of attempts while other clients change the same file. */
+/** Maximum number of attempts to edit a file that other clients are changing concurrently. */
 const TRIES_MAX = 8;
 
 /** The text of a file and its version (0: the file does not exist). Throws if it is not text. */
@@ -49,8 +49,8 @@ export async function editTreeFile(
 }
 
 /**
- * Retries `attempt`, which reads and then writes a file, while other clients change that file
- * concurrently.
+ * Runs `attempt`, which reads and then writes a file, and retries it if another client changed the
+ * file in between.
  */
 export async function untilUndisturbed<T>(attempt: () => Promise<T>): Promise<T> {
   for (let tries = 1;; tries++) {

@@ -8,8 +8,8 @@ import { readLines } from "../client/lines.ts";
 import { safeText } from "../output/print.ts";
 
 /**
- * Idle timeout for a capture. Rare messages may not occur for days, so it is set to the longest
- * delay that a timer supports.
+ * Idle timeout for a capture. A capture of rare messages can be silent for days, so this is the
+ * longest delay that a timer supports.
  */
 const SILENCE_MAX_MS = 2 ** 31 - 1;
 const LINE_MAX = 10_000;

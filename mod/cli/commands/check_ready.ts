@@ -28,7 +28,7 @@ import { versionOf } from "../install/program_file.ts";
 import { settledStatus } from "../client/settled_status.ts";
 import { foresee } from "./simulate.ts";
 
-/** How many seconds a clean shutdown of a node takes in the simulation. */
+/** Seconds allowed for a node's clean shutdown when its reboot is simulated. */
 const GONE_SECONDS = 30;
 const CODES = "exit code 0: yes, 3: with warnings, 7: no";
 

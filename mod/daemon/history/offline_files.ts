@@ -3,8 +3,8 @@
  * database, takes no locks and does not disturb a running daemon.
  *
  * SQLite would create files next to a database in WAL mode, so a database that was not closed
- * properly is copied together with its WAL, and read from that copy. If the files change while they
- * are copied, a daemon is writing to them.
+ * properly is copied together with its WAL, and read from that copy. A change to the files during
+ * the copy means that a daemon is writing to them.
  *
  * @module
  */
@@ -16,7 +16,7 @@ import { verifyFile } from "../../host/linux/database/verify.ts";
 import { DatabaseView } from "../../host/linux/database/read_only.ts";
 import { walFault } from "../../host/linux/database/wal_check.ts";
 
-/** Maximum number of attempts to copy a database while a daemon writes to it. */
+/** Maximum number of attempts to copy a database that a daemon is writing to. */
 const TRIES_MAX = 3;
 
 /** The open database of a stopped node, or an open backup. */

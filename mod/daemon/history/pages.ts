@@ -39,7 +39,7 @@ export async function readHistory(
   const entries: HistoryEntry[] = [];
   let below = after ?? Number.MAX_SAFE_INTEGER;
   for (;;) {
-    // If a path is given, few records of a page may match it, so read pages of the full size.
+    // When filtering by path, read full-size pages, because most of their records might not match.
     const wanted = path === null ? limit - entries.length + 1 : limit + 1;
     const page = await nextPage(source, { below, from: 0, limit: wanted, undo: false });
     const { oldest, since } = page;
@@ -81,7 +81,7 @@ export async function readChanges(
   };
 }
 
-/** Returns the records of a page, together with entries for the damaged ones, newest first. */
+/** Returns the records of a history page, newest first, with a placeholder for each damaged one. */
 function linesOf({ records, damaged = [] }: HistoryPage): (HistoryRecord | HistoryEntry)[] {
   const lines = damaged.map(({ index, why }) => damagedEntry(index, why));
   const at = (each: HistoryRecord | HistoryEntry) => "index" in each ? each.index : each.txn_id;

@@ -1,6 +1,5 @@
 /**
- * Reads the history of a resource from a database file: that of a running node, of a stopped one,
- * or a backup.
+ * Reads the history of a resource from the database of a running or stopped node, or from a backup.
  *
  * @module
  */
@@ -23,7 +22,10 @@ import { NEWEST_FIRST } from "./archive.ts";
 
 /** Maximum number of HA transactions that one answer is based on. */
 const STEPS_MAX = 5000;
-/** Maximum total size, in bytes, of the HA status files in these transactions. */
+/**
+ * Maximum total size, in bytes, of the HA status files that are read to build one resource's
+ * history.
+ */
 const BYTES_MAX = 256 * 1024 * 1024;
 const FILES: readonly string[] = [STATUS_FILE, COMMANDS_FILE, RESOURCES_FILE];
 

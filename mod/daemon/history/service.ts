@@ -40,8 +40,8 @@ export class HistoryDesk {
   readonly #parts: DeskParts;
   readonly #listeners = new Set<() => void>();
   /**
-   * The pages of changes that are being read, by the log index after which they start. Watchers
-   * that keep up request the same page at the same time, so it is read only once.
+   * Pending reads of configuration changes, keyed by the log index after which they start. Watching
+   * clients that are up to date all request the same changes at once, so they share one read.
    */
   readonly #pages = new Map<number, Promise<ChangePage>>();
 
@@ -55,8 +55,9 @@ export class HistoryDesk {
   }
 
   /**
-   * Makes all watchers check for changes. If the node has stopped, this ends their requests,
-   * because they would not be notified of the changes that the restarted node applies.
+   * Wakes all clients that are watching the configuration, so that they check for changes. If the
+   * node has stopped, their requests end, because they would not be notified of changes after it
+   * restarts.
    */
   wake(): void {
     this.#pages.clear();

@@ -50,8 +50,8 @@ export interface Questions {
   ];
   readonly timing: readonly [{ readonly state: string; readonly from: number }, ProvenTiming];
   /**
-   * Reads the host's power history. The input is the id of the newest known entry in the management
-   * board's event log, or null.
+   * Reads the host's power history. The input is the id of the newest known entry in the BMC's
+   * event log, or null.
    */
   readonly power: readonly [number | null, PowerReading];
   readonly undo: readonly [
@@ -60,7 +60,10 @@ export interface Questions {
   ];
   readonly backup: readonly [BackupRequest, { readonly bytes: number; readonly applied: number }];
   readonly restore: readonly [RestoreInto, Restored];
-  /** The answer is sent in chunks, each on request; null follows the last chunk. */
+  /**
+   * Exports the configuration tree. The Worker sends one chunk per request; null follows the last
+   * chunk.
+   */
   readonly export: readonly [{ readonly database: string; readonly at: Point }, Uint8Array | null];
 }
 

@@ -45,7 +45,7 @@ export interface Traces {
   readonly panic: string | null;
 }
 
-/** The cause that is reported if this host has no further evidence. */
+/** The cause that is reported for an unclean shutdown if there is no more specific evidence. */
 export const UNKNOWN_END = "the host lost power, was reset, or its kernel crashed";
 
 /** Explains how a run of the daemon ended; null if it was stopped in an orderly way. */
@@ -66,8 +66,8 @@ function causeOf(
       : UNKNOWN_END;
   }
   const bite = keeper.findIndex((line) => line.startsWith("bit daemon"));
-  // The watchdog may have fired without a hang: a daemon deliberately lets it expire if a process
-  // that must be killed is still running.
+  // The watchdog may have fired without a hang: the daemon deliberately lets it expire if it fails
+  // to kill a resource's process.
   const left = keeper.slice(0, Math.max(0, bite)).findLast((line) =>
     /^(cannot end|undone)/.test(line)
   );

@@ -1,7 +1,7 @@
 /**
  * Distinguishes a power failure from a reset after a host has gone down without warning. At each
- * start, the daemon records the drives' power cycle counts and the position in the management
- * board's log, and compares them with the values from the previous start.
+ * start, the daemon records the drives' power cycle counts and the position in the BMC's event log,
+ * and compares them with the values from the previous start.
  *
  * @module
  */
@@ -14,12 +14,12 @@ const NAME = "power.json";
 export interface PowerNote {
   readonly form: 1;
   readonly cycles: Readonly<Record<string, number>>;
-  /** Id of the newest entry in the management board's event log; null if it is unknown. */
+  /** Id of the newest entry in the BMC's event log; null if it is unknown. */
   readonly board: number | null;
 }
 
 /**
- * The cause of the outage that each management board event indicates, most conclusive first.
+ * Maps BMC events to the cause of an outage that they indicate, most conclusive first.
  */
 const BOARD_CAUSES = [
   ["overheated", "the host overheated and was switched off"],
@@ -31,14 +31,14 @@ const BOARD_CAUSES = [
 ] as const;
 
 /**
- * Tolerance for management board events: one that was logged up to this long before the node was
- * last known to be alive may still explain the outage.
+ * A BMC event that was logged up to this long before the node was last known to be alive can still
+ * explain the outage.
  */
 const EARLY_SECONDS = 60;
 
 /**
  * Returns why the host went down between two starts; null if there is no evidence. The node was
- * last known to be alive `silentMs` ago; board events from before that time are unrelated.
+ * last known to be alive `silentMs` ago; BMC events from before that time are unrelated.
  */
 export function powerCause(
   before: PowerNote | null,
@@ -90,7 +90,7 @@ export async function writePowerNote(
   before: PowerNote | null,
   { cycles, board }: PowerReading,
 ): Promise<void> {
-  // If a drive or the board does not respond this time, keep the previous values.
+  // If a drive or the BMC does not respond this time, keep its previous reading.
   const note: PowerNote = {
     form: 1,
     cycles: { ...before?.cycles, ...cycles },

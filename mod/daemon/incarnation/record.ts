@@ -33,8 +33,8 @@ const LOOK_MS = 5000;
 const FOLLOW_MS = 300_000;
 
 /**
- * Queries the drives and the management board for this host's power history; null if there are
- * none. `since` is the id of the newest known entry in the board's event log.
+ * Queries the drives and the BMC for this host's power history; null if the host has neither.
+ * `since` is the id of the newest known entry in the BMC's event log.
  */
 export type PowerReader = (since: number | null) => Promise<PowerReading | null>;
 
@@ -57,7 +57,7 @@ export class IncarnationRecord {
   /** True if the previous run ended in a node failure. */
   #hasJustDied = false;
   /**
-   * True once the drives and the management board have been queried for this host's power history.
+   * True once the drives and the BMC have been queried for this host's power history.
    */
   #hasAskedPower = false;
 
@@ -119,7 +119,8 @@ export class IncarnationRecord {
     this.#stopLooking?.();
     if (this.#note === null) return;
     this.#note = { ...this.#note, ended: true };
-    // If the disk is full, delete the record: otherwise this run would later look like a crash.
+    // If the orderly stop cannot be recorded (the disk is full), delete the record of this run;
+    // otherwise the run would later look like a crash.
     if (!this.#write()) this.#remove();
     this.#note = null;
   }
@@ -143,8 +144,8 @@ export class IncarnationRecord {
       this.#write();
     }
     this.#followKeeper();
-    // Query the hardware for the cause of the last outage only now that the node is up, and do so
-    // in the background.
+    // Now that the node is up, query the hardware in the background for the cause of the last
+    // outage.
     if (!this.#hasAskedPower) this.#askPower().catch(() => {});
     if (!this.#following || this.#death === null || board.view?.quorate !== true) return;
     const late = Date.now() - this.#note.since > FOLLOW_MS;
@@ -242,7 +243,7 @@ export class IncarnationRecord {
     try {
       Deno.removeSync(this.#path);
     } catch {
-      // Ignore the error: the record cannot be deleted from a read-only disk.
+      // Ignore the error: on a read-only disk, the file cannot be deleted.
     }
   }
 
@@ -256,7 +257,7 @@ export class IncarnationRecord {
   }
 }
 
-/** A running daemon confirms that it is alive at least once within this time. */
+/** A running daemon touches the file that records its current run at least this often. */
 const ALIVE_MS = 3 * LOOK_MS;
 
 /**

@@ -1,4 +1,4 @@
-/** Starts a member: its runtime on top of the Linux ports, and the services around it. @module */
+/** Starts a member's runtime on a Linux host, together with its supporting services. @module */
 import { toHex } from "../../base/codec/bytes.ts";
 import manifest from "../../../deno.json" with { type: "json" };
 import { memberOf } from "../../base/cluster/cluster.ts";
@@ -94,8 +94,8 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
       onConnected: (node) => trouble.onConnected((bytes) => runtime.tell(node, bytes)),
       onStep: (what, ms) => watch.note(what, ms),
       storeKeys: (keys, done) => done(keepKeys(settings.state, keys, recorder)),
-      // The node becomes ready only after its database has opened, which is asynchronous. The
-      // services around it (`running`) have therefore been created before this callback runs.
+      // `running` is always assigned before this callback runs, because the node becomes ready only
+      // after its database has opened, which is asynchronous.
       onReady: () => {
         ready = true;
         lastWords?.renew();

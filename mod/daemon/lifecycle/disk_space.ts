@@ -20,7 +20,7 @@ const LOOK_MS = 1000;
 const DOUBLINGS_MAX = 6;
 
 /**
- * Returns events that list which resources a node has stopped because it failed; no events if the
+ * Returns one event for each resource that was stopped because its node failed; none if the
  * resources may still be running. Must be called only after the node has finished stopping them.
  */
 export function endings(

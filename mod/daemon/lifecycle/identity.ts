@@ -161,7 +161,8 @@ const FORMER_MAX = 2;
 
 /**
  * Ends the membership: moves the old identity and database to a separate directory, in case an
- * administrator needs them; the daemon never reads them again. Does nothing if there is neither.
+ * administrator needs them; the daemon never reads them again. Does nothing if neither of them
+ * exists.
  */
 export function retireIdentity(directory: string, stamp: string): void {
   const entries = [...Deno.readDirSync(directory)].map((entry) => entry.name)
@@ -178,8 +179,8 @@ export function retireIdentity(directory: string, stamp: string): void {
 
 /**
  * Calls `make`, which creates a database and then writes the identity of its member. If there is no
- * identity afterwards, the database is deleted: otherwise the next attempt would archive it as a
- * former membership, displacing a real one.
+ * identity afterwards, the database is deleted: otherwise the next attempt would archive it as the
+ * data of a former membership, and could push a real archive out of the few that are kept.
  */
 export async function withDatabase<T>(directory: string, make: () => Promise<T>): Promise<T> {
   try {

@@ -1,7 +1,8 @@
 /**
  * Stops a node in an orderly way, and lets it leave the cluster. Before a node leaves, its
- * resources move to other nodes: the cluster hears nothing from a former member, so only an
- * administrator's confirmation could release the resources that were assigned to it.
+ * resources move to other nodes. The cluster hears nothing from a former member, so resources that
+ * were still assigned to it could not start elsewhere until an administrator confirmed that it is
+ * dead.
  *
  * @module
  */
@@ -96,9 +97,9 @@ function stays(): Promise<string> {
 
 /**
  * True if this node may leave without asking the cluster: the other members removed it, or an
- * administrator confirms that they did (`isOut`). If the cluster also changed its key while this
- * node was away, as it should, no member talks to this node any more, so without this rule it could
- * neither leave nor join again.
+ * administrator confirms that they did (`isOut`). The cluster key should be renewed after a
+ * removal, and then no member talks to this node any more. If it had to ask, it could neither leave
+ * nor join again.
  */
 function mayJustGo({ node }: NodeRuntime, isOut: boolean): boolean {
   const { removed, quorate } = node.config.view();
@@ -135,7 +136,7 @@ export async function leaveCluster(
   await drain(runtime).catch((error) => {
     throw error instanceof ProblemError ? new ProblemError("join.held", error.problem.why) : error;
   });
-  // A node that was already removed does not ask the cluster, which would not answer it.
+  // A node that was already removed need not request its removal, and would get no answer.
   if (mayJustGo(runtime, isOut)) return;
   await forgetKeys({ runtime, member }, self);
   await member.changeSpec({ change: "remove", node: self });

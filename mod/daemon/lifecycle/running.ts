@@ -44,8 +44,8 @@ export interface Running {
   readonly databases: ReplicatedDatabases;
   readonly ports: HostPorts;
   /**
-   * Creates this node's own directories in the tree. Null if the settings turn the mount off,
-   * because only links in the mounted tree need these directories.
+   * Creates this node's own directories in the configuration tree. Null if mounting is disabled,
+   * because the directories are needed only as targets of the mount's symbolic links.
    */
   readonly folders: OwnFolders | null;
   /** Keeps the tree mounted. Null if the settings turn the mount off. */

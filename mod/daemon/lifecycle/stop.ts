@@ -1,8 +1,8 @@
 /**
  * Coordinates stopping the daemon and leaving the cluster, so that only one of the two runs at a
  * time. Both drain the node first, and the runtime reports the end of a drain to one caller only,
- * so the other caller would wait forever. A stop therefore waits for a leave in progress, including
- * the files that the leave still writes.
+ * so the other caller would wait forever. A request to stop therefore waits until the node has
+ * finished leaving, including its final file writes.
  *
  * @module
  */
@@ -34,8 +34,8 @@ export class Going {
   }
 
   /**
-   * Stops the daemon once no leave is in progress. A repeated call waits for the same stop, and
-   * calls `hurry` to shorten it.
+   * Stops the daemon; if the node is leaving the cluster, waits for that to finish first. A
+   * repeated call waits for the same stop, and calls `hurry` to shorten it.
    */
   stop(how: () => Promise<void>, hurry: () => void): Promise<void> {
     if (this.#stop !== null) hurry();

@@ -13,8 +13,8 @@ const [PERIOD_MIN_MS, PERIOD_MAX_MS] = [250, 1000];
 /** A task that takes less time than this is not considered a possible cause of a stall. */
 const NOTED_MS: Millis = 20;
 /**
- * Stalls are reported at most once in this time, unless a new one is longer than the last one
- * reported.
+ * Minimum interval between reports of a blocked thread, unless the new stall is longer than the
+ * last one reported.
  */
 const TELL_MS: Millis = 60_000;
 
@@ -52,8 +52,8 @@ export class ThreadWatch {
   }
 
   /**
-   * Interval between checks. A stall counts from the first check that it delays, so it appears
-   * shorter by up to this time.
+   * Interval between checks for a blocked thread. A stall is measured by how late a check runs, so
+   * its length can be underestimated by up to one interval.
    */
   periodMs(): Millis {
     return this.#options.limitMs() >= 2 * PERIOD_MAX_MS ? PERIOD_MAX_MS : PERIOD_MIN_MS;

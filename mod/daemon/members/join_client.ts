@@ -64,7 +64,7 @@ function ask(
     const timer = setTimeout(() => finish(null), ANSWER_LIMIT_MS);
     const finish = (answer: Uint8Array | null): void => {
       clearTimeout(timer);
-      // Resolve before closing the session, because closing it calls this function again with null.
+      // Resolve first: closing the session calls `finish(null)`, which would discard the answer.
       resolve(answer);
       session.close();
     };

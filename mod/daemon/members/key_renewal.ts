@@ -112,8 +112,8 @@ export class KeyRenewal {
   }
 
   /**
-   * Returns the operations that remove the members' confirmations, including those of former
-   * members, because they are no longer needed.
+   * Returns operations that delete the files in which current and former members confirmed the
+   * stages of a key renewal, once those files are no longer needed.
    */
   #words(): Operation[] {
     const there = this.#member.list(FOLDER) ?? [];

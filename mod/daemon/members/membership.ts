@@ -68,11 +68,12 @@ export class Membership implements MembershipNode {
       });
     }
     await forgetKeys({ runtime: this.#runtime, member: this.#member }, node);
-    // Check before each attempt that the manager has not placed a resource on the node since. After
-    // the removal, it could not start elsewhere until an administrator confirmed the node dead.
+    // Before each attempt to remove the node, check that the manager has not placed a resource on
+    // it in the meantime. After the removal, that resource could not start elsewhere until an
+    // administrator confirmed that the node is dead.
     await this.#member.changeSpec({ change: "remove", node }, async () => {
-      // Ignore a failure here: without a majority, the removal itself will fail and report the
-      // reason.
+      // Catch up with committed changes, but ignore a failure: without a majority, removing the
+      // member will fail too, and report the reason.
       await this.#member.barrier().catch(() => {});
       this.#mustBeIdle(name, node);
     });

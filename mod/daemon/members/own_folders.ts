@@ -10,8 +10,8 @@ import type { Fact, Operation } from "../../streams.ts";
 import type { TreeParts } from "./edit_tree_file.ts";
 
 /**
- * Maximum number of attempts to create the directories, counted separately for each name that the
- * node has. An attempt fails if another member creates `nodes` at the same moment.
+ * Maximum number of attempts to create this node's directories under `nodes/`; the count restarts
+ * when the node is renamed. An attempt fails if another member creates `nodes/` at the same moment.
  */
 const TRIES_MAX = 32;
 /**
@@ -23,7 +23,7 @@ const NEWS: readonly Fact["fact"][] = ["config.position", "config.spec", "heartb
 /** Creates the directories of this node once it can write, and again if it is renamed. */
 export class OwnFolders {
   readonly #parts: TreeParts;
-  /** The node name for which the directories have already been created. */
+  /** The node name whose directories under `nodes/` have already been created. */
   #done: string | null = null;
   #tries = 0;
   #busy = false;
@@ -39,7 +39,7 @@ export class OwnFolders {
     const name = memberOf(spec, self)?.name;
     if (name === undefined || name === this.#done || !node.config.view().quorate) return;
     this.#busy = true;
-    // If creating the directories fails, it is retried at the next relevant notification.
+    // If this node's directories cannot be created, retry on the next relevant notification.
     this.#make(name).catch(() => false).then((made) => {
       this.#busy = false;
       this.#tries++;

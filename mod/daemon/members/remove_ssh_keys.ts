@@ -9,10 +9,11 @@ import { AUTHORIZED_KEYS, KNOWN_HOSTS, namesOf, withHost, withOnlyNodes } from "
 import { editFile, inText, type TreeParts } from "./edit_tree_file.ts";
 
 /**
- * Removes a member's SSH keys from the tree, and with them all keys of non-members: keys that an
- * interrupted rename left under an old name must not outlive the node. If removing the member then
- * fails, it stays a member whose root user cannot log in to any other host, and a retry continues
- * from there. If the member were removed first, the key of a non-member could stay behind.
+ * Removes a departing member's SSH keys from the configuration tree. Also removes all keys of
+ * non-members, because an interrupted rename may have left its keys under an old name. Call this
+ * before removing the member; in the opposite order, a failure could leave a non-member's key
+ * behind. If the removal then fails, the node stays a member whose root user cannot log in to other
+ * hosts, and the removal can be retried.
  */
 export async function forgetKeys(parts: TreeParts, node: NodeId): Promise<void> {
   const { members } = parts.runtime.spec;

@@ -1,7 +1,7 @@
 /**
  * Changes the name or the addresses of a member. Files in the tree refer to a node by its name, so
- * a name can change only while no file uses it. Each daemon listens on the addresses in its own
- * settings, so it is the daemon itself that reports them.
+ * a node can be renamed only if no file refers to it. A daemon takes its addresses from its own
+ * settings, and reports them to the cluster itself.
  *
  * @module
  */

@@ -9,7 +9,7 @@ import type { Member } from "../../base/cluster/cluster.ts";
 import { measurePath, type PathSize } from "../../host/linux/net/path_size.ts";
 import type { NarrowPathStatus } from "../../node/view.ts";
 
-/** Minimum time between measurements of the paths. */
+/** Minimum time between MTU measurements of the network paths to other members. */
 const LOOK_MS = 600_000;
 
 /** The input of {@link PathWatch}. */

@@ -24,7 +24,7 @@ import type { NodeRuntime, Tap } from "../../runtime/mod.ts";
 export const CAPTURES_MAX = 4;
 /** Maximum size and number of the messages queued for one reader; the oldest are dropped first. */
 const [QUEUED_BYTES_MAX, QUEUED_MAX] = [8 * 1024 * 1024, 16_384];
-/** Maximum number of outstanding disk reads. */
+/** Maximum number of pending disk reads whose offsets are remembered. */
 const READS_MAX = 1024;
 
 type End = Exchange["from"];

@@ -18,7 +18,7 @@ const BYTES_MAX = 64 * 1024 * 1024;
 /** On a small disk, the event record takes up at most this fraction of the space. */
 const DISK_SHARE = 1 / 64;
 const QUEUE_MAX = 4096;
-/** Events within this time are written together. */
+/** Events are collected for this long and then written in one batch. */
 const GATHER_MS: Millis = 500;
 export const SAMPLE_MS: Millis = 10_000;
 /** Delay before a failed write is retried. */

@@ -1,8 +1,8 @@
 /**
- * The format of the event record: a file that is used as a ring, in segments of a fixed size. Each
- * segment begins with a frame, and further frames follow it without a gap. Stale frames after the
- * newest frame of a segment are recognized by their sequence numbers, so stored frames are never
- * rewritten, and a torn write loses only its own data. Pure.
+ * The format of the event record, the node's persistent event log. The file is a ring buffer of
+ * fixed-size segments. Each segment holds consecutive entries, called frames, starting at its first
+ * byte. Stale frames after the newest frame of a segment are recognized by their sequence numbers,
+ * so stored frames are never rewritten, and a torn write loses only its own data. Pure.
  *
  * @module
  */

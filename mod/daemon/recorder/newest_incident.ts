@@ -1,5 +1,6 @@
 /**
- * Tracks the latest incident, so that `pentad status` can name it without reading a file.
+ * Tracks the latest incident (a group of related problem events), so that `pentad status` can name
+ * it without reading a file.
  *
  * @module
  */
@@ -17,7 +18,10 @@ export class NewestIncident {
   #isCurrent = true;
   #status: IncidentStatus | null = null;
 
-  /** Adds an important event. This is kept cheap, because the incident may never be requested. */
+  /**
+   * Stores an important event. Events are grouped into incidents only on request, to keep this call
+   * cheap.
+   */
   note(told: Told, ms = Date.now()): void {
     if (!isTelling(told.code)) return;
     this.#events.push({ told, seq: ++this.#seq, ms });

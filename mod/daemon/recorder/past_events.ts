@@ -33,7 +33,7 @@ function* latenessIn(state: string, from: number): Generator<LatenessSample> {
   }
 }
 
-/** Yields the event record's frames in a range, newest first. */
+/** Yields the entries of the persistent event log that fall within `range`, newest first. */
 function* recordedIn(state: string, range: FrameRange): Generator<Frame> {
   try {
     using file = Deno.openSync(`${state}/${RECORD_FILE}`);

@@ -32,7 +32,7 @@ export function encodeEvent(told: Told): Uint8Array {
   return encodeText(JSON.stringify({ stream, text: wholeText(told), code, args, from }));
 }
 
-/** Returns an event as it would be read from the record. */
+/** Converts an event to the form that it has when read back from the persistent event log. */
 export function pastEventOf(
   told: Told,
   { seq, ms }: { readonly seq: number; readonly ms: number },

@@ -19,8 +19,8 @@ export interface FrameRange {
 export function* framesOf(file: Deno.FsFile, range: FrameRange): Generator<Frame> {
   const heads = headsOf(file);
   for (const [at, head] of heads.entries()) {
-    // Clocks can be set back, so the next segment's first frame is only an approximate upper bound
-    // for the times in this segment.
+    // The first timestamp in the file's next segment is only an approximate upper bound for the
+    // timestamps in this segment, because the clock can be set back.
     const end = (heads[at - 1]?.ms ?? Infinity) + CLOCK_MS;
     if (head.seq >= range.below || head.ms - CLOCK_MS > range.to || end < range.from) continue;
     const { frames } = framesIn(readAt(file, head.at, SEGMENT_BYTES));

@@ -12,7 +12,7 @@ import { SEGMENT_BYTES } from "./frames.ts";
 /** The file grows by this number of bytes at a time. */
 export const GROWTH_BYTES = 16 * SEGMENT_BYTES;
 
-/** The file as the writer uses it. Any method may have to wait for the disk. */
+/** The file operations that {@link RingWriter} needs. Any method may have to wait for the disk. */
 export interface RingFile {
   size(): Promise<number>;
   read(at: number, length: number): Promise<Uint8Array>;

@@ -22,19 +22,19 @@ import {
 import type { PastEvent } from "../../node/view.ts";
 import { type Told, wholeText } from "./recorded_event.ts";
 
-/** Maximum number of values in an event, and their length in characters. */
+/** Maximum number of arguments of an event, and maximum length of each in characters. */
 const [ARGS_MAX, ARG_MAX] = [8, 100];
 /**
- * If enough events to fill one message occur within this time, they count as a flood, and further
- * events are not sent to the other members as they occur.
+ * Time window for rate limiting: if a full message's worth of events occurs within it, the node
+ * stops sending each new event to the other members immediately.
  */
 const FLOOD_MS = 10_000;
 /** Maximum age of the events that are sent to a member when it reconnects: 24 hours. */
 const NEWS_MS = 24 * 60 * 60 * 1000;
 
 /**
- * Number of events in a node's last words, which it writes to the shared disk or witness when its
- * lease is about to expire.
+ * Number of recent problem events (its "last words") that a node writes to the shared disk or
+ * witness when its lease is about to expire.
  */
 const WORDS_MAX = 8;
 /**
@@ -51,7 +51,7 @@ export interface FoundWords {
   readonly member: Pick<Member, "id" | "name">;
   readonly words: Uint8Array;
   readonly place: "disk" | "witness";
-  /** The events that this node has already recorded for the member whose last words were found. */
+  /** The other member's events that this node has already recorded, used to skip duplicates. */
   readonly known: readonly Pick<PastEvent, "code" | "at">[];
 }
 
@@ -82,8 +82,8 @@ export class SharedTrouble {
   readonly #known = new Map<NodeId, { readonly run: string; readonly seq: number }>();
 
   /**
-   * For each member, the newest event that this node has read from the member's last words on a
-   * shared disk or witness.
+   * For each member, the newest event that this node has read among those that the member saved on
+   * a shared disk or witness (its "last words").
    */
   readonly #words = new Map<NodeId, { readonly run: string; readonly seq: number }>();
 
@@ -189,8 +189,8 @@ export class SharedTrouble {
       }
       const said = sentenceOf({ text, node: null });
       const values = Object.fromEntries(args.map(({ name, value }) => [name, value]));
-      // It is not known how long ago these events were written, so use the timestamps from the
-      // other node's clock, within plausible limits.
+      // It is unknown how long ago the other node saved this event on the disk or witness, so use
+      // the event's own timestamp, clamped to a plausible range.
       const ms = Math.round(Math.min(Math.max(at, now - NEWS_MS), now));
       this.#parts.record({
         ...{ stream, code, because: null, from: { node, ms, args: values } },

@@ -233,7 +233,7 @@ const STATUS: Readonly<Record<number, NvmeEnd>> = {
   0x001: "unsupported",
   0x002: "unsupported",
   0x083: "conflict",
-  // Asymmetric namespace access: persistent loss, inaccessible, transition.
+  // Asymmetric Namespace Access (ANA) errors: persistent loss, inaccessible, and in transition.
   0x301: "astray",
   0x302: "astray",
   0x303: "astray",

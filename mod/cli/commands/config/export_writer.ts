@@ -36,7 +36,7 @@ export interface Exported {
 /** Who gets access to the export. */
 export interface ExportFor {
   /**
-   * ID of the group that may read the exported files, as it may in /etc/pve; null if the user
+   * ID of the group that gets read access to the exported files, as in /etc/pve; null if the user
    * cannot change the files' group.
    */
   readonly group?: number | null;
@@ -44,7 +44,10 @@ export interface ExportFor {
   readonly sudoer?: Account | null;
 }
 
-/** Writes the lines of an export. Throws `config.export-place` and `config.export-broken`. */
+/**
+ * Unpacks an export, a stream of JSON lines, into files in `directory`. Throws
+ * `config.export-place` and `config.export-broken`.
+ */
 export async function writeExport(
   source: ReadableStream<Uint8Array>,
   directory: string,
@@ -182,7 +185,7 @@ function parse(line: string): Readonly<Record<string, unknown>> {
     const value: unknown = JSON.parse(line);
     if (typeof value === "object" && value !== null) return value as Record<string, unknown>;
   } catch {
-    // Ignore the parser's error: invalid JSON is reported below, like any other non-object.
+    // Ignore the parse error: the error below covers every line that is not a JSON object.
   }
   throw broken("a line is not a JSON object");
 }

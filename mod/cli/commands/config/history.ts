@@ -153,7 +153,7 @@ async function undo(
     return await cli.client.change<UndoDone>("POST", address, ask);
   } catch (error) {
     const open = ["config.unknown-outcome", "node.timeout", "node.unreachable"];
-    // After a timeout or a similar error, the undo may have been applied all the same.
+    // After a timeout or a similar error, the undo might still have been applied.
     if (!dryRun && error instanceof ProblemError && open.includes(error.problem.code)) {
       cli.io.err(`to retry this request without applying it twice, add --request ${id}\n`);
     }

@@ -1,6 +1,7 @@
 /**
- * The address port: changes addresses through rtnetlink(7), and asks neighbours through packet(7).
- * It starts no program, so the keeper can remove an address even when nothing else works any more.
+ * Manages virtual IP addresses: adds and removes them through rtnetlink(7), and probes neighbours
+ * through packet(7). It runs no external program, so the keeper can remove an address even when
+ * nothing else works any more.
  *
  * @module
  */
@@ -214,8 +215,8 @@ function change(what: "add" | "remove", info: AddressInfo): number {
  * would also delete the remaining addresses in the subnet.
  */
 function removeOnly(place: AddressInfo): number {
-  // Enable promote_secondaries. If the kernel refuses, remove the address anyway, because another
-  // node needs it.
+  // Enable promote_secondaries, so that the other addresses in the subnet survive the removal. If
+  // the kernel refuses, remove the address anyway, because another node needs it.
   if (place.address.length === 4) askKernel((seq) => keepOthersRequest(place.index, seq));
   return change("remove", place);
 }

@@ -65,8 +65,8 @@ export async function runOperation(
   const refused = owner.refusal?.() ?? null;
   if (refused !== null) return failed(false, refused);
   const log = `${owner.logs}/${id}.${role}`;
-  // At each check of a resource, limit the size of its start operation's output file, because the
-  // processes that the start left running keep writing to that file.
+  // On every health check, truncate the output file of the resource's start operation if it has
+  // grown too large: the processes that this operation launched keep writing to it.
   if (role === "look") boundLog(`${owner.logs}/${id}.start`);
   let child: Deno.ChildProcess;
   try {
@@ -75,8 +75,8 @@ export async function runOperation(
     const errors = operation.output === "stdout" ? { errors: "/dev/null" } : {};
     const { token, hunt } = owner;
     const session = { token, kind, log, ...errors, groups: hunt.groups };
-    // If the operation starts a resource, nothing else may happen between checking that the start
-    // is allowed (`owner.refusal`) and forking.
+    // When starting a resource, there must be no `await` between checking that the start is allowed
+    // (`owner.refusal`) and forking.
     child = role === "look"
       ? await startLook(spec, session, operation.timeoutMs)
       : startSession(spec, session);

@@ -4,8 +4,8 @@
  * moves them. So a child that left the session, cleared its environment and lost its parents is
  * still found.
  *
- * If this process may not create groups (it is not root, or there is no cgroup2), the other marks
- * by which process_tracker.ts recognises processes have to suffice.
+ * If this process cannot create groups (it is not root, or there is no cgroup2), process_tracker.ts
+ * has to recognise processes by their environment, session and parent alone.
  *
  * @module
  */
@@ -85,8 +85,8 @@ export class ControlGroups {
       try {
         Deno.writeTextFileSync(`${this.#folder}/${each}/cgroup.kill`, "1", { create: false });
       } catch {
-        // If the kernel is older or there is no such group, the caller signals each process
-        // instead.
+        // If the kernel lacks `cgroup.kill` or the group does not exist, the caller signals each
+        // process instead.
       }
     }
   }
@@ -165,6 +165,6 @@ function removeFolder(folder: string): void {
   try {
     Deno.removeSync(folder);
   } catch {
-    // This fails if a process is still running in the group, or the group is already gone.
+    // Ignore the error: the control group still contains a process, or is already gone.
   }
 }

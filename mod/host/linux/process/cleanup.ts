@@ -1,7 +1,7 @@
 /**
- * The daemon's record of what resources hold besides processes, such as addresses. The daemon tells
- * the keeper before it creates such a thing, and again afterwards. It creates nothing once the
- * lease has ended or all resources were killed.
+ * Tracks what resources hold besides processes, such as IP addresses. The daemon notifies the
+ * keeper before and after it creates any of these. It creates nothing once the lease has ended or
+ * all resources were killed.
  *
  * @module
  */
@@ -33,14 +33,13 @@ export class Holdings {
   readonly #ground: () => HoldingGround;
   readonly #held: HeldList;
   /**
-   * The node counts how often it has killed all resources. This map holds that count for each
-   * resource, as of when its cleanup record was written. If the count has risen since, the resource
-   * must not be created.
+   * For each resource, how many times the node had killed all resources when this one's start was
+   * being prepared. If that count has risen since, the resource must not be created.
    */
   readonly #since = new Map<ResourceId, number>();
   /**
-   * Resources that have a cleanup record but are not yet known to have been created. Each new
-   * keeper must be told about them.
+   * Resources that are about to be created: how to clean up after them is already recorded. Each
+   * new keeper must be told about them.
    */
   readonly #unmade = new Set<ResourceId>();
 
@@ -98,8 +97,8 @@ export class Holdings {
   }
 
   /**
-   * Called when the start operation of a resource is running. The caller tells the keeper the pid
-   * of the operation's process.
+   * Called once the process that starts a resource has been forked. The caller is responsible for
+   * sending its pid to the keeper.
    */
   forked(id: ResourceId): void {
     this.#unmade.delete(id);
@@ -115,8 +114,8 @@ export class Holdings {
   }
 
   /**
-   * Returns the note that a resource's driver has stored in the cleanup record; empty if the record
-   * cannot be read, null if there is none.
+   * Returns the driver-specific text in a resource's cleanup record (the file that says how to
+   * clean up after it); empty if the record cannot be read, null if there is no record.
    */
   note(id: ResourceId): string | null {
     const held = this.#held.read(id);

@@ -27,8 +27,8 @@ const KILL_MS = 2000;
 const LIMIT_VARIABLE = "OCF_RESKEY_CRM_meta_timeout";
 
 /**
- * The failure that is reported while the records directory is unreadable: nothing counts as cleaned
- * up then.
+ * The error that is reported if the directory of cleanup records is unreadable, in which case no
+ * resource counts as cleaned up.
  */
 export const UNLISTED = "the resources' cleanup records cannot be read";
 
@@ -66,7 +66,9 @@ export class HeldList {
     return names.filter(isResourceId).filter((id) => this.read(id) !== null).sort();
   }
 
-  /** Writes a record atomically. It is as durable as the run directory. Throws if that fails. */
+  /**
+   * Writes a cleanup record atomically; it lasts as long as the run directory. Throws on failure.
+   */
   write(held: Held): void {
     const text = JSON.stringify({ format: FORMAT, boot: kernelBoot(), ...held });
     if (text.length > BYTES_MAX) {

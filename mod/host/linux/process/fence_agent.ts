@@ -82,7 +82,7 @@ async function tell(stdin: WritableStream<Uint8Array>, input: string): Promise<v
     await writer.write(new TextEncoder().encode(input));
     await writer.close();
   } catch {
-    // Ignore the error: the agent's exit status is more informative.
+    // Ignore a failed write to stdin: the agent's exit status is more informative.
   }
 }
 

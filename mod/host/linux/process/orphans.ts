@@ -29,8 +29,9 @@ const NOTE = "run-token";
 const LOOK_MS = 10;
 
 /**
- * Kills the processes that the previous run of the daemon left behind, if their token differs from
- * the token of the run directory `run`. Throws if a process cannot be killed.
+ * Kills the processes that the previous run of the daemon left behind, if the token that marks them
+ * as this node's differs from the one now stored in the run directory `run`. Throws if a process
+ * cannot be killed.
  */
 export async function endFormerIncarnation(run: string, state: string): Promise<void> {
   const path = `${state}/${NOTE}`;
@@ -65,7 +66,10 @@ function unusable(path: string, cause: unknown): ProblemError {
   return new ProblemError(stateFailureCode(why), `"${path}": ${why}`, { cause });
 }
 
-/** Returns the recorded boot id and token; empty if there is no readable record. */
+/**
+ * Reads the kernel boot id and the token that marked the previous daemon's processes; empty if the
+ * file is missing or invalid.
+ */
 function noted(path: string): readonly string[] {
   try {
     const words = smallText(path).trim().split(" ");
@@ -76,8 +80,8 @@ function noted(path: string): readonly string[] {
 }
 
 async function end(token: string): Promise<void> {
-  // First kill every process that has the old token in its environment. This includes the old
-  // keeper, which would otherwise keep running alongside a new one.
+  // First kill every process whose environment has the previous daemon's marker token. This
+  // includes the old keeper, which would otherwise keep running alongside a new one.
   for (const limit = performance.now() + KILL_LIMIT_MS;; await pause(LOOK_MS)) {
     const { marked: left, unread } = await markedBy(token);
     const isLate = performance.now() > limit;

@@ -8,8 +8,8 @@ import { runPaths } from "./run_directory.ts";
 const SHOWN_BYTES = 8 * 1024;
 
 /**
- * Returns the end of a resource's log and of its start operation's output, the newer one last; empty
- * if there is none.
+ * Returns the tails of two files, older file first: a resource's log, and the output of its start
+ * operation. Empty if there is no output.
  */
 export async function readOutput(runDirectory: string, id: ResourceId): Promise<string> {
   const { logs } = runPaths(runDirectory);

@@ -1,6 +1,6 @@
 /**
- * The process port: each resource of kind `exec` runs in its own session, outlives the daemon, and
- * is killed by the keeper when the lease ends.
+ * Runs resources as Linux processes. Each resource of kind `exec` runs in its own session, outlives
+ * the daemon, and is killed by the keeper when the lease ends.
  *
  * @module
  */
@@ -199,8 +199,8 @@ export class LinuxProcessPort implements ProcessPort {
     const monitors = this.#asides.monitor.killAll({}, KILL_LIMIT_MS);
     await this.#adopted;
     const connected = await this.#keeper.connect();
-    // If this port was closed in the meantime, a failed connection does not mean that the resources
-    // had no keeper, so they must not be killed.
+    // If `close()` was called in the meantime, a failed connection to the keeper does not mean that
+    // the resources were unsupervised, so they must not be killed.
     if (this.#closed) return;
     // A keeper that never received a lease has not been supervising the resources on this host, so
     // they are all killed.
@@ -435,8 +435,8 @@ export class LinuxProcessPort implements ProcessPort {
     try {
       writeRecords(this.#paths.records, records);
     } catch {
-      // If the list of running resources cannot be written, the processes are still found by the
-      // marks in their environment.
+      // If the list of running resources cannot be written, the processes are still found by their
+      // marker environment variables.
     }
   }
 

@@ -132,8 +132,8 @@ export async function isBlank(pid: number): Promise<boolean> {
 }
 
 /**
- * Returns the rest of the variable that starts with `prefix`, which is `NAME=` or longer; null if
- * the environment has no such variable.
+ * Finds the environment entry that starts with `prefix` (`NAME=`, optionally followed by the start
+ * of the value), and returns the text after the prefix; null if there is no such entry.
  */
 export function valueOf(environment: string, prefix: string): string | null {
   let at = environment.indexOf(prefix);

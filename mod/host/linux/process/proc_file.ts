@@ -36,12 +36,12 @@ const waiting: (() => void)[] = [];
 let reads = 0;
 
 /**
- * Errors that mean that a process is gone or may not be read. Other errors say nothing about the
- * process.
+ * Errors that mean that a process is gone, or that access to it is denied. Other errors say nothing
+ * about the process.
  */
 const GONE: readonly unknown[] = ["ENOENT", "ESRCH", "EACCES", "EPERM"];
 
-/** The text of `path`; null if the process is gone or may not be read. Never throws. */
+/** The text of `path`; null if the process is gone or access is denied. Never throws. */
 export async function readProcFile(path: string): Promise<string | null | typeof UNREAD> {
   if (reads >= READS_AT_ONCE_MAX) await new Promise<void>((resolve) => waiting.push(resolve));
   else reads++;

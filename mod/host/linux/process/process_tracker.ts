@@ -27,7 +27,10 @@ import {
 } from "./proc.ts";
 import { UNREAD } from "./proc_file.ts";
 
-/** Environment variable that is set in all of a node's processes; its value is the node's token. */
+/**
+ * Environment variable that is set in all of a node's processes; its value is a random token that
+ * identifies the node.
+ */
 export const NODE_VARIABLE = "PENTAD_NODE";
 /**
  * Environment variable that marks a resource's processes: `TOKEN:ID`. Token and id share one
@@ -61,8 +64,8 @@ const LOOK_MS: Millis = 10;
  */
 const EMPTY_LOOKS = 2;
 /**
- * Maximum number of scans spent waiting for every process to expose its environment. A process that
- * never does is not ours.
+ * Maximum number of /proc scans to wait for a process whose environment appears empty, as it does
+ * during execve(2). If it stays empty, the process is not ours.
  */
 const BLANK_LOOKS = 50;
 /** Age at which a process can safely be assumed to have called execve(2). */
@@ -123,10 +126,10 @@ class SharedLook {
   }
 }
 
-/** Tracks the processes of one kind on this node. */
+/** Tracks one kind of process on this node: resources, monitor commands or cleanup commands. */
 export class ProcessHunt {
   readonly #prefix: string;
-  /** Control groups for the tracked processes; null if this process may not create any. */
+  /** Control groups for the tracked processes; null if this process cannot create any. */
   readonly groups: ControlGroups | null;
   readonly #known = new Map<number, OwnProcess>();
   /**
@@ -144,8 +147,8 @@ export class ProcessHunt {
   };
 
   /**
-   * Tracks the processes of one kind. They are marked by that kind's environment variable, which
-   * has the value `TOKEN:ID`.
+   * `kind` selects the environment variable that marks the tracked processes. Its value is `token`,
+   * which identifies this node, followed by a colon and the resource id.
    */
   constructor(kind: GroupKind, token: string) {
     this.#prefix = `${VARIABLE_OF[kind]}=${token}:`;
@@ -220,7 +223,7 @@ export class ProcessHunt {
     return { found: [...read, ...silent], blank };
   }
 
-  /** Forgets processes that are gone. Those that were registered during the scan stay. */
+  /** Forgets processes that are gone. Keeps any that were registered during the last /proc scan. */
   #forget(before: readonly OwnProcess[], living: ReadonlySet<number>): void {
     for (const each of before) {
       if (!living.has(each.pid) && this.#known.get(each.pid) === each) {
@@ -304,8 +307,8 @@ export class ProcessHunt {
 }
 
 /**
- * True if the pid has been reused since the scan. In that case, the scan's data may come from the
- * new process.
+ * True if the pid has been reused since /proc was scanned, in which case the scan's data might
+ * describe the new process.
  */
 async function isAnother({ pid, start }: ProcessStat): Promise<boolean> {
   const now = await lookAt(pid);

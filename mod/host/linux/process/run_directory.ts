@@ -63,8 +63,8 @@ export function nodeToken(folder: string, own: string | null = null): string {
   const temporary = `${token}.${random()}`;
   try {
     Deno.writeTextFileSync(temporary, fresh, { mode: 0o600, createNew: true });
-    // Create the file with a hard link: that fails if a token already exists, and never leaves a
-    // partial token.
+    // Create the token file as a hard link to the temporary file: that fails if the token file
+    // already exists, and never leaves it half written.
     Deno.linkSync(temporary, token);
     return fresh;
   } catch (error) {
@@ -79,9 +79,9 @@ export function nodeToken(folder: string, own: string | null = null): string {
 }
 
 /**
- * Removes a token file that contains no valid token. The processes with the old token can then no
- * longer be found, just as if the whole directory had been lost. Throws if the file cannot be
- * removed.
+ * Removes the file with the token that marks this node's processes, if its content is invalid.
+ * Processes with the old token can then no longer be found, just as if the whole directory had been
+ * lost. Throws if the file cannot be removed.
  */
 export function dropDamagedToken(folder: string): void {
   const { token } = runPaths(folder);

@@ -97,8 +97,8 @@ async function faultOf(spec: Omit<ProcessSpec, "id">): Promise<string | null> {
   } catch (error) {
     return `Cannot run in "${directory}": ${wordsOf(error)}`;
   }
-  // Do not print the variable's value: it may be a password, and this text is shown to every user
-  // who may read the status.
+  // If the command starts with NAME=VALUE, keep the value out of the error message: it might be a
+  // password, and the message is shown to every user who can read the status.
   const [, variable] = /^([A-Za-z_]\w*)=/.exec(program) ?? [];
   if (variable !== undefined) {
     return `The command starts with the variable ${variable}; use env(1) instead: env ${variable}=… PROGRAM`;
@@ -129,9 +129,9 @@ export function startSession(spec: ProcessSpec, owner: SessionOwner): Deno.Child
 }
 
 /**
- * Like {@link startSession}, for commands that only check a resource. The shell always exists, so a
- * failure means that the host is short of descriptors, processes or memory. The start is retried
- * until `limitMs` has elapsed; then the Error is thrown.
+ * Like {@link startSession}, for commands that only check a resource. Commands are started through
+ * a shell, which always exists, so a failure means that the host is short of descriptors, processes
+ * or memory. The start is retried until `limitMs` has elapsed; then the Error is thrown.
  */
 export async function startLook(
   spec: ProcessSpec,

@@ -26,7 +26,7 @@ interface ProcessUsage {
    * Memory that the process may share with other processes, such as PostgreSQL's buffers, in bytes.
    */
   readonly shared: number;
-  /** Processor time since it was started, in seconds. */
+  /** CPU time that the process has used since it started, in seconds. */
   readonly seconds: number;
 }
 
@@ -57,7 +57,7 @@ export class ResourceMeter {
     this.#read = read;
   }
 
-  /** Measures what runs in the control groups of the node with this token. */
+  /** Creates a meter for the control groups of the node that `token` identifies. */
   static of(token: string): ResourceMeter {
     const groups = ControlGroups.of(token, "resource");
     return new ResourceMeter(() => groups?.members() ?? new Map());

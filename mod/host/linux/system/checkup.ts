@@ -14,8 +14,8 @@ import { type WatchdogFacts, watchdogsBelow } from "../watchdog/watchdog_choice.
 import { processNames, systemdWatchdog } from "../watchdog/watchdog_claims.ts";
 
 /**
- * What to check. `root` is "" on a real host, and a directory in a test; the other paths are given
- * without it.
+ * The paths to check. `root` is prepended to all of them: it is "" on a real host, and a directory
+ * in tests.
  */
 export interface CheckupOptions {
   readonly root: string;
@@ -161,7 +161,7 @@ function syncMs(folder: string): number | null {
     try {
       Deno.removeSync(path);
     } catch {
-      // If the file cannot be removed, it was never created.
+      // If the temporary file cannot be removed, it was never created.
     }
   }
 }

@@ -2,7 +2,9 @@
 import { getSystemErrorMap } from "node:util";
 import { EBADE, EDQUOT, EOPNOTSUPP } from "../../ffi/file.ts";
 
-/** Errors that the runtime does not know, or describes for sockets only. */
+/**
+ * Errno values for which the runtime has no description, or only one that is specific to sockets.
+ */
 const OTHERS: ReadonlyMap<number, readonly [string, string]> = new Map([
   [EBADE, ["EBADE", "reservation conflict"]],
   [EOPNOTSUPP, ["EOPNOTSUPP", "operation not supported"]],

@@ -65,7 +65,7 @@ export class LinuxGuestPort implements GuestPort {
     try {
       Deno.removeSync(`${this.socketsOf(id)}.keys`, { recursive: true });
     } catch {
-      // If the directory cannot be removed, it does not exist, so there is no key to delete.
+      // Ignore the error: the directory with the migration key does not exist.
     }
   }
 

@@ -16,7 +16,7 @@ const TEXT_LENGTH_MAX = 16 * 1024;
  */
 const SIZES_MS = 60_000;
 
-/** Options for the load port. */
+/** Options for measuring the host's load. */
 export interface LoadOptions {
   /** The directory to read from: `/proc`, except in tests. */
   readonly proc: string;

@@ -25,19 +25,19 @@ const GROWN_BYTES = 12 * 2 ** 20;
  */
 const REST_BYTES = 2 * 2 ** 20;
 /**
- * Processor time below which a process counts as idle. A busy one would need all of the memory
- * again immediately.
+ * A process counts as idle if it uses less CPU time than this between two checks. Only an idle
+ * process releases memory, because a busy one would need it again immediately.
  */
 const REST_MS = 200;
 
 /**
- * Number of checks in a row at which the process must be idle. Returning memory also discards
- * compiled code, which would slow down the next burst of a load that comes in bursts.
+ * Number of consecutive checks at which the process must be idle before it releases memory. That
+ * also discards compiled code, so doing it between bursts of work would slow down the next burst.
  */
 export const REST_CHECKS = 12;
 /**
- * Free memory is returned once more after this many checks. By then V8 has collected the garbage of
- * the other threads, and the C library keeps what that has freed.
+ * Number of checks after which memory is released to the kernel a second time. By then V8 has
+ * collected garbage in the other threads, and the C library is holding on to the freed memory.
  */
 export const AGAIN_CHECKS = 14;
 
@@ -51,8 +51,8 @@ const SYMBOLS = {
 } as const satisfies Deno.ForeignLibraryInterface;
 
 /**
- * The memory to return: what is already `free`, or also this thread's `garbage`, whose collection
- * blocks the thread.
+ * Which memory to release to the kernel. `free`: only memory that is already free. `garbage`: run a
+ * garbage collection first, which blocks this thread.
  */
 export type Spare = "free" | "garbage";
 
@@ -67,12 +67,12 @@ export class MemoryWatch {
   #least = 0;
   /** Number of checks in a row at which the process was idle. */
   #rested = 0;
-  /** Number of checks until memory is returned a second time; `Infinity` if that is not planned. */
+  /** Number of checks until memory is released to the kernel again; `Infinity` if not scheduled. */
   #againIn = Infinity;
 
   /**
-   * Returns which memory should be returned now; null if none. Called every few seconds with the resident memory in
-   * bytes and the processor time since the process started.
+   * Decides which memory to release to the kernel now; null if none. Called every few seconds with
+   * the resident memory in bytes and the processor time since the process started.
    */
   look(resident: number, spentMs: number): Spare | null {
     const rests = resident - this.#seen < REST_BYTES && spentMs - this.#spentMs < REST_MS;
@@ -112,8 +112,8 @@ export function untouchedOf(smaps: string, image: bigint): AddressRange[] {
     const [, , , mode = "", path = ""] = line;
     if (from <= image && image < to) file = path;
     if (file === null) continue;
-    // Stop where the program's own mappings end: other threads map and unmap what follows, perhaps
-    // from the same file, as V8 does for each Worker.
+    // Stop at the end of the executable's own mappings. Other threads can map and unmap the memory
+    // after them, even from the same file, as V8 does for each Worker.
     if (path !== file || !/^r-[x-]p$/.test(mode)) break;
     if (/^Anonymous: +0 kB$/m.test(mapping)) found.push({ from, to });
   }

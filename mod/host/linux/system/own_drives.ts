@@ -1,7 +1,7 @@
 /**
  * Finds the devices that can show after a reboot whether the host lost power: its local drives,
- * which count their power cycles, and its management board, which keeps a log. `power_counters.ts`
- * queries them.
+ * which count their power cycles, and its management board (BMC), which keeps a log.
+ * `power_counters.ts` queries them.
  *
  * @module
  */

@@ -17,8 +17,8 @@ const tasks = new Set<Task>();
 let timer: ReturnType<typeof setTimeout> | undefined;
 
 /**
- * Calls `work` once in every period, until the returned function is called. `work` learns how late
- * the call is. Periods that have passed in the meantime are not made up for.
+ * Calls `work` once per period, until the returned function is called. The argument of `work` is
+ * how late the call is. Missed periods are skipped.
  */
 export function every(period: Millis | (() => Millis), work: (lateMs: Millis) => void): () => void {
   const periodMs = typeof period === "number" ? () => period : period;

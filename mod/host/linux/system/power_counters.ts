@@ -1,6 +1,6 @@
 /**
- * Queries the drives and the management board to find out whether this host lost power. The calls
- * block, and a hung drive does not respond in time, so only a Worker may make them.
+ * Queries the drives and the BMC to find out whether this host lost power. The calls block, and a
+ * hung drive does not respond in time, so only a Worker may make them.
  *
  * @module
  */
@@ -15,19 +15,19 @@ import { BOARD, type OwnDrive, ownDrives } from "./own_drives.ts";
 const DRIVE_MS = 5000;
 const BOARD_MS = 2000;
 
-/** The power history of this host, as reported by its drives and its management board. */
+/** The power history of this host, as reported by its drives and its BMC. */
 export interface PowerReading {
   /** The power cycle count of each drive, by drive id. */
   readonly cycles: Readonly<Record<string, number>>;
   /**
-   * New events in the management board's log; null if there is no board, or it does not respond.
+   * New events in the BMC's log; null if there is no BMC, or it does not respond.
    */
   readonly board: LogNews | null;
 }
 
 /**
- * Queries the drives and the management board. `since` is the newest known record in the board's
- * log, or null.
+ * Queries the drives and the BMC. `since` is the newest known record in the BMC's event log, or
+ * null.
  */
 export function readPower(since: number | null): PowerReading {
   const cycles = ownDrives().flatMap((drive) => {

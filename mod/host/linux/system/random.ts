@@ -18,7 +18,7 @@ const CALL_BYTES_MAX = 256;
 /** errno(3): a signal interrupted the call. */
 const EINTR = 4;
 
-/** Returns the port for random numbers, which come from the kernel. */
+/** Returns a source of random bytes that is backed by the kernel. */
 export function linuxRandom(): RandomPort {
   return { bytes: randomBytes };
 }

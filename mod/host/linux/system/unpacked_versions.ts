@@ -1,11 +1,11 @@
 /**
- * Manages the directories into which the single-file program unpacked itself, one for each version.
+ * Manages the directories into which the self-extracting executable was unpacked, one per version.
  *
  * These directories are kept: this version's, the previously started version's (a rollback needs
- * it), and any whose runtime is used by a running process. The launcher script in front of the
- * program holds a shared lock from before it checks a directory until that directory's runtime is
- * running, so that the directory cannot be removed in between. A cleanup holds the lock
- * exclusively, and never waits for it: the next start tries again.
+ * it), and any whose runtime is used by a running process. The executable's launcher script holds a
+ * shared lock from before it checks a directory until that directory's runtime is running, so that
+ * the directory cannot be removed in between. A cleanup holds the lock exclusively, and never waits
+ * for it: the next start tries again.
  *
  * @module
  */
@@ -122,8 +122,8 @@ function usedAt(folder: string): number {
     try {
       return Deno.statSync(`${folder}/${mark}`).mtime?.getTime() ?? 0;
     } catch {
-      // Older versions of pentad do not write the marker file `used`: fall back to the file
-      // `whole`.
+      // Older versions of pentad do not write the marker file `used` at each start: fall back to
+      // `whole`, which is written when unpacking completes.
     }
   }
   return 0;

@@ -26,7 +26,7 @@ type Done = (watchdog: Watchdog | null, why?: string) => void;
 
 const STUCK = "this host's watchdog is unsuitable and cannot be stopped";
 
-/** The state of the host's device, which all ports of this process share. */
+/** The state of the host's watchdog device, which is global to this process. */
 interface Device {
   /**
    * Resolves once the last attempt to arm a device has finished, and its caller knows the result.
@@ -43,8 +43,8 @@ interface Device {
    */
   armAgain: ((timeoutMs: Millis, done: Done) => void) | null;
   /**
-   * True if an unsuitable device is running and cannot be stopped. Its thread keeps it from
-   * resetting the host.
+   * True if a watchdog turned out to be unsuitable after it was opened, and cannot be stopped. Its
+   * worker thread keeps pinging it, so that it does not reset the host.
    */
   stuck: boolean;
 }
@@ -128,8 +128,8 @@ export class DeviceWatchdogPort implements WatchdogPort {
           return closed.resolve();
       }
     };
-    // If the thread fails, nothing restarts the watchdog's countdown, so the host is reset, as with
-    // a broken device.
+    // If the worker thread fails, nothing restarts the watchdog's countdown, so the host is reset,
+    // as with a broken device.
     worker.onerror = (event) => {
       device.armAgain = null;
       closed.resolve();

@@ -95,7 +95,7 @@ async function within<T>(work: Promise<T>, ms: Millis): Promise<T> {
     return await Promise.race([work, late.promise]);
   } finally {
     clearTimeout(timer);
-    // `work` may still reject after the timeout, when its result is no longer needed.
+    // Prevent an unhandled rejection if `work` fails after it has timed out.
     work.catch(() => {});
   }
 }

@@ -28,7 +28,8 @@ export interface WatchdogFacts {
 }
 
 /**
- * Name of the first watchdog's device, even if its driver does not use the kernel's watchdog core.
+ * The first watchdog is always `/dev/watchdog`, even if its driver does not use the kernel's
+ * watchdog framework.
  */
 const FIRST = "watchdog";
 /** Identity of Intel AMT's watchdog, which resets nothing: drivers/watchdog/mei_wdt.c */
@@ -69,7 +70,7 @@ export function watchdogPaths(facts: readonly WatchdogFacts[], timeoutMs: Millis
   const paths = facts
     .filter(({ idle, minSeconds }) => idle === null && (minSeconds ?? 0) * 1000 <= timeoutMs)
     .toSorted((a, b) => Number(isSoftdog(a.identity)) - Number(isSoftdog(b.identity)))
-    // The first watchdog has two device names; a container may have only the older one.
+    // `/dev/watchdog0` is also `/dev/watchdog`; a container might have only the latter.
     .flatMap(({ name }) => name === "watchdog0" ? ["watchdog", name] : [name])
     .map((name) => `/dev/${name}`);
   return facts.length === 0 ? [`/dev/${FIRST}`] : paths;

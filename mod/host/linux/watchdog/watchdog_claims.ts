@@ -15,7 +15,7 @@ interface Claimant {
 }
 
 const CLAIMANTS: readonly Claimant[] = [
-  // Proxmox VE: the multiplexer itself is not enabled; systemd starts it with the HA services.
+  // On Proxmox VE, the watchdog-mux unit is not enabled; systemd starts it with the HA services.
   { program: "watchdog-mux", units: ["watchdog-mux", "pve-ha-lrm", "pve-ha-crm"] },
   { program: "watchdog", units: ["watchdog"] },
   { program: "wd_keepalive", units: ["wd_keepalive"] },
@@ -27,8 +27,8 @@ const CLAIMANTS: readonly Claimant[] = [
 ];
 
 /**
- * Cluster managers, which either use a watchdog themselves or rely on one of the watchdog programs
- * listed above.
+ * Cluster managers, which either use a watchdog themselves or rely on a watchdog daemon such as
+ * sbd.
  */
 const MANAGERS: readonly string[] = ["corosync", "pacemakerd"];
 

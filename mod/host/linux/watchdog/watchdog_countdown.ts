@@ -51,8 +51,9 @@ export class Countdown {
       this.#device.keepAlive();
     } else {
       seconds = left();
-      // The restart is so late that its deadline is less than a second away, which is below a
-      // device's shortest timeout. Let the current countdown run out: it expires early enough.
+      // This keepalive is so late that the watchdog is due to fire in less than a second, which is
+      // below the shortest timeout that can be set. Let the current countdown run out: it expires
+      // early enough.
       if (seconds < 1) return;
       this.#change(seconds);
     }

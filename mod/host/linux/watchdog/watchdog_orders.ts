@@ -6,13 +6,16 @@
  */
 import type { Instant, Millis } from "../../../base/time.ts";
 
-/** Index of the counter that is incremented for each command. */
+/** Index in shared memory of the counter that is incremented for each command. */
 const TURN = 0;
-/** Index of the flag that tells the thread to disarm the device. */
+/** Index in shared memory of the flag that tells the watchdog thread to disarm the device. */
 const ENDED = 1;
-/** Index of the timeout in seconds for rearming a device. */
+/** Index in shared memory of the timeout in seconds for rearming a device. */
 const SECONDS = 2;
-/** Byte offset of the time when the daemon last decided to restart the watchdog's countdown. */
+/**
+ * Byte offset in shared memory of the time when the daemon last decided to restart the watchdog's
+ * countdown.
+ */
 const DECIDED_AT = 16;
 const BYTES = 24;
 

@@ -70,9 +70,9 @@ async function work({ orders: shared, timeoutMs, softdog }: WatchdogStart): Prom
 }
 
 /**
- * Operates the first suitable device until it is disarmed and stopped, and returns `used`.
- * Otherwise returns why a device could not be opened, which means that another program uses it, or
- * null if all could be opened but none is suitable.
+ * Operates the first suitable watchdog in `paths` until it is disarmed and stopped, then returns
+ * `used`. If none is usable, returns an error message if another program has one of them open, or
+ * else null.
  */
 function useFirst(
   paths: readonly string[],
@@ -92,8 +92,8 @@ function useFirst(
 }
 
 /**
- * Operates a device until it is disarmed, and closes it. Returns false if the device is unsuitable
- * and could be stopped, so that the next device can be tried.
+ * Operates a device until it is disarmed, and closes it. Returns false if the device proved
+ * unsuitable and has been stopped; the caller can then try the next one.
  */
 function operate(file: WatchdogFile, seconds: number, orders: WatchdogOrders): boolean {
   let timeout = seconds;
