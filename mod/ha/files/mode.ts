@@ -1,7 +1,7 @@
 /**
- * The mode of the whole HA stack, from `ha/disarmed`, a file with one word. `disarmed`: nothing is
- * started, stopped, moved or fenced. `arming`: not every node has reported yet that it holds its
- * lease again. Without the file, the stack is armed.
+ * The cluster-wide HA mode, stored as a single word in the file `ha/disarmed`. `disarmed`: nothing
+ * is started, stopped, moved or fenced. `arming`: not every node has reported yet that it holds its
+ * lease again. If the file does not exist, HA is armed.
  *
  * Each node's entry in `ha/manager_status` records whether it may run resources without a lease.
  * Disarming is thus recorded in two files, so that if one of them is removed, the other still shows

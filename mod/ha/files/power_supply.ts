@@ -1,7 +1,7 @@
 /**
  * `ha/power`: the nodes that run on the battery of an uninterruptible power supply. Each line has the
- * form `NODE battery|low BOOT`; it is void once the node's daemon has a new incarnation, because
- * the host has then rebooted.
+ * form `NODE battery|low BOOT`, where BOOT identifies the incarnation of the node's daemon. The
+ * line is ignored once there is a new incarnation, because the host has then rebooted.
  *
  * If one battery is low and no running node has mains power, all resources are stopped cleanly:
  * moving them to a node that is about to lose power would only interrupt them again.
@@ -90,8 +90,8 @@ export function lastBattery(
 }
 
 /**
- * Returns a copy of the definitions in which every resource that should run has the wanted state
- * `stopped` instead; `because` supplies the reason.
+ * Returns a copy of the resource definitions in which every resource that should run has the wanted
+ * state `stopped` instead; `because` supplies the reason.
  */
 export function stoppedFor(
   definitions: Definitions,

@@ -1,6 +1,6 @@
 /**
- * Recognizes renamed resources. A renamed section looks like one resource being removed and another
- * being added with the same action. The new resource must not start while the old one is still
+ * Recognizes renamed resources. A rename looks as if one resource had been removed and another
+ * added that runs the same thing. The new resource must not start while the old one is still
  * running, or the program would run twice.
  *
  * @module
@@ -13,8 +13,9 @@ import { type Definitions, isUnread } from "./resources.ts";
 /** Keeps the former names of renamed resources for as long as the old resources may still run. */
 export class RemovedResources {
   /**
-   * For each removed resource, what it ran under its own name and under any later names, as strings
-   * that can be compared.
+   * Maps each removed resource ID to strings that identify what the resource ran (its command,
+   * address, unit and so on), including after any renames. A new resource with a matching string is
+   * treated as a rename of the removed one.
    */
   readonly #actions = new Map<ResourceId, Set<string>>();
   /** Maps the new ID of a renamed resource to all of its former IDs. */
@@ -64,8 +65,9 @@ export class RemovedResources {
 }
 
 /**
- * Returns what an action runs, as a comparable string. How the resource is monitored or
- * cleaned up does not matter: a user may change that together with the name.
+ * Returns a string that identifies what a resource runs, such as its command, for detecting
+ * renames. Monitoring and cleanup settings are left out, because a user might change them along
+ * with the name.
  */
 function textOf(action: Action): string {
   switch (action.kind) {

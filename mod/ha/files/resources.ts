@@ -47,8 +47,8 @@ const IDLE_TOLD_MAX = 8;
 /** Maximum number of shared disks per resource. */
 const LUNS_MAX = 8;
 /**
- * How much each disk used by a running resource counts in its node's favour in a tie-break, keyed
- * by resource kind; the default is 1.
+ * The default `disk_lock` by resource kind (1 for unlisted kinds): the weight that each disk of a
+ * running resource gives its node in a tie-break.
  */
 const DISK_LOCKS: Readonly<Record<string, number>> = { exec: 1 };
 const MONITOR_INTERVAL_S = 10;
@@ -120,12 +120,12 @@ export interface Resource {
   readonly because?: Reason;
 }
 
-/** The definitions in force from `ha/resources.cfg`, and the errors in that file. */
+/** The effective resource definitions from `ha/resources.cfg`, and the errors in that file. */
 export interface Definitions {
   readonly resources: ReadonlyMap<ResourceId, Resource>;
   /**
-   * Resources whose sections cannot be read and that have no last good definition. The remaining
-   * fields are documented in the `Holding` interface in `last_good.ts`.
+   * Resources whose sections cannot be parsed, and that have no earlier valid definition to fall
+   * back on. The fields after this one are documented in the `Holding` interface in `last_good.ts`.
    */
   readonly unreadable: ReadonlySet<string>;
   readonly missing: ReadonlySet<string>;
@@ -169,8 +169,8 @@ const FORMAT: Format<Resource> = {
 };
 
 /**
- * Reads `ha/resources.cfg`. `record` contains the definitions that were in force before, which are
- * used for sections that now have errors.
+ * Reads `ha/resources.cfg`. `record` contains the last valid definitions, which are the fallback
+ * for sections that now have errors.
  */
 export function readResources(file: string | FileText, record: string | null = null): Definitions {
   const text = typeof file === "string" ? { text: file, lossy: false } : file;
@@ -184,7 +184,7 @@ export function* resourcesInSlices(file: FileText, record: string | null): Slice
 }
 
 /**
- * Returns why a section would not be in force once it is written; null if it defines a resource.
+ * Returns why a section of `ha/resources.cfg` does not define a valid resource; null if it does.
  */
 export function resourceFault(section: Section): string | null {
   return sectionFault(FORMAT, section);
@@ -209,8 +209,8 @@ export function decisionBytes(ids: Iterable<ResourceId>): number {
 }
 
 /**
- * Returns a message for each property of a section that has no effect. If there are many, the last
- * message just counts the rest.
+ * Returns a message for each property that is set in a resource's section but has no effect. If
+ * there are too many to list, the last message says how many were omitted.
  */
 export function idleProperties({ type, lines }: Pick<Section, "type" | "lines">): string[] {
   const own = ownKeys(type);

@@ -43,9 +43,9 @@ export interface Section {
    */
   readonly doubt?: SectionFault;
   /**
-   * The first property that may belong to a section whose header was deleted. A blank line before a
-   * property is one sign of that. Many users put blank lines between properties anyway, so this is
-   * ignored unless a section is actually missing.
+   * The first property in this section that might really belong to another section whose header
+   * line was deleted. A blank line before a property is one sign of that. Many users put blank
+   * lines between properties anyway, so this is ignored unless a section is actually missing.
    */
   readonly seam?: SectionFault;
 }
@@ -59,8 +59,8 @@ export interface SectionFile {
   /** The total number of lines that belong to no section. */
   readonly strayCount: number;
   /**
-   * The first line that may have been a header, or shows that a header was lost; null if there is
-   * none. While there is such a line, a section that is missing was not necessarily removed.
+   * The first line that suggests a damaged or lost section header; null if there is none. As long
+   * as there is such a line, a missing section was not necessarily removed on purpose.
    */
   readonly hides: SectionFault | null;
   /**
@@ -150,7 +150,7 @@ export function withProperties(
   const lines = section.lines.flatMap((line) => {
     const value = "raw" in line ? undefined : changes.get(line.key);
     if ("raw" in line || value === undefined) return [line];
-    // If a key occurs twice, the new value replaces the first one and the others are removed.
+    // If a key is repeated, put the new value in its first line and remove the duplicates.
     if (!left.delete(line.key) || value === null) return [];
     return [{ key: line.key, value }];
   });
@@ -223,7 +223,7 @@ class SectionReader {
   #hides: SectionFault | null = null;
   /** True while the parser is reading the lines below an invalid section header. */
   #lost = false;
-  /** True if a blank line separates the current line from the last section. */
+  /** True if a blank line separates the line being parsed from the preceding section. */
   #apart = true;
   /** True if the current line follows a header that is commented out. */
   #commented = false;

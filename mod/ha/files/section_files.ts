@@ -1,7 +1,7 @@
 /**
- * The section files that users edit, each with a record of the definitions that were in force
- * before, such as `ha/resources.cfg` and `ha/resources.good`. The definitions that are in force now
- * are derived from both files, so they are the same on every node.
+ * The HA configuration files that users edit, such as `ha/resources.cfg`. Each has a companion file
+ * with its last valid definitions, such as `ha/resources.good`. The effective definitions are
+ * derived from both files, so they are the same on every node.
  *
  * @module
  */
@@ -13,7 +13,10 @@ import { type Groups, GROUPS_FILE, readGroups, withGroups } from "./groups.ts";
 import type { FileFault, FileText } from "./last_good.ts";
 import { fileText } from "./text.ts";
 
-/** A record of definitions that the manager has yet to write into the replicated tree. */
+/**
+ * A pending update of a `.good` file, which holds the last valid definitions from an HA
+ * configuration file.
+ */
 export interface DueRecord {
   readonly path: string;
   readonly text: string;
@@ -51,15 +54,17 @@ export function isSectionPath(path: string): boolean {
 interface Known {
   /** The file that users edit; null if there is no such file. */
   file: FileText | null;
-  /** The definitions that were in force before; null if nothing was ever recorded. */
+  /**
+   * The text of the `.good` file, which holds the last valid definitions; null if there is none.
+   */
   record: string | null;
   /** Version of the `.good` file that holds the last good definitions; 0 if it does not exist. */
   version: number;
 }
 
 /**
- * Reads the section files and their recorded last good definitions, and provides the definitions in
- * force.
+ * Reads the HA configuration files and provides the effective definitions, falling back on the last
+ * valid ones where a file has errors.
  */
 export class SectionFiles {
   #known = new Map<string, Known>();
@@ -73,12 +78,12 @@ export class SectionFiles {
   #groupRules: readonly NodeRule[] = [];
   #groupFaults: readonly FileFault[] = [];
 
-  /** The definitions of resources that are in force. */
+  /** The resource definitions currently in effect. */
   get definitions(): Definitions {
     return this.#definitions;
   }
 
-  /** The rules that are in force. */
+  /** The HA rules currently in effect. */
   get rules(): RuleBook {
     return this.#rules;
   }
@@ -88,20 +93,20 @@ export class SectionFiles {
     return this.#known.get(path)?.file ?? { text: "", lossy: false };
   }
 
-  /** The record of the definitions that were in force before; null if there never was one. */
+  /** Returns the saved last valid definitions for the file `path`; null if none were saved. */
   recordIn(path: string): string | null {
     return this.#known.get(path)?.record ?? null;
   }
 
   /**
-   * Names of rules that are in force although `ha/rules.cfg` lacks them, because the file is
+   * Names of rules that remain in effect although `ha/rules.cfg` lacks them, because the file is
    * damaged and they may have been lost by accident.
    */
   get missingRules(): ReadonlySet<string> {
     return this.#ruleFile.missing;
   }
 
-  /** The rules in force as text, excluding those derived from `ha/groups.cfg`. */
+  /** The text of the HA rules currently in effect, excluding those derived from `ha/groups.cfg`. */
   get holdingRules(): string {
     return this.#ruleFile.record;
   }
@@ -121,12 +126,14 @@ export class SectionFiles {
     return [...this.#definitions.faults, ...this.#groupFaults, ...this.#rules.faults];
   }
 
-  /** Records of the definitions in force that the manager has yet to write. */
+  /**
+   * The `.good` files (copies of the last valid definitions) that the manager has yet to update.
+   */
   get due(): readonly DueRecord[] {
     const held = [
       [RESOURCES_FILE, this.#written.record],
-      // If an unreadable line may have defined rules that were never recorded, do not record the
-      // readable rules: they would be mistaken for the complete set.
+      // If an unreadable line might define rules that were never saved, do not save the readable
+      // rules to `ha/rules.good`: they would be mistaken for the complete set.
       [RULES_FILE, this.#ruleFile.unknown ? null : this.#ruleFile.record],
       [GROUPS_FILE, this.#known.has(GROUPS_FILE) ? this.#groups.record : null],
     ] as const;

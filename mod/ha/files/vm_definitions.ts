@@ -22,7 +22,7 @@ export const MACHINE_MOVES_MAX = 256;
 const FOLDER = /^nodes(\/[^/]+(\/(qemu-server|lxc))?)?$/;
 const GUEST = /^(vm|ct):(\d+)$/;
 
-/** A virtual machine's definition, in the version that this node has applied. */
+/** A virtual machine's definition file, as this node currently sees it. */
 export interface MachineFile {
   readonly path: string;
   /** Name of the node whose directory contains the file. */
@@ -37,7 +37,7 @@ export function isMachinePath(path: string): boolean {
 }
 
 /**
- * Returns the number of the virtual machine that a resource stands for; null if the resource is of
+ * Returns the numeric guest ID (VMID) in a resource ID such as `vm:100`; null if the resource is of
  * another kind.
  */
 export function vmidOf(id: ResourceId): number | null {
@@ -49,9 +49,9 @@ function guestOf(id: string): { readonly kind: GuestAction["kind"]; readonly vmi
   return kind === undefined ? null : { kind: kind === "vm" ? "vm" : "ct", vmid: Number(vmid) };
 }
 
-/** The virtual machine definitions in the tree. */
+/** The virtual machine definition files in the replicated configuration. */
 export class Machines {
-  /** Keyed by the ID of the resource that would run the guest, such as `vm:100`. */
+  /** The guests' definition files, keyed by resource ID, such as `vm:100`. */
   readonly #files = new Map<string, MachineFile>();
   readonly #folders = new Set<string>();
 
@@ -73,7 +73,7 @@ export class Machines {
     else if (this.#files.get(id)?.path === path) this.#files.delete(id);
   }
 
-  /** Returns the definition of the guest that a resource stands for; null if there is none. */
+  /** Returns the VM or container definition for a resource ID; null if there is none. */
   of(id: string): MachineFile | null {
     return this.#files.get(id) ?? null;
   }
@@ -134,7 +134,8 @@ export class Machines {
 }
 
 /**
- * Returns the owner of a virtual machine, or why it has none; null for a resource of another kind.
+ * Returns the node that owns a virtual machine (the one whose directory holds its definition), or
+ * why there is no such node; null for a resource of another kind.
  */
 export function ownerOf(
   { machines, spec }: { readonly machines: Machines; readonly spec: ClusterSpec },

@@ -27,8 +27,8 @@ import { NodeLoads } from "./node_loads.ts";
 import type { Usages } from "./usages.ts";
 
 /**
- * Interval between comparisons of the nodes' loads; the same as one round of Proxmox VE's HA
- * manager.
+ * Interval between comparisons of the nodes' loads; Proxmox VE's HA manager runs at the same
+ * interval.
  */
 const ROUND_MS = 10_000;
 /**
@@ -37,7 +37,10 @@ const ROUND_MS = 10_000;
  */
 const WATCH_MS = 5 * 60_000;
 const HOUR_MS = 60 * 60_000;
-/** Fraction of all resources that may move within an hour, in addition to the first move. */
+/**
+ * Hourly limit on rebalancing moves, as a fraction of all resources. The limit does not apply if
+ * nothing has moved in the last hour.
+ */
 const MOVED_MAX = 0.1;
 /** Maximum number of candidate moves that are checked against the rules, best first. */
 const TRIED_MAX = 32;
@@ -56,8 +59,8 @@ export class Balancer {
   #isBalancing = false;
 
   /**
-   * Returns the next move; null if none is due. The move takes the form of a user command, so that
-   * groups move as a whole.
+   * Returns the next rebalancing move; null if none is due. The move takes the form of a user
+   * command, so that resources that must stay together all move.
    */
   next(
     situation: Situation,

@@ -1,11 +1,14 @@
-/** The sizes of nodes and resources, as currently known to this node. @module */
+/** The memory and cores that nodes have and resources need, as far as this node knows. @module */
 import { isResourceId, type NodeId } from "../../base/id.ts";
 import type { HaFiles } from "../files/ha_files.ts";
 import type { Report } from "../wire.ts";
 import { type Sizes, sizesOf } from "./sizes.ts";
 import type { Usages } from "./usages.ts";
 
-/** Returns the sizes; null if no node has reported its capacity. */
+/**
+ * Returns the memory and cores that nodes have and resources need; null if no node has reported its
+ * capacity.
+ */
 export function currentSizes(
   { sections, machines }: Pick<HaFiles, "sections" | "machines">,
   { usages, present }: {

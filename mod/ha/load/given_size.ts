@@ -1,7 +1,7 @@
-/** The size of a resource as specified in `ha/resources.cfg`. @module */
+/** The memory and cores that a resource needs, as specified in `ha/resources.cfg`. @module */
 import { parseSize } from "../../base/size.ts";
 
-/** The size specified in a resource's definition; unspecified fields are null. */
+/** The memory and cores specified in a resource's definition; unspecified fields are null. */
 export interface GivenSize {
   readonly memory: number | null;
   readonly cores: number | null;

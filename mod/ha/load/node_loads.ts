@@ -10,7 +10,10 @@ import type { Situation } from "../manager/plan_input.ts";
 import type { Size, Sizes } from "./sizes.ts";
 import type { Usages } from "./usages.ts";
 
-/** After this time, the average reflects about two thirds of a sustained change in load. */
+/**
+ * Time constant of the exponential moving average of the load: after this time, the average
+ * reflects about two thirds of a sustained change.
+ */
 const SMOOTHING_MS = 5 * 60_000;
 
 /** A node's capacity and current usage. */
@@ -34,7 +37,7 @@ export class NodeLoads {
   #began: Instant | null = null;
   #at: Instant = EPOCH;
 
-  /** Takes the newest measurements into account. */
+  /** Updates the CPU usage averages with the latest measurements. */
   update(
     { spec, vitals }: Pick<Situation, "spec" | "vitals">,
     usages: Pick<Usages, "host" | "measured">,
@@ -66,7 +69,7 @@ export class NodeLoads {
     return { memory: sizes?.resource(id).memory ?? 0, cores: this.#resources.get(id) ?? 0 };
   }
 
-  /** Returns the loads of all nodes that have reported their sizes. */
+  /** Returns the loads of all nodes that have reported their capacity. */
   nodes({ spec, status, sizes }: Pick<Situation, "spec" | "status" | "sizes">): NodeLoad[] {
     const used = new Map<NodeId, { memory: number; cores: number }>();
     for (const [id, { state, node }] of status.services) {

@@ -55,7 +55,7 @@ export function isTight(room: Room | null): room is Room {
   return room !== null && room.needed > room.free;
 }
 
-/** Describes the memory shortage, as a phrase that follows the node's name. */
+/** Describes a node's lack of memory for a resource, as a phrase to follow the node's name. */
 export function formatShortage({ needed, free }: Room): string {
   return `has ${formatBytes(free)} of memory free, and ${formatBytes(needed)} is needed`;
 }

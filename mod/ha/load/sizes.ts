@@ -28,11 +28,11 @@ export interface NodeSize extends Size {
 }
 
 /**
- * The sizes of nodes and resources that the manager uses for placement. They stay fixed while it
- * computes a plan.
+ * The memory and cores that nodes have and resources need, as used for placement. The values stay
+ * fixed while the manager computes a plan.
  */
 export interface Sizes {
-  /** Returns the size of a node; null if the node has not reported it. */
+  /** Returns a node's capacity; null if the node has not reported it. */
   node(node: NodeId): NodeSize | null;
   resource(id: ResourceId): Size;
 }
@@ -61,7 +61,7 @@ function machineSize(file: MachineFile): Size {
   return size;
 }
 
-/** The inputs for computing sizes. */
+/** The inputs for computing how much memory and CPU nodes have and resources need. */
 export interface SizeSources {
   readonly definitions: Definitions;
   readonly machines: Machines;
@@ -74,9 +74,9 @@ export interface SizeSources {
 }
 
 /**
- * Returns the sizes of nodes and resources for one of the manager's plans. Each size is cached on
- * first use, so that a measurement that arrives during planning cannot make the totals
- * inconsistent.
+ * Returns the sizes (memory and cores) of nodes and resources for one of the manager's plans. Each
+ * size is cached on first use, so that a measurement that arrives during planning cannot make the
+ * totals inconsistent.
  */
 export function sizesOf(sources: SizeSources): Sizes {
   const nodes = new Map<NodeId, NodeSize | null>();

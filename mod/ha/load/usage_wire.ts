@@ -1,6 +1,6 @@
 /**
- * The frame in which a node reports its capacity and its resources' usage to every member. It is a
- * separate frame, which versions that do not support it ignore.
+ * The message in which a node reports its capacity and its resources' usage to every member. It has
+ * its own frame type, so that older versions of pentad can ignore it.
  *
  * @module
  */
@@ -36,7 +36,7 @@ export const USAGE = struct({
 });
 type Usage = Infer<typeof USAGE>;
 
-/** Encodes the sizes that a node has measured. */
+/** Encodes a node's report of its capacity and its resources' usage. */
 export function encodeUsage(sizes: HostSizes): Uint8Array {
   const usage: Usage = {
     version: VERSION,
@@ -51,8 +51,8 @@ export function encodeUsage(sizes: HostSizes): Uint8Array {
 }
 
 /**
- * Decodes the sizes from untrusted bytes; returns null for an invalid frame or a frame of another
- * type.
+ * Decodes a node's usage report from untrusted bytes; returns null for an invalid frame or a frame
+ * of another type.
  */
 export function decodeUsage(input: Uint8Array): HostSizes | null {
   const usage = input[0] === VERSION ? decode(USAGE, input) : null;

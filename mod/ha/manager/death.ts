@@ -20,8 +20,8 @@ export interface Words {
 export interface Evidence {
   readonly health: MemberHealth;
   /**
-   * When this node learned of the decision that bars the silent node from starting resources;
-   * `NEVER` if there is none.
+   * When this node learned that the manager had barred the silent node from starting resources;
+   * `NEVER` if it has not been barred.
    */
   readonly fencedSince: Instant;
   /**
@@ -38,12 +38,13 @@ export interface Evidence {
   readonly words: Words | null;
   readonly confirmed: boolean;
   /**
-   * Time of the query in which fence devices reported that the node has no power; null if none did.
+   * When the node's fence devices were queried and reported it powered off; null if they have not
+   * reported that.
    */
   readonly offAt: Instant | null;
   /**
-   * True if the node's registration was removed from every shared disk that the resource uses, so
-   * that the node cannot write to them.
+   * True if the node's SCSI registration was removed from every shared disk that the resource uses,
+   * so that the node cannot write to them.
    */
   readonly storageFenced: boolean;
 }
@@ -84,8 +85,8 @@ export function proofOf(evidence: Evidence, timing: Timing): DeathProof | null {
   // confirmation of its death and its shutdown marker.
   const lives = health.state === "unheard";
   if (confirmed && !lives) return "confirmed";
-  // Nothing stops the resources of a node that may run them without a lease, so neither silence nor
-  // a shutdown marker proves that they have stopped.
+  // If a node is allowed to run resources without a lease, no timeout ever kills them, so neither
+  // silence nor a shutdown marker proves that they have stopped.
   if (unguarded) return null;
   // A shutdown marker counts only if it is from the incarnation that was last heard from. If the
   // node has never been heard from, its current incarnation is unknown, and the marker may be out

@@ -39,8 +39,8 @@ export function modeOrder({ commands }: Situation): "arm" | "disarm" | null {
 }
 
 /**
- * Returns the plan while HA is disarmed: resources stay as they are, and every node counts as
- * running resources without a lease.
+ * Returns the manager's plan for when HA is disarmed: resources stay as they are, and every node
+ * counts as running resources without a lease.
  */
 export function frozenPlan(situation: Situation): Plan {
   const { spec, status, commands, mode, out } = situation;

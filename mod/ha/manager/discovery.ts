@@ -47,8 +47,8 @@ export function found(situation: Situation, draft: Draft, id: ResourceId): Servi
   const former = situation.definitions.resources.get(id)?.former;
   for (const { id: node } of spec.members) {
     const report = situation.present(node);
-    // A resource that is being adopted from another cluster manager must wait until that program
-    // has stopped on every node; `strayOf` checks this.
+    // A resource that is being adopted from another cluster manager must wait until that cluster
+    // manager has stopped on every node; `strayOf` checks this.
     if (former !== undefined) break;
     if (report === null || stateIn(report, id).state === "stopped") continue;
     if (draft.nodes.get(node)?.state !== "online") continue;
@@ -87,7 +87,7 @@ const FORMER_WAIT_MS: Millis = 5000;
  * started outside of pentad; null if there is none. While some node has not reported whether it is
  * running the resource, returns `unseen`; after {@link LOOK_WAIT_MS}, returns a reason that names
  * that node instead. If the resource is being adopted from another cluster manager, every node must
- * first report that this program has stopped there.
+ * first report that the other cluster manager has stopped there.
  */
 export function strayOf(
   situation: Situation,
@@ -109,8 +109,8 @@ export function strayOf(
       if (former === undefined) return there;
     }
     if (told !== undefined || role !== "voter") continue;
-    // A node without a lease cannot take over a resource, so it does not check for running ones,
-    // and the manager does not wait for its answer.
+    // Do not wait for a node without a lease to report whether the resource is already running
+    // there: it could not take the resource over, so it never checks.
     const looks = report === null
       ? draft.nodes.get(node)?.state !== "dead" && !isLongSilent(situation, node)
       : report.departure === "none" && !isLeaseless(situation, node);

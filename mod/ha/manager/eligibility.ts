@@ -54,7 +54,7 @@ export function unable(
 
 /**
  * Returns why a node might be unable to start a resource, as a phrase that follows the node's name;
- * null if no such problem is known. Unlike with {@link unable}, the node remains eligible.
+ * null if no such problem is known. This is only a warning: the node remains eligible.
  */
 export function doubt(
   { present }: Pick<Situation, "present">,
@@ -76,8 +76,8 @@ export function isLeaseless({ mode, leaseless, timing }: Situation, node: NodeId
 }
 
 /**
- * The members that can take resources now. The result is cached for each draft of a plan, because
- * it is needed often.
+ * The members that can take resources now. The result is needed often, so it is cached for the plan
+ * being computed.
  */
 export function fitMembers(situation: Situation, draft: Draft): readonly Member[] {
   const known = FIT.get(draft);
@@ -92,7 +92,7 @@ const FIT = new WeakMap<Draft, {
   readonly members: readonly Member[];
 }>();
 
-/** Why a resource may not run on a node: the name of the strict rule, and an explanation. */
+/** Why a resource is not allowed on a node: the name of the strict rule, and an explanation. */
 export interface Closed {
   readonly rule: string;
   readonly why: string;

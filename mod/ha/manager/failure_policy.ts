@@ -48,8 +48,9 @@ export function afterFailure(
     const choice = choose(situation, draft, { id, except: tried, idle: true });
     if (choice.node !== null) {
       // Go through the state `relocate` instead of starting the resource elsewhere right away.
-      // While the resource is still assigned to the node where it failed, a daemon restart there
-      // would start it again. In `relocate` it would not, so that node's report can be trusted.
+      // As long as it is meant to run on the node where it failed, a daemon restart there would
+      // start it again. In `relocate` that cannot happen, so that node's report that the resource
+      // has stopped can be trusted.
       const to = nameOf(situation.spec, choice.node);
       const failure = `it failed there: ${why}`;
       const because = reason("ha.migrated", { id, from: node, node: to, why: failure });
@@ -62,8 +63,8 @@ export function afterFailure(
 }
 
 /**
- * Clears the list of nodes on which a resource failed. Those nodes for which `counts` returns true
- * become barred: rules do not move the resource back to them.
+ * Clears the list of nodes on which a resource failed. The nodes for which `counts` returns true go
+ * on the `barred` list instead, which keeps rules from moving the resource back to them.
  */
 export function barring(
   { barred = [], ...entry }: ServiceEntry,
@@ -112,7 +113,7 @@ export function afterInvalid(old: ServiceEntry): ServiceEntry {
  * `error`; null if nothing changes yet. Once the node has reported that the resource no longer runs
  * there, the manager clears the entry's `node`, because that node may leave the cluster. Later the
  * state becomes `stopped`, so that the resource is placed again, or `relocate`, so that it moves to
- * a node on which it was not tried.
+ * a node where it has not been tried yet.
  */
 export function triedAgain(
   situation: Situation,

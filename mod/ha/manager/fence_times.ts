@@ -22,8 +22,9 @@ export class FenceTimes {
   readonly #since = new Map<NodeId, Instant>();
 
   /**
-   * Records the manager's status as of `now`. `whole` is true if the entire tree was reloaded, in
-   * which case this node may have missed intermediate versions of the status.
+   * Records the manager's status as of `now`. `whole` is true if the entire replicated
+   * configuration was reloaded, in which case this node may have missed intermediate versions of
+   * the status.
    */
   note(status: ManagerStatus, now: Instant, whole: boolean): void {
     if (status === this.#status && !whole) return;

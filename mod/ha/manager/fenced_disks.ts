@@ -1,8 +1,8 @@
 /**
- * Records which shared disks each node's registration was removed from. The storage core reports
- * these removals, and while the node is in state `fence`, they prove that it can no longer write to
- * those disks. A node that is heard from again may have registered again, so its records are
- * dropped.
+ * Records which shared disks each node's SCSI registration was removed from. The storage core
+ * reports these removals, and while the node is in state `fence`, they prove that it can no longer
+ * write to those disks. A node that is heard from again may have registered again, so its records
+ * are dropped.
  *
  * @module
  */
@@ -14,15 +14,14 @@ export class Ejections {
   /** For each node, the UUIDs of the disks from which it was removed. */
   readonly #disks = new Map<NodeId, ReadonlySet<string>>();
   /**
-   * Nodes whose registration some member has removed from every shared disk that this member can
-   * access.
+   * Nodes that another member has locked out of all the shared disks to which it has access.
    */
   readonly #all = new Set<NodeId>();
 
   /**
-   * Records the disks from which a node's registration was removed. `disks` is null if a member has
-   * removed it from every shared disk that this member can access; the individual disks are
-   * reported in separate calls.
+   * Records the shared disks from which a node was locked out. `disks` is null if another member
+   * has locked it out of all the shared disks to which that member has access; the individual disks
+   * are reported in separate calls.
    */
   add(node: NodeId, disks: readonly string[] | null): void {
     if (disks === null) this.#all.add(node);
@@ -48,8 +47,8 @@ export class Ejections {
    */
   covers(node: NodeId, luns: readonly string[]): boolean {
     // Check each disk in `luns` individually. It is not enough that some member has removed the
-    // node from all the disks that it can access, because it may not have access to every listed
-    // disk.
+    // node from all the disks that it can access, because that member might not have access to
+    // every listed disk.
     if (luns.length > 0) return luns.every((uuid) => this.#disks.get(node)?.has(uuid) === true);
     return this.#all.has(node);
   }

@@ -1,10 +1,9 @@
 /**
- * The manager (DC) takes the lock, makes plans, and writes each plan as one transaction that
- * expects the lock's version (its epoch) and the status that the plan started from. Only one
- * transaction is in flight at a time.
+ * The manager (DC) takes the cluster-wide manager lock, makes plans, and writes each plan as one
+ * transaction. The transaction succeeds only if the lock's version (its epoch) and the status that
+ * the plan started from are both unchanged. Only one transaction is in flight at a time.
  *
- * Transactions that a former manager still has in flight are refused because of the same
- * expectations.
+ * Transactions that a former manager still has in flight fail these checks and are refused.
  *
  * @module
  */
@@ -63,7 +62,7 @@ export type Knowledge =
     | "sizes"
   >
   & {
-    /** The usage that the nodes have measured. */
+    /** The CPU and memory usage that the nodes have measured. */
     readonly usages?: Usages;
   };
 
@@ -195,7 +194,7 @@ export class Manager {
     return this.#planning !== null;
   }
 
-  /** Runs one slice of the plan in progress. Drops the plan if `manages` is false. */
+  /** Computes the next part of the plan in progress. Discards the plan if `manages` is false. */
   proceed(manages: boolean): void {
     if (!manages || !this.isDc) this.#planning = null;
     if (this.#planning?.next().done === true) this.#planning = null;
@@ -405,8 +404,8 @@ export class Manager {
   }
 
   /**
-   * Writes the definitions in force from user-edited files to their `.good` files, unless those are
-   * up to date.
+   * Saves the last valid definitions from each HA configuration file to its `.good` file, unless
+   * that is already up to date.
    */
   #record(): void {
     const records = this.#records.next(this.#files.sections.due, 0, this.#context.now);
@@ -467,8 +466,8 @@ export class Manager {
 }
 
 /**
- * Returns the log entry for an invalid command, which was written by hand, or names a node that is
- * no longer a member.
+ * Returns the log message for a command that is ignored because it is malformed (written by hand)
+ * or names a node that is no longer a member.
  */
 function droppedLine(line: string, at: number): Plan["said"] {
   if (at >= TOLD_MAX) return [];

@@ -1,7 +1,7 @@
 /**
  * The manager's decisions about live migrations. They rest on two reports only: the source reports
  * that it has handed everything over and no longer runs the virtual machine, and the target reports
- * that it has the memory.
+ * that it has received the virtual machine's memory.
  *
  * @module
  */
@@ -18,10 +18,10 @@ import type { Situation } from "./plan_input.ts";
 import type { ServiceEntry } from "../files/manager_status.ts";
 
 /**
- * Returns the `ha/manager_status` entry that moves a resource. If the entry has a migration number,
- * the resource migrates live. The number is the version of `ha/manager_status` that the plan
- * started from, so no other migration of this virtual machine ever has the same number. If a live
- * migration has failed recently, another is attempted only at a user's request.
+ * Returns the `ha/manager_status` entry that moves a resource. For a live migration, the entry
+ * includes a number that identifies the migration. The number is the version of `ha/manager_status`
+ * that the plan started from, so no other migration of this virtual machine ever has the same
+ * number. If a live migration has failed recently, another is attempted only at a user's request.
  */
 export function sentOff(
   { news, statusVersion }: Situation,
@@ -65,10 +65,10 @@ export interface Turn {
 
 /**
  * Returns the next step of a live migration. Returns null if there is no migration, or if the
- * virtual machine must be started from scratch, because it is not running anywhere and no node has
- * its memory. `gone` is true if the source has applied the current status and reported that the
- * virtual machine has stopped completely there. `room` returns whether this plan may move one more
- * definition file.
+ * virtual machine must be started from scratch, because it is not running anywhere and no node
+ * holds its memory contents. `gone` is true if the source has applied the current status and
+ * reported that the virtual machine has stopped completely there. `room` returns whether this plan
+ * may move one more definition file.
  */
 export function turnOf(
   situation: Situation,
@@ -119,9 +119,9 @@ function handedTo(target: NodeId, old: ServiceEntry): ServiceEntry {
 }
 
 /**
- * Removes the migration number from a virtual machine's new status entry unless the entry continues
- * that live migration. After any other change, the memory that the target node has received is
- * outdated and must not be used.
+ * Removes the live migration ID (`live`) from a virtual machine's new status entry unless the entry
+ * continues that live migration. After any other change, the memory that the target node has
+ * received is outdated and must not be used.
  */
 export function withoutPast(old: ServiceEntry, next: ServiceEntry): ServiceEntry {
   if (next.live === undefined || next.live !== old.live) return next;
@@ -130,7 +130,7 @@ export function withoutPast(old: ServiceEntry, next: ServiceEntry): ServiceEntry
   return same || handed ? next : cold(next);
 }
 
-/** Removes the migration number from an entry. */
+/** Returns a resource's status entry without the `live` field, which marks a live migration. */
 export function cold(entry: ServiceEntry): ServiceEntry {
   const { live: _live, ...rest } = entry;
   return rest;

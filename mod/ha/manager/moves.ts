@@ -67,7 +67,8 @@ export function orderedMove(
   const refuse = (why: string) => ({ refused: reason("ha.order-refused", { id, node: to, why }) });
   const fault = unfit(situation, draft, order.node) ?? unable(situation, id, order.node);
   if (fault !== null) return refuse(`${to} ${fault}`);
-  // Refuse a move to a node without a current copy: the resource would be stopped and sent back.
+  // Refuse a move to a node that has no current copy of the resource's replicated disk: the
+  // resource would be stopped, only to be moved back.
   if (situation.currentCopies?.get(id)?.includes(to) === false) {
     return refuse(`the copy on ${to} is not current`);
   }
@@ -96,8 +97,8 @@ export function orderedMove(
 }
 
 /**
- * Clears the node to which a resource would return, if a user's command says that the resource
- * should stay where it is.
+ * Cancels a resource's pending return to its previous node (`home`) if a user's command says that
+ * the resource should stay where it is.
  */
 export function settled(
   { commands }: Situation,
@@ -317,8 +318,8 @@ function othersGiveWay(situation: Situation, draft: Draft, placed: Placed): bool
 }
 
 /**
- * Returns the previous node of a resource, if it may return there and no rule prefers another node;
- * otherwise null.
+ * Returns a resource's previous node, if the resource is allowed to move back there and no rule
+ * prefers another node; otherwise null.
  */
 export function homeTarget(
   situation: Situation,

@@ -48,7 +48,8 @@ export function planNodes(
 function formerEntry(situation: Situation, id: NodeId, old: NodeEntry): NodeEntry {
   const vouched = isVouchedFor(situation, id);
   // While HA is disarmed, nodes run resources without a lease. A former member can never report
-  // that it holds a lease again, so it counts as running them until its death is confirmed.
+  // that it holds a lease again, so assume that it is running without one until its death is
+  // confirmed.
   const unguarded = old.unguarded && !vouched;
   if (old.state === "dead") return { ...old, unguarded, confirmed: old.confirmed || vouched };
   const confirmed = old.confirmed || vouched;
@@ -149,8 +150,8 @@ function maintenanceOf({ commands }: Situation, node: NodeId, before: boolean): 
 }
 
 /**
- * Returns the shutdown that is in force for a node; null if there is none. A shutdown ends with the
- * incarnation for which it was requested.
+ * Returns a node's active shutdown or reboot request; null if there is none. A request expires when
+ * the node's daemon restarts.
  */
 function shutdownOf(
   { commands, present }: Situation,
@@ -165,7 +166,7 @@ function shutdownOf(
     : order?.order === "reboot"
     ? { how: "migrate" as const, boot: order.boot, reboot: true as const }
     : null;
-  // A user who ends a node's maintenance wants the node back, so its host is not rebooted.
+  // Ending a node's maintenance cancels its pending reboot, since the user wants the node back.
   const back = commands.some((each) =>
     each.order === "maintenance" && each.node === node && !each.on
   );

@@ -64,7 +64,8 @@ export function candidates(
 ): Table {
   const closedFor = closedTo(situation, draft, { id, when: "now" });
   const closed: ({ readonly name: string } & Closed)[] = [];
-  // A node that was removed by force may still run the resource, so no other node may start it.
+  // A node that was removed by force might still be running the resource, so no other node is
+  // allowed to start it.
   const able = situation.out.size > 0 ? [] : fitMembers(situation, draft).filter((member) => {
     if (except.includes(member.id) || unable(situation, id, member.id) !== null) return false;
     const by = closedFor(member);
@@ -119,8 +120,9 @@ function loadOf({ scheduling, vitals }: Situation, draft: Draft, node: NodeId) {
 }
 
 /**
- * Returns the nodes that a resource's rules prefer among those that may run it: first those on
- * which it did not fail, then those with most of its group, then those with the highest priority.
+ * Narrows a resource's candidate nodes to the preferred ones. The criteria, in order: the resource
+ * has not failed there; the node has the most members of the resource's group; the node has the
+ * highest priority in the resource's rule.
  */
 export function preferredOf(
   { rules }: Situation,
@@ -211,7 +213,7 @@ function printRoom(room: Room | null, tight: Table["tight"]): string {
 
 /**
  * If a resource was stopped so that it could move, but no other node can take it any more, returns
- * it to its old node. Returns null if the old node may not run it either.
+ * it to its old node. Returns null if the old node is not allowed to run it either.
  */
 function keptBy(
   situation: Situation,
@@ -245,12 +247,12 @@ function printRow(row: Score, at: number): string {
     { points: lean, text: `rules ${lean < 0 ? "−" : "+"}${Math.abs(lean)}` },
   ].filter(({ points }) => points !== 0).map(({ text }) => text);
   if (terms.length === 0) return `${name} ${score}`;
-  // Omit "of 100" if rules changed the score, because they can raise it above 100.
+  // Print the score without the suffix "of 100" if rules changed it: it may then exceed 100.
   const most = at === 0 && lean === 0 ? " of 100" : "";
   return `${name} ${score}${most} (${terms.join(", ")})`;
 }
 
-/** Returns why no node may run the resource. */
+/** Returns why no node is eligible to run the resource. */
 export function noNode(
   situation: Situation,
   draft: Draft,
@@ -280,7 +282,7 @@ export function noNode(
   return reason("ha.no-node", { id, why: all.slice(0, TOLD_MAX).join("; ") + more });
 }
 
-/** Returns a function that computes the points that soft rules give a node for a resource. */
+/** Returns a function that computes how much soft rules change a node's score for a resource. */
 function leaningOf(
   { rules }: Situation,
   draft: Draft,

@@ -1,7 +1,7 @@
 /**
  * Computes the manager's next decisions from the current ones, the wanted states and the nodes'
- * reports. A pure function; `manager.ts` writes its result as one transaction that expects the
- * status it started from.
+ * reports. A pure function; `manager.ts` writes its result as one transaction, which succeeds only
+ * if the status that the plan started from is unchanged.
  *
  * @module
  */
@@ -109,8 +109,8 @@ class Planner {
   *plan(): Sliced<Plan> {
     const { definitions, status, out } = this.#situation;
     const ids = new Set([...status.services.keys(), ...definitions.resources.keys()]);
-    // Adopt resources that already run before any other resource is placed: rules may keep other
-    // resources away from the nodes on which they run.
+    // Add already running resources to the plan before placing any others, because rules may forbid
+    // other resources to share a node with them.
     adopt(this.#situation, this.#draft);
     yield* inSlices(inOrder(ids, this.#situation), (id) => this.#service(id));
     const { nodes, services } = this.#draft;
@@ -153,7 +153,7 @@ class Planner {
     }
     const old = known ?? this.#draft.get(id) ?? found(this.#situation, this.#draft, id);
     if (old === null) return;
-    // If `ha/manager_status` is full, removed resources must leave it before new ones are added.
+    // If `ha/manager_status` is full, a new resource must wait until old entries are deleted.
     if (known === undefined && (this.#room -= decisionBytes([id])) < 0) {
       return this.#draft.set(id, null);
     }
@@ -290,7 +290,7 @@ class Planner {
   }
 
   /**
-   * Stops a resource until the resources that it needs run again; it then returns to its previous
+   * Stops a resource until its dependencies are running again; it then returns to its previous
    * node.
    */
   #stopFor(id: ResourceId, old: ServiceEntry, because: Reason): ServiceEntry {
@@ -502,7 +502,7 @@ class Planner {
 
   /**
    * Returns why a renamed resource cannot start yet: it may still be running under a former name.
-   * Returns null if it is not.
+   * Returns null if there is no need to wait.
    */
   #waitsForFormer(id: ResourceId): Reason | null {
     const former = waitsForFormer(this.#situation, id);
@@ -513,9 +513,9 @@ class Planner {
   }
 
   /**
-   * Returns the next status entry for a virtual machine that has to start on the node that owns it,
-   * or has to wait. It may leave its owner only if it is known not to run there. Returns null if
-   * the resource may be placed on another node.
+   * Returns the next status entry for a virtual machine that must either wait, or start on its
+   * owner (the node that holds its definition). It is allowed to leave its owner only if it is
+   * known not to be running there. Returns null if the resource may be placed on another node.
    */
   #owned(id: ResourceId, old: ServiceEntry, proof: DeathProof | null): ServiceEntry | null {
     const owner = this.#situation.out.size > 0 ? null : ownerOf(this.#situation, id);
@@ -567,8 +567,8 @@ class Planner {
   #rest(id: ResourceId, old: ServiceEntry, resource: Wanted): ServiceEntry | null {
     const { spec, self } = this.#situation;
     if (resource === undefined) return null;
-    // True if the resource should run: it was stopped only for a while, or its definition has
-    // changed since. The next plan then places it on a node.
+    // True if this stopped resource should be running: either the stop was temporary, or its
+    // definition has changed since the stop. The next plan then places it on a node.
     const run = resource.wanted === "started";
     const because = run
       ? waitsFor(this.#situation, this.#draft, id) ??

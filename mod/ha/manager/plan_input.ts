@@ -23,7 +23,9 @@ export interface Situation {
   readonly self: NodeId;
   readonly spec: ClusterSpec;
   readonly timing: Timing;
-  /** The decisions from which the plan starts, in the version that this node has applied. */
+  /**
+   * The manager's previous decisions, as this node currently sees them; the plan starts from them.
+   */
   readonly status: ManagerStatus;
   readonly statusVersion: number;
   readonly definitions: Definitions;
@@ -31,7 +33,10 @@ export interface Situation {
   readonly rules: RuleBook;
   readonly machines: Machines;
   readonly scheduling: Scheduling;
-  /** True if a stopped virtual machine starts on the best node, not on the one that owns it. */
+  /**
+   * True if a stopped virtual machine starts on the best node, rather than on the one that holds
+   * its definition.
+   */
   readonly rebalanceOnStart?: boolean;
   /**
    * The memory and CPU cores that nodes have and resources need; absent if no node has reported its
@@ -91,8 +96,8 @@ export interface Situation {
    */
   offAt(node: NodeId): Instant | null;
   /**
-   * True if the node's registration was removed from these shared disks (from all, if `luns` is
-   * empty) since the node entered `fence`.
+   * True if the node's SCSI registration was removed from these shared disks (from all, if `luns`
+   * is empty) since the node entered `fence`.
    */
   storageFenced(node: NodeId, luns: readonly string[]): boolean;
   /**
