@@ -1,6 +1,6 @@
 /**
- * The simulated world: implements the ports of `host/ports.ts` with virtual time, and derives all
- * randomness from one seed.
+ * The simulated world: implements the host interfaces (`host/ports.ts`) with virtual time, and
+ * derives all randomness from one seed.
  *
  * @module
  */

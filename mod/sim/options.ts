@@ -106,7 +106,8 @@ export interface WorldOptions {
   /** Probability that a live migration fails. */
   readonly migrationFails: number;
   /**
-   * Probability that a live migration succeeds, but its source reports a failure and keeps running.
+   * Probability that a live migration succeeds, but the source virtual machine reports a failure
+   * and keeps running.
    */
   readonly migrationHalf: number;
   /** Probability that a process ignores SIGTERM. */
@@ -210,7 +211,7 @@ export const CALM: Partial<WorldOptions> = {
   processStopHangs: 0,
   diskSlow: 0,
   databaseSlow: 0,
-  // If all nodes have the same load, the manager chooses the first one by name.
+  // Start all nodes with the same load, so that the manager picks the first node by name.
   loadStart: 0,
   loadStep: 0,
 };

@@ -28,7 +28,7 @@ export class OrderChecks {
   readonly #cluster: SimCluster;
   readonly #checks: Checks;
   readonly #ended = new Map<ResourceId, Ended>();
-  /** When each node acquired its lease, and the daemon that holds it. */
+  /** For each node: when it acquired its lease, and which daemon instance holds the lease. */
   readonly #leases = new Map<
     SimNode,
     { readonly runtime: SimNode["runtime"]; readonly since: Millis }
@@ -68,7 +68,7 @@ export class OrderChecks {
 
   /** Checks a resource that its node has stopped on purpose, not because of a fault. */
   #onStopped(id: ResourceId): void {
-    // A virtual machine that was live-migrated keeps running elsewhere.
+    // Skip a resource that is still running elsewhere, such as a live-migrated virtual machine.
     if (this.#runs(id)) return;
     const later = this.#book.after(id).find((each) => each.strict && this.#runs(each.id));
     if (later !== undefined) {
@@ -108,7 +108,7 @@ export class OrderChecks {
   /**
    * True if the node `starter` cannot know yet that the resource `id` has stopped, or if the host
    * of `id` cannot report that. Starting a resource that depends on `id` is then not a violation:
-   * the node completes the start, and stops that resource afterwards.
+   * the node completes the start, and stops the dependent resource afterwards.
    */
   #isNews(id: ResourceId, starter: number): boolean {
     const { at, host } = this.#ended.get(id) ?? { at: -Infinity, host: -1 };

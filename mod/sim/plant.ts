@@ -16,7 +16,7 @@ import type { World } from "./world.ts";
  * `host/linux/process/process_tracker.ts`.
  */
 const KILL_LIMIT_MS: Millis = 10_000;
-/** The port on which the first virtual machine waits for an incoming live migration. */
+/** The first of the ports that are assigned to virtual machines for incoming live migrations. */
 const FIRST_PORT = 40_000;
 
 /**
@@ -45,7 +45,7 @@ export class SimPlant {
   readonly #ages = new Map<ResourceId, number>();
   /** Virtual machines that are waiting for an incoming live migration, by port. */
   readonly #awaited = new Map<number, { readonly proc: Proc; readonly processes: HostProcesses }>();
-  /** False once everything has been repaired; live migrations then no longer fail at random. */
+  /** Whether live migrations fail at random. Set to false once all injected faults are repaired. */
   migrationsFail = true;
   /**
    * Called when a virtual machine is resumed with outdated memory, because it has run elsewhere
@@ -122,8 +122,8 @@ export class SimPlant {
   }
 
   /**
-   * Makes the copies of a virtual machine's memory outdated, because the virtual machine has run
-   * since they were made.
+   * Marks any memory that a migration has copied from a virtual machine as outdated, because the
+   * virtual machine has run since then.
    */
   outlive(id: ResourceId): void {
     this.#ages.set(id, (this.#ages.get(id) ?? 0) + 1);
@@ -164,7 +164,7 @@ export class HostProcesses {
   readonly #note: Note;
   readonly #procs = new Map<ResourceId, Proc>();
   readonly #refused = new Set<ResourceId>();
-  /** Programs whose behaviour is not covered by `agent.ts`, by name. */
+  /** Custom simulated programs, by name, for behaviour that `agent.ts` does not simulate. */
   readonly programs = new Map<string, Program>();
   /** Tells the current daemon that a process has exited. */
   #onExit: ((proc: Proc, how: string) => void) | null = null;
@@ -213,9 +213,9 @@ export class HostProcesses {
   }
 
   /**
-   * Adds a resource that the daemon has registered with `hold` instead of starting it as a command.
-   * It counts as running from now on, unless it is a virtual machine that is waiting for an
-   * incoming migration.
+   * Adds a resource that the daemon creates itself, after recording how to clean it up (`note`),
+   * instead of starting it as a command. It counts as running from now on, unless it is a virtual
+   * machine that is waiting for an incoming migration.
    */
   hold(id: ResourceId, incarnation: number, note: string): void {
     this.#begin(id, incarnation, note);

@@ -49,8 +49,9 @@ export interface Area {
 }
 
 /**
- * What goes wrong with a write. `misdirected`: it goes to a wrong offset in the area. `duplicated`:
- * it goes to the right offset and to a wrong one. `torn`: only some of its sectors are written.
+ * A fault injected into a disk write. `misdirected`: the write goes to a wrong offset within
+ * `area`. `duplicated`: it goes to the right offset and to a wrong one. `torn`: only some of its
+ * sectors are written.
  */
 interface WriteFlaw {
   readonly how: "misdirected" | "duplicated" | "torn";
@@ -83,8 +84,8 @@ export class SimDisk {
    */
   idleMs: Millis | null = null;
   /**
-   * Increases with each change of the content, so that hosts can detect that a witness was replaced
-   * by an older copy.
+   * Increases whenever the stored data changes, so that hosts can detect that a witness was
+   * replaced by an older copy.
    */
   revision = 0;
   /** True if the witness accepts no changes because its disk is full or read-only. */
@@ -136,8 +137,8 @@ export class SimDisk {
   }
 
   /**
-   * Discards what was written into an area: a witness that keeps its slots only in memory loses
-   * them when it restarts.
+   * Discards the data in a byte range. Simulates the restart of a witness that keeps this range
+   * only in memory.
    */
   forget({ from, to }: Area): void {
     for (let at = from; at < to; at += BLOCK_BYTES) this.#blocks.delete(at / BLOCK_BYTES);
@@ -169,8 +170,8 @@ export class SimDisk {
   }
 
   /**
-   * The bytes that a host reads at `offset`. They are outdated while {@link stale} applies to the
-   * host.
+   * The bytes that a host reads at `offset`. They may be outdated if stale reads have been injected
+   * for that host with {@link stale}.
    */
   readBy(host: number, offset: number, length: number): Uint8Array {
     const bytes = this.read(offset, length);
@@ -328,10 +329,10 @@ export class SimDisks {
   }
 
   /**
-   * True if a program on this host may write to the disk now. The program uses the host's path, and
-   * the registrations of all daemons of the host count for it, because a real disk sees one nexus
-   * per host. After a preemption without ABORT the host counts as a writer for a while, because
-   * writes that it sent before may still take effect.
+   * True if a program on this host can write to the disk now. The program uses the host's path to
+   * the disk, and is covered by the SCSI registration of any daemon on the host, because a real
+   * disk sees one nexus (connection) per host. After a preemption without ABORT the host counts as
+   * a writer for a while, because writes that it sent before may still take effect.
    */
   mayWrite(host: number, disk: SimDisk): boolean {
     if (this.pathOf(host, disk.path) !== "ok") return false;

@@ -49,8 +49,8 @@ export class DiskOpening implements Opening {
   }
 
   /**
-   * True while the target still carries out the current call although this open handle was
-   * preempted, because the target had accepted the call before the preemption.
+   * True if this handle has been preempted, but the SCSI target is still executing a call that it
+   * accepted before the preemption.
    */
   get lingers(): boolean {
     return this.#begun && this.disk.lingers(this.nexus, this.#disks.world.now);
@@ -175,7 +175,8 @@ export class DiskOpening implements Opening {
     else if (!disk.isCurrent(host)) this.#answer = () => head.fail(RESTORED);
     else {
       this.#answer = head.execute();
-      // The call may have raised the witness's revision, so record that this host has seen it.
+      // The call may have incremented the witness's change counter. Record that this host has seen
+      // the new value, so that it can detect a later rollback.
       disk.isCurrent(host);
     }
   }

@@ -116,7 +116,7 @@ export class Reservations {
     return null;
   }
 
-  /** Carries out RESERVE, which does not change the generation. */
+  /** Carries out RESERVE, which does not increment the PRGENERATION counter. */
   reserve(nexus: Nexus, key: string, type: ReservationType): DiskFailure | null {
     if (this.#keys.get(nexus) !== key) return NOT_REGISTERED;
     if (!KNOWN.includes(type)) return UNSUPPORTED;
@@ -170,8 +170,8 @@ export class Reservations {
   }
 
   /**
-   * Removes all registrations and the reservation, as CLEAR does. If `power` is true, simulates a
-   * power loss on a target that does not persist them (no APTPL) instead.
+   * Removes all registrations and the reservation, as CLEAR does. If `power` is true, the cause is
+   * not CLEAR but a power loss on a target that does not persist them (no APTPL).
    */
   wipe({ power }: { readonly power: boolean }): void {
     this.#keys.clear();
@@ -191,7 +191,7 @@ export class Reservations {
     };
   }
 
-  /** Restores a backup. */
+  /** Restores the registrations and the reservation from a backup. */
   restore({ keys, generation, holder, type }: ReservationCopy): void {
     this.#keys.clear();
     for (const [nexus, key] of keys) this.#keys.set(nexus, key);

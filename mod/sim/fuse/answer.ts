@@ -1,6 +1,6 @@
 /**
- * Decodes replies and notices as a kernel does: the reverse of `config/fuse/protocol/encode.ts`,
- * and as strict about sizes as Linux.
+ * Decodes FUSE replies and notifications as a kernel does: the reverse of
+ * `config/fuse/protocol/encode.ts`, and as strict about sizes as Linux.
  *
  * @module
  */
@@ -39,7 +39,9 @@ export type Answer =
   | ({ readonly reply: "init"; readonly major: number } & Agreement)
   | { readonly reply: "directory"; readonly entries: readonly Listed[] };
 
-/** Returns the unique ID of a reply, 0 for a notice, or null if the bytes are neither. */
+/**
+ * Returns the unique ID of a FUSE reply, 0 for a notification, or null if the bytes are neither.
+ */
 export function uniqueOf(bytes: Uint8Array): number | null {
   const header = new LittleReader(bytes);
   const length = header.u32();
@@ -63,7 +65,7 @@ export function decodeReply(call: FuseCall, bytes: Uint8Array): Answer | null {
   return reader.fault === null && reader.left === 0 ? answer : null;
 }
 
-/** Decodes a notice; null if Linux would refuse it. */
+/** Decodes a FUSE notification; null if Linux would refuse it. */
 export function decodeNotice(bytes: Uint8Array): FuseNotice | null {
   const reader = new LittleReader(bytes);
   const length = reader.u32();

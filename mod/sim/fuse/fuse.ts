@@ -35,12 +35,15 @@ export class HostFuse {
     return [...this.#mounts.keys()];
   }
 
-  /** Mounts a foreign file system on `target`, which the daemon must not touch. */
+  /** Mounts an unrelated file system on `target`; the daemon must leave that mount alone. */
   occupy(target: string, source: string): void {
     this.#mounts.set(target, { kernel: new SimKernel(nothing), source, living: true });
   }
 
-  /** Called when the daemon has died: its mounts stay dead until another daemon takes them over. */
+  /**
+   * Called when the daemon has died: its mounts remain, but are unusable until another daemon takes
+   * them over.
+   */
   crash(): void {
     for (const mount of this.#mounts.values()) {
       mount.living = false;

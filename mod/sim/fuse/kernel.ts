@@ -40,7 +40,7 @@ const EVERY_FLAG = Object.values(INIT).reduce((all, flag) => all | flag, 0n);
 
 /** The kernel's side of one mount. */
 export class SimKernel {
-  /** The notices received from the daemon, oldest first. */
+  /** The cache invalidation notices received from the daemon, oldest first. */
   readonly notices: FuseNotice[] = [];
   /**
    * Called for each notice from the daemon, which tells the kernel that cached data is outdated.

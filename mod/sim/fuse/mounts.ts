@@ -25,8 +25,8 @@ const ABSENT = "";
 interface Scribe {
   readonly path: string;
   /**
-   * The contents that the file may have after the last successful operation on it; {@link ABSENT}
-   * stands for no file.
+   * The possible contents of this simulated program's file after its last successful operation;
+   * {@link ABSENT} stands for no file.
    */
   possible: Set<string>;
   /**
@@ -41,7 +41,7 @@ interface Scribe {
    */
   writing: boolean;
   writes: number;
-  /** The earliest time of the next operation. */
+  /** The earliest time at which this simulated program starts its next file operation. */
   since: number;
 }
 
@@ -71,7 +71,7 @@ export class Mounts {
     this.#lockers = new Lockers(cluster, checks, lockers);
   }
 
-  /** How many times a program has incremented the number in a file under a lock. */
+  /** How many times the simulated programs have incremented a counter file under a lock. */
   get sections(): number {
     return this.#lockers.sections;
   }

@@ -295,8 +295,8 @@ export class SimProgram {
       const { directory, name, found } = place.value;
       const call = make(name);
       const removes = call.call === "unlink" || call.call === "rmdir";
-      // Linux refuses to remove a missing name or to create an existing one as soon as the LOOKUP
-      // is answered, without another request.
+      // If the LOOKUP shows that a name to be removed is missing, or that a name to be created
+      // exists, Linux fails the call without sending another request.
       if (removes && found === null) return done({ reply: "error", errno: "ENOENT" });
       if (!removes && found !== null) return done({ reply: "error", errno: "EEXIST" });
       this.#walk.call(directory, call, done);
@@ -340,5 +340,5 @@ function attributes(done: Done<Attributes>): (result: Result) => void {
 }
 
 function nothing(): void {
-  // No program waits for the result.
+  // A no-op callback for requests whose result no program waits for.
 }

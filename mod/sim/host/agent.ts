@@ -57,7 +57,9 @@ export function answerOf(
   return proc === null ? ended(7) : ended(proc.sick === null ? 0 : 1, proc.sick ?? "");
 }
 
-/** A host's addresses: an address is present while the resource that owns it is on the host. */
+/**
+ * A host's IP addresses. An address is present as long as the resource that owns it is on the host.
+ */
 export class SimAddresses implements AddressPort {
   readonly #world: World;
   readonly #processes: HostProcesses;

@@ -30,13 +30,13 @@ import { BadPlaces, type Lie } from "../runs/bad_places.ts";
 import type { World } from "../world.ts";
 
 /**
- * Maximum number of transactions in the history. The real database limits the size of its history
- * in bytes instead.
+ * Maximum number of transactions in the configuration change history. The real database limits the
+ * size of its history in bytes instead.
  */
 export const HISTORY_KEPT = 10_000;
 /** SQLite's message for EIO. */
 export const IO_ERROR = "disk I/O error";
-/** Maximum number of transactions on one page of the history. */
+/** Maximum number of transactions on one page of the configuration change history. */
 const PAGE_MAX = 100;
 const FROM_THE_BEGINNING: LogBase = { index: 0, term: 0, chain: 0 };
 
@@ -74,7 +74,7 @@ export class DatabaseStore {
   #rows = new Map<number, StoredRow>();
   #requests = new Map<number, StoredRequest>();
   #locks = new Map<number, StoredLocks>();
-  /** The transactions of the history, in log order. */
+  /** The configuration change history: past transactions, in log order. */
   #history = new Map<number, HistoryRecord>();
   #since = 0;
   #recovery: StoredRecovery | null = null;
@@ -83,8 +83,9 @@ export class DatabaseStore {
   #failure: { readonly why: string; readonly kind: DamageKind } | null = null;
   #failsOnce = false;
   /**
-   * The content of the seal, a file beside the database that records how far the database had got,
-   * so that an older copy of the database is recognized. Null if the seal is missing or damaged.
+   * The content of the seal: a file next to the database that records its latest Raft position, so
+   * that a rollback to an older copy of the database can be detected. Null if that file is missing
+   * or damaged.
    */
   #seal: Seal | null = null;
   #lost = 0;
@@ -148,8 +149,8 @@ export class DatabaseStore {
   }
 
   /**
-   * Copies the database, but not the seal file that is used to detect rollbacks. Returns a function
-   * that restores the copy.
+   * Copies the database, but not its companion file for detecting rollbacks (the seal). Returns a
+   * function that restores the copy.
    */
   copy(): () => void {
     const { content } = this.#tables();
@@ -159,8 +160,8 @@ export class DatabaseStore {
       this.#take(content);
       this.#history = new Map(history);
       this.#since = since;
-      // If the database has not changed since it was copied, the copy still matches the position
-      // recorded in the seal file, and there is no rollback to detect.
+      // If the database has not changed since it was copied, restoring the copy is not a rollback:
+      // it still matches the Raft position recorded in the companion file (the seal).
       const { term, vote, applied, last, nonce } = this.#state();
       const seal = this.#seal;
       const same = seal === null || seal.nonce === nonce && seal.term === term &&
@@ -170,8 +171,8 @@ export class DatabaseStore {
   }
 
   /**
-   * Makes this database a copy of another one, including the seal file that is used to detect
-   * rollbacks.
+   * Makes this database a copy of another one, including its companion file for detecting rollbacks
+   * (the seal).
    */
   take(other: DatabaseStore): void {
     this.#take(other.#tables().content);
@@ -180,7 +181,7 @@ export class DatabaseStore {
     this.#seal = other.#seal;
   }
 
-  /** Replaces the database with a new, empty one. No daemon may have it open. */
+  /** Replaces the database with a new, empty one. It must not be open in any daemon. */
   wipe(): void {
     this.#take(NOTHING);
     this.#history.clear();
@@ -245,8 +246,8 @@ export class DatabaseStore {
   }
 
   /**
-   * Why the current commit fails; null if it succeeds. After an I/O error its data may be durable
-   * nevertheless.
+   * Returns the injected error for the commit in progress; null if the commit succeeds. After an
+   * I/O error, the commit's data might still have reached the disk.
    */
   failure(): string | null {
     const once = this.#failsOnce ? IO_ERROR : null;
@@ -285,7 +286,7 @@ export class DatabaseStore {
     return { content };
   }
 
-  /** One page of the history. */
+  /** Returns one page of the configuration change history. */
   history({ below, from, limit, undo, oldestFirst = false }: HistoryRequest): HistoryPage {
     const all = [...this.#history.values()];
     const asked = all.filter(({ index }) => index > from && index < below);

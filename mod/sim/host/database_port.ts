@@ -125,8 +125,8 @@ class OpenDatabase implements Database {
     if (isThere) this.#store.apply(commit.batch);
     this.#commits.shift();
     this.#incarnation.deliver(() => {
-      // Start the next commit only here: `deliver` delays this code while the daemon is paused, and
-      // a paused daemon cannot start a commit.
+      // Start the next commit inside this callback, which is held back as long as the daemon is
+      // paused, because a paused daemon cannot start a commit.
       if (this.#commits.length > 0 && !this.#durable.scheduled) this.#begin();
       if (!this.#closed) commit.done(failure);
     });

@@ -34,7 +34,7 @@ interface Command {
 export class SimGuests implements GuestPort {
   readonly #world: World;
   readonly #parts: GuestParts;
-  /** The migration keys that this daemon has stored for QEMU. */
+  /** The encryption keys for live migrations that this daemon has stored for QEMU. */
   readonly #keys = new Map<ResourceId, string>();
 
   constructor(world: World, parts: GuestParts) {

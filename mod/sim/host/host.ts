@@ -198,7 +198,7 @@ export class SimHost {
 
   /**
    * Shuts the operating system down in an orderly way, regardless of what is still running. The
-   * host comes back as after {@link powerCut}.
+   * host boots again after `rebootMs` or, if that is null, only with {@link powerOn}.
    */
   shutDown(rebootMs: Millis | null = this.#drawReboot()): void {
     if (this.#off(rebootMs)) this.onEnd("shutdown");
@@ -233,16 +233,16 @@ export class SimHost {
   }
 
   /**
-   * Lets the daemon make `calls` more calls to the ports of `host/ports.ts`, and kills it at the
-   * next one, which has no effect.
+   * Lets the daemon make `calls` more calls to the host interfaces (`host/ports.ts`), and kills it
+   * at the next call, before that call takes effect.
    */
   crashDaemonAfter(calls: number): void {
     this.#incarnation?.endAfter(calls, () => this.crashDaemon());
   }
 
   /**
-   * Lets the daemon make `calls` more calls to the ports of `host/ports.ts`, and cuts the host's
-   * power at the next one, which has no effect.
+   * Lets the daemon make `calls` more calls to the host interfaces (`host/ports.ts`), and cuts the
+   * host's power at the next call, before that call takes effect.
    */
   powerCutAfter(calls: number, rebootMs: Millis | null = this.#drawReboot()): void {
     this.#incarnation?.endAfter(calls, () => this.powerCut(rebootMs));

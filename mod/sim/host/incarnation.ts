@@ -55,8 +55,8 @@ export class Incarnation {
   }
 
   /**
-   * Lets the daemon make `calls` more calls to the ports of `host/ports.ts`. At the next one, calls
-   * `strike`, which must end this incarnation.
+   * Lets the daemon make `calls` more calls to the host interfaces (`host/ports.ts`). The next call
+   * triggers `strike`, which must end this incarnation.
    */
   endAfter(calls: number, strike: () => void): void {
     this.#callsLeft = calls;

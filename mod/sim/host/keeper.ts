@@ -48,7 +48,7 @@ export class HostKeeper {
     return this.#lease;
   }
 
-  /** True while resources may run. */
+  /** True if resources are allowed to run: the lease is valid, and no kill is pending. */
   get held(): boolean {
     return this.#lease !== null && this.#clock.now() < this.#lease &&
       this.#wanted === this.#killed;

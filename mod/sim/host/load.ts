@@ -20,7 +20,7 @@ export interface HostSize {
 
 /** The load of one host; it outlives daemons. */
 export class HostLoad {
-  /** Null if the host does not report its capacity, like an older version of pentad. */
+  /** The host's capacity; null to simulate an older version of pentad that does not report it. */
   size: HostSize | null = null;
   readonly #step: number;
   readonly #prng: Prng;

@@ -39,7 +39,7 @@ export function isSwitchMode(word: string): word is SwitchMode {
   return (SWITCH_MODES as readonly string[]).includes(word);
 }
 
-/** Returns one section of the fence device file. */
+/** Returns the configuration section that defines a simulated fence device for `node`. */
 export function switchSection(node: string, plug = node, level = 1): string {
   const about = `\tnode ${node}\n\tagent fence_sim\n\tlevel ${level}\n\tparams plug=${plug}\n`;
   return `fence: ${plug}\n${about}`;

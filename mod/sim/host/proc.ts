@@ -21,8 +21,8 @@ export interface Proc {
   /** True once SIGKILL was sent. */
   killed: boolean;
   /**
-   * The cleanup instructions that the daemon passed to `hold` before it created the resource; null
-   * if the daemon started a command directly.
+   * The cleanup instructions that the daemon recorded before creating the resource; null if the
+   * daemon started a command directly.
    */
   readonly note: string | null;
   /** Checksum of the resource definition with which the command was started. */

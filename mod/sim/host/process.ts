@@ -1,7 +1,7 @@
 /**
  * Resources as the daemon on one host sees them. Calls about the same resource run one after
- * another. Steps that the daemon itself has to take (the last one of a start, SIGKILL after the
- * grace period) do not happen while it is paused.
+ * another. Steps that the daemon itself has to take (completing a start, or sending SIGKILL after
+ * the grace period) do not happen while it is paused.
  *
  * @module
  */
@@ -37,8 +37,9 @@ export class SimProcesses implements ProcessPort {
   readonly #parts: ProcessParts;
   readonly #lanes = new Map<ResourceId, (() => void)[]>();
   /**
-   * For each resource registered with `hold`, how many times this daemon had killed all resources
-   * at that time. If the count (`#kills`) is higher now, the resource has been killed since.
+   * For each resource registered with `hold`, the value of `#kills` (how often this daemon has
+   * killed all resources) at registration. If `#kills` is higher now, the resource has been killed
+   * since.
    */
   readonly #holdings = new Map<ResourceId, number>();
   readonly #listeners: ((id: ResourceId, how: string) => void)[] = [];

@@ -222,5 +222,5 @@ export class SimTcp implements TcpPort {
 }
 
 function nothing(): void {
-  // A dead daemon has no listener to close.
+  // A no-op `close`, used when a dead daemon tries to listen and so gets no real listener.
 }

@@ -95,8 +95,8 @@ export class TcpStream {
   }
 
   /**
-   * Appends bytes to the last chunk in flight, as the sender's operating system may do. Returns
-   * false if it cannot.
+   * Coalesces `bytes` with the last chunk in flight, as the sender's TCP stack might. Returns false
+   * if they were not merged.
    */
   #join(bytes: Uint8Array): boolean {
     const last = this.#flight.at(-1);

@@ -15,7 +15,10 @@
 import type { Prng } from "../../base/prng.ts";
 import type { DatabaseBatch, StoredEntry } from "../../host/ports.ts";
 
-/** `dropped`: nothing was written. `misdirected`: one row was written over another one. */
+/**
+ * How a disk mishandles a write that it acknowledges. `dropped`: nothing was written.
+ * `misdirected`: one database row was written over another.
+ */
 export type Lie = "dropped" | "misdirected";
 
 /**
@@ -78,8 +81,8 @@ export class BadPlaces {
   /** Called for each batch of writes that the disk acknowledges. */
   note(batch: DatabaseBatch, places: Places): void {
     this.#mend(batch);
-    // Never lose a batch that truncates the log, because no reader could detect that: the entries
-    // that should have been removed would still look valid.
+    // Never simulate the loss of a write batch that truncates the log, because no reader could
+    // detect that: the entries that should have been removed would still look valid.
     const plain = batch.truncateFrom === undefined && batch.install === undefined;
     const entries = (batch.entries ?? []).map(({ index }) => index);
     const rows = (batch.applied?.rows ?? []).map(({ ino }) => ino);

@@ -14,23 +14,23 @@ import type { SimCluster, SimNode } from "../cluster.ts";
 
 /** How long a client waits for an answer before it asks another node. */
 const PATIENCE_MS = 6000;
-/** The longest time from the creation of a path to the request to remove it. */
+/** Maximum time that a simulated client waits between creating a path and removing it. */
 const REST_MS_MAX = 4000;
-/** Fraction of the paths that are never removed. */
+/** Fraction of the simulated clients that never remove the path they created. */
 const KEPT_RATIO = 0.3;
 
 /**
- * How far a client has got. `create`, `remove`: this request has no final answer yet. `lost`: its
- * outcome can no longer be known.
+ * A simulated client's progress in creating and then removing a path. `create`, `remove`: that
+ * request has no final answer yet. `lost`: the request's outcome can no longer be known.
  */
 type Phase = "create" | "created" | "remove" | "removed" | "lost";
 
 interface Job {
   readonly path: string;
   phase: Phase;
-  /** Request ID of the current step. */
+  /** ID of the client's current create or remove request. */
   request: string;
-  /** Log index that had been applied when the step began; 0 before the first attempt. */
+  /** The applied log index when the client first sent its current request; 0 until then. */
   base: number;
   /** The node from which the client expects an answer; null if there is none. */
   node: SimNode | null;

@@ -57,7 +57,10 @@ export interface CopiesResult {
   readonly seen: Readonly<Record<string, number>>;
 }
 
-/** Runs a plan and returns the result. `hear` receives each line of the log. */
+/**
+ * Runs a replicated disk simulation according to `plan` and returns the result. `hear` receives
+ * each line of the log.
+ */
 export function playCopies(plan: CopyPlan, hear: (line: string) => void = quiet): CopiesResult {
   return new CopiesRun(plan, hear).play();
 }
@@ -81,7 +84,7 @@ class CopiesRun {
    */
   readonly #frozen = new Map<DrbdHost, { readonly key: string; readonly since: number }>();
   #takeovers = 0;
-  /** True once the copies have diverged. */
+  /** True once the copies of the replicated disk have diverged. */
   #isSplit = false;
   #isReported = false;
   /**
@@ -157,7 +160,8 @@ class CopiesRun {
   }
 
   /**
-   * Called when the copies diverge. Fails the run, unless an administrator overrides pentad in it.
+   * Called when the copies of the replicated disk diverge. Fails the run, unless its plan includes
+   * an administrator overriding pentad with manual DRBD commands.
    */
   #onDamage(what: string): void {
     if (!this.#isSplit) this.#say("", `the copies diverge: ${what}`);
@@ -249,7 +253,7 @@ class CopiesRun {
     }
   }
 
-  /** Repairs everything and powers all hosts on. */
+  /** Repairs all injected faults and powers all hosts on. */
   #heal(): void {
     const { site, all } = this.#cluster;
     this.#disk.isCalm = true;

@@ -12,6 +12,8 @@ import type { WorldOptions } from "../options.ts";
 import { drawFaults, type Fault } from "./faults.ts";
 
 /**
+ * A fault to inject into a replicated disk. The kinds are:
+ *
  * - `line`: for `ms`, the replication link is down, although the nodes can still reach each other.
  * - `helper-killed`, `helper-fails`: the helper that queries the daemon exits without a reply, and
  *   the other copy stays unreachable for longer than the daemon may take to notice.
@@ -38,7 +40,10 @@ export interface CopyPlan {
   readonly world: Partial<WorldOptions>;
   readonly faults: readonly Fault[];
   readonly copyFaults: readonly CopyFault[];
-  /** True if an administrator overrides pentad, so that the copies may diverge. */
+  /**
+   * True if an administrator overrides pentad with manual DRBD commands in this run, in which case
+   * the disk's copies are allowed to diverge.
+   */
   readonly isForced: boolean;
   readonly safetyMs: Millis;
 }
@@ -46,14 +51,17 @@ export interface CopyPlan {
 /** Faults begin after this time, when the cluster has formed. */
 const CALM_MS = 5000;
 const LONGEST_MS = 15_000;
-/** Minimum time for which the copies are disconnected while an administrator overrides pentad. */
+/**
+ * Range for the minimum time that the disk's copies stay disconnected when an administrator
+ * overrides pentad with a manual DRBD command.
+ */
 const FORCED_MS = [6000, 15_000] as const;
 const KINDS = [
   ...["line", "helper-killed", "helper-fails", "gap", "gap-power", "disconnect", "take"] as const,
 ] as const;
 const FORCED = ["force", "resume"] as const;
 
-/** An administrator overrides pentad in one of every N runs; this is N. */
+/** In one out of this many runs, an administrator overrides pentad with manual DRBD commands. */
 const FORCED_EACH = 5;
 
 export function drawCopies(seed: number, shape: ClusterShape): CopyPlan {

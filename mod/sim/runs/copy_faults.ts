@@ -25,7 +25,7 @@ const NOTICED_MS: Millis = 2600;
  */
 const AWAY_MS: Millis = 22_000;
 
-/** Injects a fault into the copies now. */
+/** Injects a fault into the replicated disk immediately. */
 export function strikeCopies(
   cluster: SimCluster,
   disk: SimReplicatedDisk,

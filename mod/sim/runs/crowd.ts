@@ -29,7 +29,10 @@ export const DC_PHASES = [
   "stop",
 ] as const;
 
-/** A fault that hits the first HA manager to reach `phase` after `at`; it strikes `delay` later. */
+/**
+ * A fault to inject into the HA manager. It is triggered the first time after `at` that a manager
+ * reaches the step `phase` in its work, and strikes `delay` milliseconds later.
+ */
 export interface DcFault {
   readonly at: Millis;
   readonly phase: typeof DC_PHASES[number];
@@ -96,8 +99,8 @@ export class Crowd {
   }
 
   /**
-   * Writes the rules, and calls `then` once they are in the tree, so that they are in force before
-   * the first resource starts.
+   * Writes the HA rules, and calls `then` once they are in the replicated configuration, so that
+   * they take effect before the first resource starts.
    */
   define(then: () => void): void {
     const { admin, policy } = this.#parts;

@@ -9,7 +9,9 @@
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import type { ManagerStatus, ServiceEntry } from "../../ha/mod.ts";
 
-/** One rule about some resources, given by index. No resource has two rules of the same kind. */
+/**
+ * An HA rule, which refers to its resources by index. No resource has two rules of the same kind.
+ */
 export type CrowdRule =
   & {
     readonly resources: readonly number[];
@@ -62,9 +64,9 @@ export function forbidden(
 }
 
 /**
- * The nodes where a resource may run according to the manager's decision. Empty if it is stopped,
- * failed or being recovered: the decision then lets it run nowhere, and only its node's reports
- * show whether it still runs.
+ * The nodes where a resource is allowed to run according to the manager's decision. Empty if it is
+ * stopped, failed or being recovered: the decision then lets it run nowhere, and only its node's
+ * reports show whether it still runs.
  */
 function placesOf({ state, node, target }: ServiceEntry): readonly NodeId[] {
   if (state === "stopped" || state === "error" || state === "recovery") return [];

@@ -23,8 +23,8 @@ const LONGEST_MS = 15_000;
 /** An agent that cannot stop what it started. */
 const STUCK = "sim:Stuck";
 /**
- * How many times, for each pair of resources that must run on different nodes, one is sent to the
- * node that the other is just leaving.
+ * Number of chases per pair of resources that must run on different nodes. In a chase, one resource
+ * is sent to the node that the other is just leaving.
  */
 const CHASES = 6;
 const DC_FAULTS = ["crash", "crash-in-step", "power", "power-in-step", "isolate", "pause"] as const;
@@ -83,8 +83,8 @@ export function drawDcFault(
   { from, to, longest }: { readonly from: Millis; readonly to: Millis; readonly longest: Millis },
 ): DcFault {
   return {
-    // Arm the fault in the first half of the run, because a manager reaches most phases only after
-    // another fault or a command.
+    // Arm the fault in the first half of the run, because most of the manager actions that trigger
+    // it happen only after another fault or a command.
     at: prng.between(from, (from + to) / 2),
     phase: prng.pick(DC_PHASES) ?? "lock",
     // Inject the fault while the manager's decision is being committed (a few milliseconds) or
