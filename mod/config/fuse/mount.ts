@@ -37,7 +37,8 @@ interface EditedBy extends Pick<EditNews, "silent" | "written"> {
 
 type FileCall = "open" | "create" | "read" | "write" | "flush" | "release" | "fallocate";
 /**
- * The reply to INIT. It asks the kernel to pass on all file locks, because they apply to all nodes.
+ * The reply to INIT. It asks the kernel to forward all file lock requests to pentad, because locks
+ * are cluster-wide.
  */
 const WELCOME = { reply: "init", posixLocks: true, flockLocks: true } as const;
 
@@ -54,7 +55,7 @@ type DirectoryRequest = Extract<FuseRequest, { readonly call: DirectoryCall }>;
 /** Requests about the content of one file. */
 type FileRequest = Extract<FuseRequest, { readonly call: FileCall }>;
 
-/** Dispatches the kernel's requests, and follows changes of the replicated tree. */
+/** Dispatches the kernel's requests, and keeps its caches in sync with the replicated tree. */
 export class Mount {
   readonly #parts: MountParts;
   #shared: Shared;
@@ -138,8 +139,8 @@ export class Mount {
         return calls.reply(request, this.#statfs());
       case "link":
         return calls.refuse(request, "EPERM");
-      // For extended attributes, Linux turns ENOSYS into EOPNOTSUPP and sends no further requests
-      // of this kind. With any other reply, it would query them before each write.
+      // Reply ENOSYS to extended attribute requests: Linux reports EOPNOTSUPP and stops sending
+      // them. After any other reply, it would query extended attributes before each write.
       case "setxattr":
       case "getxattr":
       case "listxattr":
@@ -196,7 +197,7 @@ export class Mount {
     }
   }
 
-  /** Called with the outcome of the proposal that has this tag. */
+  /** Called with the outcome of the transaction that the mount proposed under `tag`. */
   onOutcome(tag: Tag, outcome: Outcome, now: Instant): void {
     this.#shared.clock.now = now;
     this.#shared.flights.onOutcome(tag, outcome);
@@ -303,8 +304,8 @@ export class Mount {
     const pending = after?.kind === "file" && placed
       ? nodes.pendingNamed(after.parent, after.name)
       : undefined;
-    // If a program of this node renames a file over one that has not been committed yet, the latter
-    // is unlinked.
+    // If a program on this node renames a file over a new file that has not been committed yet, the
+    // uncommitted file is unlinked.
     const displaced = pending !== undefined && ours && before !== null;
     if (displaced) nodes.drop(pending, handles.isOpen(pending.node));
     if (pending === undefined || displaced || after === null) {

@@ -32,8 +32,8 @@ import type { LocksEntry } from "../wire/locks.ts";
 import type { Entry, MessageOf } from "../wire/messages.ts";
 
 /**
- * How often the mount may receive transaction outcomes and respond with retries while one event is
- * being handled. Exceeding this indicates an endless loop, which is a bug.
+ * Maximum number of rounds per event in which the mount receives transaction outcomes and responds
+ * with retries. Exceeding this indicates an endless loop, which is a bug.
  */
 const ROUNDS_MAX = 10_000;
 
@@ -41,7 +41,7 @@ const ROUNDS_MAX = 10_000;
 const TAG = "fuse:";
 
 /**
- * XORed into the random seed, so that the IDs of lock sessions come from a separate random
+ * XORed into the random seed, so that the session IDs for file locks come from a separate random
  * sequence.
  */
 const LIVES_SALT = 0x10c5;
@@ -82,7 +82,10 @@ export class MountSeat {
   /** Callbacks whose read barrier has completed; they run before the next event is handled. */
   readonly #passed: (() => void)[] = [];
   #barrierCount = 0;
-  /** Tags of writes by earlier mounts whose outcome is unknown; they may still be sent again. */
+  /**
+   * Tags of writes from before the file system was last unmounted whose outcome is still unknown;
+   * they might be resent.
+   */
   #former: readonly Tag[] = [];
   /**
    * Concurrent writes are held back until the current batch of kernel requests ends, so that they
@@ -109,8 +112,8 @@ export class MountSeat {
   /**
    * Handles a kernel request. Returns true if it was answered from local state, as most are.
    * In that case the config core skips the work that normally follows an event, such as checking
-   * its timers. Its clock is therefore reset to `before`, the time of the previous event, so that
-   * timers that have expired since then still fire.
+   * its timers. To avoid missing timers that have expired since the previous event, the core's
+   * clock is set back to `before`, the time of that event.
    */
   onFuse(bytes: Uint8Array, before: Instant): boolean {
     const { raft, clients } = this.#parts;
@@ -142,9 +145,9 @@ export class MountSeat {
   }
 
   /**
-   * Handles a kernel request, or a timer if `bytes` is null, after this node has stopped because it
-   * cannot write to its database. Nothing is sent or proposed, so changes by programs are refused,
-   * and calls in progress time out at their deadlines.
+   * Serves the mount after this node has stopped because it cannot write to its database. `bytes`
+   * is a kernel request, or null if a timer has fired. Nothing is sent or proposed, so changes by
+   * programs are refused, and calls in progress time out at their deadlines.
    */
   serveEnded(bytes: Uint8Array | null): void {
     const { now } = this.#parts.raft;
@@ -229,8 +232,8 @@ export class MountSeat {
     if (raft.leadTransfer !== null || (known?.incarnation === incarnation && known.seq >= seq)) {
       return;
     }
-    // Queue the entry behind the member's waiting writes, because they must be committed before it
-    // releases a lock. Do not rely on the member to resend the entry later: it may be shutting
+    // Queue the sender's lock commands behind its pending writes, which must be committed before it
+    // releases a lock. Do not rely on the sender to resend the commands later: it may be shutting
     // down.
     clients.appendBehind(from, { kind: "locks", node, incarnation, before, seq, commands });
   }
@@ -295,8 +298,8 @@ export class MountSeat {
   }
 
   /**
-   * Delivers outcomes to the mount until the mount proposes no further transaction; `advance`
-   * processes the transactions that it proposes in response.
+   * Delivers transaction outcomes to the mount, which may respond by proposing new transactions.
+   * `advance` processes those, and this repeats until the mount proposes no more.
    */
   #deliver(advance: () => void): void {
     const isOpen = () => this.#proposed || this.#outcomes.length + this.#passed.length > 0;
@@ -359,8 +362,8 @@ export class MountSeat {
 
   #newCourier(): LockCourier {
     const { raft, replica, options } = this.#parts;
-    // Use a separate random number generator, so that new lock sessions do not affect the random
-    // numbers used elsewhere.
+    // Use a separate random number generator, so that generating session IDs for file locks does
+    // not affect the random numbers used elsewhere.
     const prng = new Prng((options.seed ^ LIVES_SALT) >>> 0).split();
     return new LockCourier({
       self: raft.self,
@@ -377,10 +380,10 @@ export class MountSeat {
   }
 
   /**
-   * True once no write of an earlier mount is pending. The first lock entry of a new mount releases
-   * the locks of the earlier one, and writes made under those locks must not be committed after
-   * that. A node that is shutting down cannot wait: it sends the lock entry right behind the
-   * pending writes, and does not resend them.
+   * True once no write from before the last unmount is pending. The first lock commands sent after
+   * that unmount release all earlier locks, and writes made under those locks must not be committed
+   * afterwards. A node that is shutting down cannot wait: it sends the lock commands right behind
+   * the pending writes, and does not resend them.
    */
   #isFormerOver(): boolean {
     if (this.#former.length === 0) return true;
@@ -393,8 +396,8 @@ export class MountSeat {
 
   #sendLocks(entry: LocksEntry): boolean {
     const { raft, clients } = this.#parts;
-    // A node that is no longer a member sends nothing: the entry that removed it also released its
-    // locks.
+    // A node that is no longer a member sends no lock commands: its locks were released when it was
+    // removed from the cluster.
     if (raft.leadTransfer !== null || !memberOf(raft.spec, raft.self)) return false;
     if (raft.role === "leader") {
       clients.append({ kind: "locks", ...entry });

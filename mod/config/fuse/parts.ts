@@ -23,7 +23,7 @@ import { Texts } from "./virtual/contents.ts";
 
 /** A transaction that a kernel request waits for. */
 export interface Transact extends Pick<FlightRequest, "plan" | "retry"> {
-  /** Inodes that the kernel keeps locked until it gets the answer. */
+  /** Inodes that the kernel keeps locked until its request is answered. */
   readonly holds: readonly number[];
   /**
    * Returns the answer to the request. Called once the transaction is applied, with its log index.
@@ -117,8 +117,8 @@ export class Shared {
   }
 
   /**
-   * The reply that tells the kernel about a file, directory or link; the kernel counts it as a
-   * LOOKUP.
+   * Builds the reply that describes a file, directory or link to the kernel. Each such reply
+   * increments the inode's FUSE lookup count.
    */
   entry(place: Findable): FuseReply {
     this.nodes.count(this.nodes.nodeOf(place));

@@ -26,8 +26,8 @@ export class Call {
   /** Withdraws the work in progress. Returns true if it is guaranteed to have had no effect. */
   withdraw: () => boolean = () => true;
   /**
-   * The reply if the deadline passes or a signal arrives. If null, the request fails with an error
-   * instead.
+   * The reply to send if the request times out or is interrupted by a signal. If null, the request
+   * fails with an error instead.
    */
   late: FuseReply | null = null;
   /** True if a signal arrived, so that the reply at the deadline is EINTR. */
@@ -47,7 +47,7 @@ export class Calls {
   readonly #clock: StepClock;
   readonly #open = new Map<number, Call>();
   readonly #held = new Map<number, number>();
-  /** The request that is being processed again; null if there is none. */
+  /** The postponed request that {@link resume} is currently reprocessing; null if there is none. */
   #resumed: Call | null = null;
   #out: MountOutput[] = [];
 
@@ -71,8 +71,8 @@ export class Calls {
    * error and returns null.
    */
   open(request: FuseRequest, holds: readonly number[] = []): Call | null {
-    // Non-root users have a lower limit on waiting requests. Counting their requests takes a pass
-    // over all requests, so it is skipped for root, which makes most calls.
+    // Non-root users have a lower limit on waiting requests. Checking it means scanning all waiting
+    // requests, so skip the check for root, which makes most calls.
     const { uid } = request.caller;
     const full = this.#open.size >= CALLS_MAX ||
       (uid !== 0 && ofOthers(this.#open.values()) >= OTHERS_CALLS_MAX);
@@ -134,7 +134,7 @@ export class Calls {
   #giveUp(call: Call): void {
     if (call.late !== null) return this.end(call, call.late);
     if (!call.interrupted) return this.fail(call, call.withdraw() ? BUSY : UNKNOWN_OUTCOME);
-    // Do not withdraw a FLUSH: what a killed program wrote is still committed.
+    // Let an interrupted FLUSH continue, so that a killed program's writes are still committed.
     if (call.request.call !== "flush") call.withdraw();
     this.fail(call, "EINTR");
   }
@@ -146,7 +146,7 @@ export class Calls {
     }
   }
 
-  /** True if this user may have another request that waits for a lock without a deadline. */
+  /** True if the limits allow this user one more request that waits indefinitely for a lock. */
   canWait({ uid }: Caller): boolean {
     const endless = [...this.#open.values()].filter(({ deadline }) => deadline === NEVER);
     if (endless.length >= LOCK_WAITERS_MAX) return false;

@@ -21,8 +21,8 @@ import type { Caller, Errno } from "./protocol/requests.ts";
 import { Turns } from "./commit_order.ts";
 
 /**
- * The transaction to send, based on the current tree; an error; or `nothing` if there is nothing to
- * change.
+ * The result of planning a change against the current tree: a transaction to send, an error, or
+ * `nothing` if there is nothing to change.
  */
 export type Plan =
   | {
@@ -76,7 +76,10 @@ export interface Flight {
   readonly ask: FlightRequest;
   transaction: Transaction | null;
   patch: FilePatch | null;
-  /** This node's lock session at the first attempt; null if the node held no locks then. */
+  /**
+   * ID of the session under which this node held its file locks when the transaction was first
+   * sent; null if it held none.
+   */
   incarnation: string | null;
   tag: Tag;
   tries: number;
@@ -101,7 +104,9 @@ export class Flights {
   readonly #byTag = new Map<Tag, Flight>();
   readonly #byRequest = new Map<RequestId, Flight>();
   readonly #turns = new Turns<Flight>();
-  /** Transactions that have reached the head of their file's queue and are ready to be sent. */
+  /**
+   * Transactions that are ready to be sent, because no earlier one for the same file is pending.
+   */
   readonly #ready: Flight[] = [];
   #passing = false;
   #tags = 0;
@@ -200,8 +205,8 @@ export class Flights {
     const flight = this.#byTag.get(tag);
     if (flight === undefined) return;
     if (outcome.ok) {
-      // If this node has already applied the entry, an earlier attempt succeeded, and the retry has
-      // returned that attempt's outcome. Complete the transaction now.
+      // If this node has already applied the transaction's log entry, complete the transaction now:
+      // an earlier attempt succeeded, and the retry has merely returned that attempt's outcome.
       if (outcome.index <= this.#parts.applied()) this.#end(flight, outcome);
       else flight.committed = outcome;
       return;
@@ -262,9 +267,9 @@ export class Flights {
     const { plan, caller } = flight.ask;
     const { heldIncarnation } = this.#parts.locks;
     if (flight.tries === 0) flight.incarnation = heldIncarnation;
-    // If this node's lock session has changed since the write was first sent, the cluster has
-    // declared the node dead and released its locks. The lock that protected the write may now
-    // belong to another node.
+    // If the session ID for this node's file locks has changed since the write was first sent, the
+    // cluster has declared the node dead and released its locks. The lock that protected the write
+    // may now belong to another node.
     const isLost = flight.incarnation !== null &&
       flight.incarnation !== this.#parts.locks.incarnation;
     const planned = isLost ? { errno: "EIO" } as const : plan();
@@ -304,9 +309,9 @@ export class Flights {
 }
 
 /**
- * True if a transaction may be committed although it failed with this problem. "No quorum", "busy"
- * and "expired request" apply only to the latest attempt, so an earlier attempt with an unknown
- * outcome may still succeed.
+ * True if a transaction might still be committed even though it failed with `code`. "No quorum",
+ * "busy" and "expired request" apply only to the latest attempt, so an earlier attempt with an
+ * unknown outcome may still succeed.
  */
 function isOpen(code: ProblemCode, { isDoubtful }: Flight): boolean {
   if (code === "config.unknown-outcome") return true;

@@ -1,4 +1,4 @@
-/** Properties that depend only on the path: who may read it, and whether it is a lock. @module */
+/** What a file's path determines: who may read the file, and whether it is a lock. @module */
 
 /** The directory of the locks that programs take with mkdir(2): each directory in it is a lock. */
 export const LOCKS = "priv/lock";
@@ -22,7 +22,7 @@ export function join(directory: string, name: string): string {
   return directory === "" ? name : `${directory}/${name}`;
 }
 
-/** Permission bits of a file or directory while writing is possible. */
+/** Permission bits of a file or directory when the file system is writable. */
 export function modeOf(kind: "file" | "directory", path: string): number {
   if (kind === "directory") return isPrivate(path) ? 0o700 : 0o755;
   return isPrivate(path) ? 0o600 : 0o640;

@@ -88,7 +88,7 @@ export class Stat {
     return modeOf(directory ? "directory" : "file", this.#parts.nodes.pathOf(place) ?? "");
   }
 
-  /** The committed content of a file; null if it is no longer kept. */
+  /** The committed content of a file; null if the file is gone and its content was discarded. */
   content(place: Place | null): Uint8Array | null {
     if (place?.place === "row") return place.row.data;
     if (place?.place === "pending") return EMPTY;
@@ -169,7 +169,8 @@ export class Stat {
 }
 
 /**
- * The length of a file of `base` bytes once the uncommitted changes in these handles are applied.
+ * The length of a file of `base` bytes once the uncommitted changes of the open handles `layers`
+ * are applied.
  */
 function lengthThrough(layers: readonly OpenFile[], base: number): number {
   return layers.reduce((below, { commit, draft }) => {

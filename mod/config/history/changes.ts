@@ -1,6 +1,7 @@
 /**
- * Finds out what a past transaction did to each path, by replaying its operations on the rows in
- * its undo record. These are pure functions that do not need the tree.
+ * Finds out what a past transaction did to each path, by replaying its operations on its undo
+ * record, which holds the previous state of those paths. These are pure functions that do not need
+ * the current tree.
  *
  * @module
  */
@@ -22,8 +23,8 @@ export interface PathChange {
 }
 
 /**
- * Every path that a transaction named, in the order of its operations. Null if the state before it
- * was not kept; empty if the transaction was refused.
+ * Returns the old and new state of every path in a transaction, in the order of its operations.
+ * Null if the old state was not kept; empty if the transaction was refused.
  */
 export function changesOf(record: HistoryRecord): readonly PathChange[] | null {
   const transaction = transactionOf(record);
@@ -61,8 +62,8 @@ const NOTHING: Omit<StoredRow, "kind"> = {
 };
 
 /**
- * Replays one operation as the tree applied it. No checks are needed, because the transaction was
- * not refused.
+ * Replays one operation of a past transaction on the files in `now`. No checks are needed, because
+ * the transaction was not refused.
  */
 function perform(
   now: Map<string, StoredRow>,

@@ -28,7 +28,7 @@ export interface ContentSummary {
 export interface FileDiff {
   readonly path: string;
   readonly change: PathDiff["change"];
-  /** The kind of the path after the change or, if it was removed, before. */
+  /** What is at the path after the change; for a removed path, what was there before. */
   readonly kind: "file" | "directory";
   /** Null if there was no file at this path before the change. */
   readonly before: ContentSummary | null;
@@ -86,7 +86,7 @@ function head(path: string, before: StoredRow | null, after: StoredRow | null): 
   return `--- ${side(before, "a")}\n+++ ${side(after, "b")}\n`;
 }
 
-/** Returns the text of a file: empty if the row is not a file, null if the file is not text. */
+/** Returns a file's content as text: empty if `row` is not a file, null if the file is binary. */
 function textOf(row: StoredRow | null): string | null {
   if (row?.kind !== "file") return "";
   return row.data.includes(0) ? null : decodeText(row.data);

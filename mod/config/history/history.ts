@@ -25,8 +25,8 @@ export interface HistoryLine {
 }
 
 /**
- * Returns the transaction of a record; null if a newer version of pentad wrote it in a form that
- * this version cannot read.
+ * Returns the transaction stored in a history record; null if a newer version of pentad wrote it in
+ * a form that this version cannot read.
  */
 export function transactionOf({ body }: HistoryRecord): Transaction | null {
   const entry = decodeEntry(body);
@@ -41,7 +41,9 @@ export function isForced({ body }: HistoryRecord): boolean {
   return decodeEntry(body)?.kind === "forced";
 }
 
-/** Returns a record as a line of `config history`; null if it cannot be read. */
+/**
+ * Converts a stored transaction to a line of `config history` output; null if it cannot be read.
+ */
 export function historyLine(record: HistoryRecord): HistoryLine | null {
   const transaction = transactionOf(record);
   if (transaction === null) return null;

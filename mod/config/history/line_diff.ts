@@ -131,7 +131,7 @@ function joined(edits: readonly Edit[]): readonly Edit[] {
   return all;
 }
 
-/** Groups edits into hunks: if the context lines of two edits meet, both are in one hunk. */
+/** Groups edits into hunks: two edits share a hunk if their context lines touch or overlap. */
 function grouped(edits: readonly Edit[]): readonly (readonly Edit[])[] {
   const groups: Edit[][] = [];
   for (const edit of edits) {

@@ -1,4 +1,9 @@
-/** Rebuilds the tree at an older index from rows and undo records. Pure functions. @module */
+/**
+ * Rebuilds the configuration tree as of an older log index, from its current state and the undo
+ * records of later transactions. Pure functions.
+ *
+ * @module
+ */
 import { txnText } from "../../base/id.ts";
 import { equalBytes } from "../../base/codec/bytes.ts";
 import { type Problem, problem } from "../../base/problem/problem.ts";
@@ -7,7 +12,7 @@ import { ROOT_INO } from "../state/tree.ts";
 
 /** A tree and the transactions that led to it. */
 export interface Past {
-  /** The rows after the log entry at the index `applied`. */
+  /** The tree's files and directories, one row each, as of the log index `applied`. */
   readonly rows: readonly StoredRow[];
   readonly applied: number;
   /** Every transaction after `since` and up to `applied`, newest first, with its undo record. */
@@ -77,7 +82,7 @@ export function diffBetween(
   return found.sort((a, b) => a.path < b.path ? -1 : 1);
 }
 
-/** Returns rows by path, without those whose directory is missing. */
+/** Indexes files and directories by path, omitting those with a missing parent directory. */
 export function rowsByPath(rows: readonly StoredRow[]): ReadonlyMap<string, StoredRow> {
   const byIno = new Map(rows.map((row) => [row.ino, row]));
   const paths = new Map<string, StoredRow>();
@@ -88,7 +93,7 @@ export function rowsByPath(rows: readonly StoredRow[]): ReadonlyMap<string, Stor
   return paths;
 }
 
-/** Returns the path of a row, or null if one of its directories is missing. */
+/** Returns the path of a file or directory; null if one of its ancestors is missing. */
 function pathOf(
   row: StoredRow,
   rowOf: (ino: number) => StoredRow | null,

@@ -1,7 +1,7 @@
 /**
  * Undoes a transaction: finds the operations that restore every path that it changed. This is
  * refused if a later transaction changed one of these paths, because that change would be undone as
- * well, unless the path has the same content again. Pure functions.
+ * well. It is allowed, however, if the path has since returned to the same content. Pure functions.
  *
  * @module
  */
@@ -17,8 +17,8 @@ import type { TreeReader } from "../state/tree.ts";
 import { FILE_BYTES_MAX, OPERATIONS_MAX } from "../wire/messages.ts";
 
 /**
- * The transaction that undoes another one. It is refused if one of the paths is changed in the
- * meantime.
+ * The transaction that undoes another one. It is refused if a path that it restores changes before
+ * it is committed.
  */
 export interface Undo {
   readonly expect: readonly Expectation[];
@@ -89,9 +89,9 @@ interface PathStep {
 }
 
 /**
- * Returns the row to restore at a path. If an HA definition file used to be missing or blank, it is
- * restored with a comment saying that nothing is defined. Otherwise the HA manager would mistake it
- * for a failed save and keep the current definitions.
+ * Returns the file or directory that an undo should restore at `path`. If an HA definition file
+ * used to be missing or blank, it is restored with a comment saying that nothing is defined.
+ * Otherwise the HA manager would mistake it for a failed save and keep the current definitions.
  */
 function meant(path: string, then: StoredRow | null, now: StoredRow | null): StoredRow | null {
   const wasBlank = then === null || then.data.every((byte) => byte <= BLANK);
@@ -104,15 +104,18 @@ function cannot(why: string): Problem {
 }
 
 /**
- * Returns a problem if a later transaction changed one of the paths, or a path above or below it,
- * and that change still has an effect.
+ * Returns a problem if a transaction after the log index `since` changed one of `paths`, or a path
+ * above or below it, and that change still has an effect.
  */
 function touchedSince(
   paths: readonly string[],
   since: number,
   { tree, later, record: recordAt = () => null }: UndoGround,
 ): Problem | null {
-  /** For each path: the first later transaction that changed it, and why it prevents the undo. */
+  /**
+   * For each path: the first transaction that changed it after the one being undone, and why that
+   * prevents the undo.
+   */
   const changes = new Map<string, { first: number; last: number; why: string }>();
   for (const record of later) {
     if (record.index <= since) continue;

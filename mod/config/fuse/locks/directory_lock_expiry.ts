@@ -1,8 +1,8 @@
 /**
- * Measures, on the leader, how long a lock below `priv/lock` has gone without renewal: only
- * the leader's own monotonic clock counts, from the first time that it saw the current version. A
- * new leader starts again at zero. So a holder that could not renew its lock while there was no
- * leader gets the full time again, and no lock is removed early.
+ * Measures how long each lock directory in `priv/lock` has gone without renewal. The leader
+ * measures this on its own monotonic clock, from when it first saw the lock's current version. A
+ * new leader starts again at zero, so a holder that could not renew its lock while there was no
+ * leader gets the full timeout again, and no lock is removed early.
  *
  * @module
  */
@@ -31,8 +31,8 @@ export class LockAges {
   }
 
   /**
-   * If this node is the leader, records which locks exist, and when it first saw the current
-   * version of each.
+   * If this node is the leader, records which lock directories exist in `priv/lock`, and when it
+   * first saw the current version of each.
    */
   look(rows: RowsView, leads: boolean, now: Instant): void {
     if (!leads || !this.#leads) this.#sights.clear();

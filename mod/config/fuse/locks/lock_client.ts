@@ -53,7 +53,10 @@ export interface Lead {
 export interface CourierParts {
   readonly self: number;
   readonly table: () => LockTable;
-  /** Returns a new ID for a lock session, which no other session has had: 8 bytes in hex. */
+  /**
+   * Returns a new, unique ID (8 bytes in hex) for the session under which this node holds its file
+   * locks.
+   */
   readonly newIncarnation: () => string;
   readonly lead: () => Lead;
   /** Sends an entry to the leader, best effort; false if that is not possible now. */
@@ -131,7 +134,8 @@ export class LockCourier {
   }
 
   /**
-   * Queues commands that undo a command that was just applied, ahead of all other waiting commands.
+   * Queues `commands`, which undo a lock operation that was just applied, at the front of the
+   * queue.
    */
   revert(commands: readonly LockCommand[]): void {
     this.#queue.unshift({ commands, done: () => {} });
@@ -189,8 +193,8 @@ export class LockCourier {
     step: LockStep | null,
   ): void {
     const known = this.table.incarnation(this.self);
-    // Record that the lock table lists this node's lock session, even if the session is marked as
-    // ended: a single snapshot can cover both the start and the end of a session.
+    // Record that the lock table lists the session under which this node holds its locks, even if
+    // it is marked as ended: a single snapshot can cover both the start and the end of a session.
     if (known?.incarnation === this.#incarnation) this.#known = true;
     if (known?.incarnation === this.#incarnation && !known.gone) {
       const batch = this.#batch;
@@ -202,8 +206,8 @@ export class LockCourier {
       return this.#settle(batch, outcomes);
     }
     if (this.#known) return this.#lose();
-    // The lock table lists another lock session for this node, so the current session's entry had
-    // no effect. Resend the entry, this time naming the listed session as the one that it replaces.
+    // The lock table still lists this node under another session ID, so the pending lock commands
+    // had no effect. Resend them, this time naming the listed session as the one to replace.
     if (this.#batch !== null && entry?.node === this.self) this.#batch.sent = null;
   }
 
@@ -217,8 +221,8 @@ export class LockCourier {
   }
 
   /**
-   * Derives the outcome of a command from the lock table, for an entry that was applied as part of
-   * a snapshot.
+   * Infers the outcome of a lock command from the lock table. This is needed if this node received
+   * a snapshot instead of applying the command itself.
    */
   #look(command: LockCommand, before: readonly Lock[]): CommandOutcome {
     const { kind } = command;

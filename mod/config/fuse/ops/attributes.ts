@@ -17,7 +17,7 @@ type Row = Extract<Place, { place: "row" }>;
 /** W_OK of access(2): the caller asks for write permission. */
 const WRITE_MASK = 2;
 
-/** Permission bits of group and others. The owner is root, who has access anyway. */
+/** Permission bits of group and others. Files are owned by root, who has access anyway. */
 const OTHERS = 0o077;
 
 /** Handles the attribute calls. */
@@ -168,7 +168,8 @@ export class AttributeCalls {
     const { nodes, handles, stat, committer } = this.#shared;
     const { size } = request.set;
     const { node } = request;
-    // An earlier O_TRUNC that has not been committed yet is committed with the new size.
+    // If the file was opened with O_TRUNC and that truncation is still uncommitted, commit it
+    // together with the new size.
     const emptied = size === undefined ? [] : committer.emptied(node);
     const answer = () => {
       const place = nodes.find(node);

@@ -38,8 +38,8 @@ export class Directories {
     const { calls, nodes, handles } = this.#shared;
     const opened = handles.entries(request.handle);
     const ino = nodes.directory(request.node);
-    // A program that starts again at the beginning, as after rewinddir(3), sees the current
-    // entries.
+    // A program that rereads the directory from the start, as after rewinddir(3), gets a fresh
+    // listing.
     const isAnew = request.offset === 0 && opened !== undefined && ino !== null;
     const entries = isAnew ? handles.renew(request.handle, () => this.#snapshot(ino)) : opened;
     if (entries === undefined) return calls.refuse(request, "EBADF");
@@ -93,7 +93,10 @@ export class Directories {
     }
   }
 
-  /** One entry for the kernel; null if its attributes are requested but it no longer exists. */
+  /**
+   * Builds one entry of a directory listing; null if its attributes are requested (READDIRPLUS) but
+   * the file no longer exists.
+   */
   #entry({ name, node, kind }: Entry, next: number, plus: boolean): DirectoryEntry | null {
     const { nodes, stat, parts } = this.#shared;
     if (plus && name !== "." && name !== "..") {

@@ -1,9 +1,9 @@
 /**
  * The FUSE file calls: OPEN, CREATE, READ, WRITE, FLUSH, FSYNC, RELEASE, FALLOCATE.
  *
- * All of these bypass the kernel's page cache. The cached pages and the size of an inode are shared
- * by all programs that have it open: if one of them emptied the file, it would immediately appear
- * empty for every program on this host.
+ * All of these bypass the kernel's page cache, because the cached pages and size of an inode are
+ * shared by all programs that have it open: if one of them truncated the file, it would immediately
+ * appear empty for every program on this host.
  *
  * @module
  */
@@ -109,8 +109,7 @@ export class Files {
     if (file.flags.append) file.draft.append(data, base);
     else file.draft.write(offset, data, base);
     file.draft.sign(owner);
-    // A program that writes to the file it reads wants to see the result, not the version that it
-    // began to read.
+    // Unpin the file version that this handle was reading, so that later reads see this write.
     handles.pin(file, null);
     handles.touch(file, parts.wallSeconds(clock.now));
     if (request.sync) this.#sync(request, file, written);
@@ -189,7 +188,7 @@ export class Files {
       if (this.#shared.frozen !== null) calls.end(call, reply);
     };
     if (idle) return waiter(null);
-    // A close that releases a lock first commits the file, even if it was only opened with O_TRUNC.
+    // Before a close releases a lock, commit the file, even if its only change is an O_TRUNC.
     const withdraw = kind !== "flush"
       ? committer.sync(file, waiter)
       : locked
@@ -221,8 +220,9 @@ export class Files {
   }
 
   /**
-   * O_SYNC: answers a write when it is committed. If it fails, the program may write the same data
-   * again, for instance at the end of a log, so no later close may commit this write.
+   * Answers an O_SYNC write once it is committed. A failed write must not be committed by a later
+   * close: the program might write the same data again, which would duplicate it in a log file, for
+   * instance.
    */
   #sync(request: RequestOf<"write">, file: OpenFile, written: FuseReply): void {
     const { calls, committer } = this.#shared;

@@ -35,7 +35,10 @@ interface Wait {
   readonly patient: boolean;
 }
 
-/** A pending release of one lock owner's locks on an inode, waiting for written data to commit. */
+/**
+ * A pending release of one lock owner's locks on an inode. It is delayed until the owner's writes
+ * are committed.
+ */
 interface Leaving {
   /** Number of close and unlock calls that are still waiting to release the owner's locks. */
   left: number;
@@ -62,7 +65,7 @@ export class LockCalls {
 
   /**
    * GETLK: answered after a read barrier or, without quorum, from this node's copy of the lock
-   * table. The answer may be outdated when it arrives, as on any system.
+   * table. As on any file system, the answer might be outdated by the time the program gets it.
    */
   getlk(request: RequestOf<"getlk">): void {
     const { calls, handles, parts } = this.#shared;
@@ -71,8 +74,8 @@ export class LockCalls {
     if (this.#shared.frozen !== null || this.#ino(node) === null) {
       return calls.reply(request, this.#holder(request));
     }
-    // This node may not have applied a lock that was just granted on another node, so wait for a
-    // read barrier.
+    // A lock that was just granted on another node might not be in this node's lock table yet, so
+    // wait for a read barrier.
     const call = calls.open(request);
     if (call === null) return;
     call.late = this.#holder(request);
@@ -146,7 +149,10 @@ export class LockCalls {
     };
   }
 
-  /** True if an owner holds a lock on the file with this FUSE node ID, or has requested one. */
+  /**
+   * True if `owner`, a process or open file, holds or has requested a lock on the file with this
+   * FUSE node ID.
+   */
   owns(node: number, owner: Omit<Owner, "node">): boolean {
     const ino = this.#ino(node);
     return ino !== null && this.#owns(ino, owner);
@@ -212,9 +218,8 @@ export class LockCalls {
       if (result === "done" && !told) this.#undo(command, before);
       return;
     }
-    // A downgrade from an exclusive to a shared lock is set up to report success if it times out.
-    // Cancel that, because success is no longer guaranteed if this node has lost its locks in the
-    // meantime.
+    // Clear the reply to send on timeout, which is "success" for a downgrade from an exclusive to a
+    // shared lock. Success is no longer guaranteed if this node has lost its locks in the meantime.
     call.late = null;
     if (result === "full") return calls.fail(call, "ENOLCK");
     if (result === "done") {
@@ -271,7 +276,7 @@ export class LockCalls {
     return false;
   }
 
-  /** Owners on this node whose locks conflict with a command. */
+  /** The lock owners on this node whose POSIX locks conflict with the requested lock. */
   #holders(command: LockCommand): readonly bigint[] {
     const { ino, owner, kind } = command;
     const { table, self } = this.#shared.parts.locks;
@@ -346,8 +351,8 @@ export class LockCalls {
    * process, `pid` is the process that opened the file.
    */
   #publishOf(owner: bigint, pid: number | null, then: () => void): void {
-    // Include files with a commit in progress, which may need another attempt. If the lock
-    // were released now, that attempt could come after the writes of the next holder.
+    // Also wait for files whose commit is in progress, because it might have to be retried. If the
+    // lock were released now, the retry could come after the next lock holder's writes.
     const written = [...this.#shared.handles.all()].filter(({ caller, draft, commit }) =>
       draft.isBy(owner) || commit?.draft.isBy(owner) ||
       (caller.pid === pid && (draft.written || commit !== null))
@@ -377,8 +382,8 @@ export class LockCalls {
     const { handles, parts } = this.#shared;
     let lost = 0;
     for (const file of handles.all()) {
-      // All files with uncommitted changes are affected: it is not known which lock protected a
-      // write, and usually it is a lock on another file.
+      // After this node has lost its locks, fail every file with uncommitted changes: it is not
+      // known which lock protected a write, and usually it is a lock on another file.
       if (!file.locked && file.draft.empty && file.commit === null) continue;
       lost++;
       file.locked = false;

@@ -93,8 +93,8 @@ export class Names {
         () => this.rename(request),
       );
     }
-    // Commit the source file's pending writes only once before the rename. Otherwise a program that
-    // keeps writing to it could delay the rename forever.
+    // Commit the source file's pending writes before the rename, but only once: otherwise a program
+    // that keeps writing to the file could delay the rename forever.
     const open = target?.place === "row" && !isCommitted ? this.#uncommitted(source) : [];
     if (open.length > 0) return this.#commitFirst(request, nodes.nodeOf(source), open);
     const replaces = target?.place === "row" && target.row.kind === "directory";
@@ -137,7 +137,7 @@ export class Names {
       return calls.reply(request, OK);
     }
     const files = [...handles.on(pending.node)];
-    // Begin with the handle that created the file: its commit adds the file to the tree, even if
+    // Commit the handle that created the file first: that commit adds the file to the tree, even if
     // nothing was written through it.
     const first = files.find((file) => file.creator) ?? files[0];
     const rest = files.filter((file) => file !== first && !file.draft.empty);
@@ -201,7 +201,7 @@ export class Names {
     });
   }
 
-  /** Unlinks a file that has not been committed yet, because its name is given to another file. */
+  /** If the target name of a rename belongs to a new, uncommitted file, unlinks that file. */
   #displace({ ino }: Named, name: string): void {
     const { nodes, handles } = this.#shared;
     const pending = nodes.pendingNamed(ino, name);

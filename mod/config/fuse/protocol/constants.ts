@@ -101,7 +101,7 @@ export const FATTR = {
 /** FOPEN_*: flags in the reply to OPEN and OPENDIR. */
 export const FOPEN = { directIo: 1 << 0, keepCache: 1 << 1, cacheDir: 1 << 3 } as const;
 
-/** FUSE_GETATTR_FH: the handle is valid. */
+/** FUSE_GETATTR_FH: the GETATTR request contains a valid file handle. */
 export const GETATTR_HANDLE = 1;
 /** FUSE_READ_LOCKOWNER and FUSE_WRITE_LOCKOWNER: the lock owner is valid. */
 export const LOCKOWNER = 2;

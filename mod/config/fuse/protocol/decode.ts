@@ -272,7 +272,7 @@ function read(body: LittleReader): FuseCall {
   return { call: "read", handle, offset, size, ...(owned ? { owner } : {}) };
 }
 
-/** Reads struct fuse_read_in for a directory, which has no lock owner. */
+/** Reads the struct fuse_read_in of a directory read, skipping the unused lock owner field. */
 function span(body: LittleReader): { handle: number; offset: number; size: number } {
   const handle = body.id();
   const offset = body.amount();

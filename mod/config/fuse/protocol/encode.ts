@@ -179,8 +179,8 @@ function entryOut(out: LittleWriter, attributes: Attributes): LittleWriter {
 }
 
 /**
- * Writes how long the name and the attributes are valid: first the seconds of both, then the
- * nanoseconds of both.
+ * Writes how long the kernel may cache a directory entry and its attributes: first both timeouts'
+ * seconds, then their nanoseconds.
  */
 function validity(out: LittleWriter, validMs: number): LittleWriter {
   const [seconds, nanoseconds] = timeout(validMs);
@@ -233,7 +233,8 @@ function encodeDirectory(
   const out = head(unique, total);
   for (const { name, attributes, next, bytes } of fitting) {
     const dots = name === "." || name === "..";
-    // The kernel counts no LOOKUP for `.` and `..`, so they must not have a FUSE node ID here.
+    // The kernel does not increment the lookup count of `.` and `..`, so their READDIRPLUS entries
+    // must not carry a FUSE node ID.
     if (plus) dots ? out.skip(ENTRY_OUT_BYTES) : entryOut(out, attributes);
     out.u64(attributes.node).u64(next).u32(bytes.length);
     out.u32(FILE_TYPES[attributes.kind].entry).bytes(bytes);

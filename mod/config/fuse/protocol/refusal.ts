@@ -1,7 +1,7 @@
 /**
  * Maps each cause of a failure to the error that a program gets. The same cause always gives the
- * same error, if possible one that programs know. In Proxmox VE, "no quorum", "busy", "not done in
- * time" and "denied" all look alike (EACCES).
+ * same error, preferably one that programs are familiar with. By contrast, Proxmox VE returns
+ * EACCES for "no quorum", "busy", "timed out" and "denied" alike.
  *
  * @module
  */
@@ -10,7 +10,10 @@ import type { Errno } from "./requests.ts";
 
 /** The error for a change that may still be committed. */
 export const UNKNOWN_OUTCOME: Errno = "ETIMEDOUT";
-/** The error for a change that definitely did not happen, for lack of room or time. */
+/**
+ * The error for a change that definitely did not happen, because a limit was reached or time ran
+ * out.
+ */
 export const BUSY: Errno = "EAGAIN";
 /** The error for a change while this node has no quorum. */
 export const NO_QUORUM: Errno = "EROFS";
@@ -38,8 +41,8 @@ export function errnoOf(code: ProblemCode): Errno {
 }
 
 /**
- * True if another transaction may have caused this problem, so that a retry with the new tree may
- * succeed.
+ * True if another transaction may have caused this problem, so that a retry against the updated
+ * configuration tree might succeed.
  */
 export function isConflict(code: ProblemCode): boolean {
   return code === "config.version-mismatch" || code === "config.exists" ||

@@ -1,7 +1,7 @@
 /**
- * The kernel's requests and the replies to them, in decoded form: the types between the codec and
- * the code that implements the file system. Only the codec knows the protocol's numeric constants
- * (linux/fuse.h).
+ * The kernel's requests and the replies to them, in decoded form. These types are the interface
+ * between the FUSE codec and the file system implementation. Only the codec knows the protocol's
+ * numeric constants (linux/fuse.h).
  *
  * @module
  */
@@ -14,7 +14,7 @@ export interface Caller {
   readonly pid: number;
 }
 
-/** A locked byte range; `end` is inclusive, and 2 ** 63 − 1 is the end of every file. */
+/** A locked byte range; `end` is inclusive, and 2 ** 63 − 1 means "to the end of the file". */
 export interface LockRange {
   readonly kind: "read" | "write" | "unlock";
   readonly start: bigint;
@@ -261,7 +261,7 @@ export type FuseReply =
     readonly direct?: boolean;
   }
   | { readonly reply: "written"; readonly size: number }
-  /** As many entries as fit the requested size. */
+  /** The reply to READDIR: as many entries as fit into the requested size. */
   | { readonly reply: "directory"; readonly entries: readonly DirectoryEntry[] }
   | {
     readonly reply: "statfs";
@@ -278,7 +278,7 @@ export type FuseReply =
 export type FuseNotice =
   | { readonly notice: "inode"; readonly node: number }
   | { readonly notice: "entry"; readonly directory: number; readonly name: string }
-  /** Like `entry`; in addition, programs that watch the file with inotify(7) see it deleted. */
+  /** Invalidates a cached directory entry, and also reports the deletion to inotify(7) watchers. */
   | {
     readonly notice: "delete";
     readonly directory: number;

@@ -2,7 +2,7 @@
 import { clipText } from "../../../base/codec/bytes.ts";
 import { LOG_KEPT_MAX, LOG_SHOWN_MAX, LOG_TEXT_MAX } from "../limits.ts";
 
-/** The part of an entry that the caller provides when it logs a message. */
+/** The fields of a cluster log entry that the caller provides when it logs a message. */
 export interface LogLine {
   /** Time of the message, in seconds since 1970, by the clock of the node that logged it. */
   readonly time: number;
@@ -13,7 +13,7 @@ export interface LogLine {
 
 /** One entry, with the field names of Proxmox VE; (`time`, `node`, `uid`) identifies it. */
 export interface LogEntry extends LogLine {
-  /** Sequence number among the entries of its node. */
+  /** Sequence number of the entry; each node numbers its own entries. */
   readonly uid: number;
   readonly tag: string;
   readonly pid: number;

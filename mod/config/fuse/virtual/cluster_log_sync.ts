@@ -1,9 +1,9 @@
 /**
- * Distributes the entries of `.clusterlog` to every node that has a mount. Such a node asks each
- * member for the entries that it knows, and repeats this from time to time. A member that was asked
- * sends its newest entries immediately, and then each new entry that it logs, in at most one frame
- * per second. All of this is best effort: lost entries come with the next reply, and duplicates are
- * detected. None of it goes through the replicated log.
+ * Distributes the entries of `.clusterlog` to every node that has mounted the file system. Such a
+ * node periodically asks each member for its entries. A member that was asked sends its newest
+ * entries immediately, and then each new entry that it logs, in at most one message per second. All
+ * of this is best effort: lost entries come with the next reply, and duplicates are detected. None
+ * of it goes through the replicated log.
  *
  * @module
  */
@@ -13,12 +13,13 @@ import type { MemberHealth } from "../../../streams.ts";
 import type { ClusterLog, LogEntry } from "./cluster_log.ts";
 import type { MessageOf } from "../../wire/messages.ts";
 
-/** Shortest time between two frames with log entries to the same node. */
+/** Minimum interval between messages that carry cluster log entries to the same node. */
 export const LOG_GAP_MS: Millis = 1000;
-/** Time after which an unanswered request is retried. */
+/** Time after which an unanswered request for a member's cluster log entries is retried. */
 export const LOG_RETRY_MS: Millis = 5000;
 /**
- * Time after which an answered request is sent again, to fetch entries that were lost in transit.
+ * Time after which a member that has answered is asked for its cluster log entries again, in case
+ * some were lost in transit.
  */
 export const LOG_AGAIN_MS: Millis = 60_000;
 
@@ -52,7 +53,7 @@ export class LogCourier {
   readonly #online = new Map<NodeId, BootId | null>();
   readonly #asked = new Map<NodeId, Asked>();
   readonly #readers = new Map<NodeId, Reader>();
-  /** True if this node has a mount, through which programs may read the log. */
+  /** True if the file system is mounted on this node, so that programs can read `.clusterlog`. */
   reads = false;
 
   constructor(parts: LogCourierParts) {
@@ -68,14 +69,14 @@ export class LogCourier {
     else this.#online.delete(node);
   }
 
-  /** Called when a member with a mount asks for entries. */
+  /** Called when another member requests this node's cluster log entries. */
   onAsk(from: NodeId): void {
     const reader = this.#readers.get(from);
     if (reader !== undefined) reader.upTo = null;
     else this.#readers.set(from, { sentAt: EPOCH, upTo: null });
   }
 
-  /** Called when a member has sent the entries that it knows. */
+  /** Called when a member has sent cluster log entries. */
   onEntries(from: NodeId, entries: readonly LogEntry[]): void {
     const asked = this.#asked.get(from);
     if (asked !== undefined) asked.answered = true;

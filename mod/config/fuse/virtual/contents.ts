@@ -102,7 +102,8 @@ export class Texts {
 
   #version(): unknown {
     const { spec, version } = this.#parts.cluster();
-    // pentad has no key-value store, but the format lists every node, even one without keys.
+    // pentad has no key-value store, but Proxmox VE's `.version` format lists every node under
+    // `kvstore`, even one without keys.
     const kvstore = Object.fromEntries(spec.members.map(({ name }) => [name, {}]));
     return {
       starttime: this.#startedAt,

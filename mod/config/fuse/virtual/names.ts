@@ -1,6 +1,6 @@
 /**
- * Names in the root that are not in the replicated tree: virtual files and links, each with a fixed
- * FUSE node ID.
+ * Entries of the mount's root directory that are not in the replicated tree: virtual files and
+ * links, each with a fixed FUSE node ID.
  *
  * @module
  */

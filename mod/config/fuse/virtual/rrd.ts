@@ -21,7 +21,7 @@ export interface NodeSample {
   readonly vitals: Pick<Vitals, "load" | "ioDelay">;
 }
 
-/** What the HA manager decided about a guest. */
+/** A Proxmox VE guest, and whether the HA manager has decided that it should run. */
 export interface GuestSample {
   readonly vmid: string;
   /** The name in the guest's configuration file; null if there is none. */

@@ -22,7 +22,7 @@ export const OBSERVED: readonly string[] = [
   ...["mapping/pci.cfg", "mapping/usb.cfg"],
 ];
 
-/** Keeps the change counters up to date. */
+/** Maintains the change counters shown in the virtual file `.version`. */
 export class Versions {
   readonly #counters = new Map<string, number>(OBSERVED.map((path) => [path, 0]));
   #guests = 0;
