@@ -24,8 +24,8 @@ import {
 import { RESOURCES_MAX } from "./files/resources.ts";
 
 /**
- * First byte of this frame. It differs from the first byte of a `Report`, so that the two can be
- * told apart.
+ * First byte of a message about live migrations. It differs from the first byte of a `Report`, so
+ * that the two can be told apart.
  */
 const VERSION = 2;
 /** Maximum number of migrations that one node reports at a time. */
@@ -84,7 +84,7 @@ export function about<T extends { readonly id: string; readonly live: number }>(
   return list?.find((each) => each.id === id && each.live === live);
 }
 
-/** Shortens a reason so that it fits into a report. */
+/** Truncates an error message so that it fits into a report about live migrations. */
 export function shortened(why: string): string {
   return clipText(why, WHY_MAX);
 }

@@ -95,8 +95,8 @@ export class StoryReader {
   /** Returns the reduced transaction, and whether it says anything about the resource itself. */
   read(step: WrittenStep): StoryStep & { readonly own: boolean } {
     const { txn_id, time, author, reason, status, commands, resources } = step;
-    // Parse the older status last, so that it stays cached: a caller that reads the transactions in
-    // reverse order needs it next.
+    // Parse the new `ha/manager_status` first, so that the old one stays cached: a
+    // caller that reads the transactions in reverse order needs it next.
     const now = this.#statusIn(status?.after ?? null);
     const old = this.#statusIn(status?.before ?? null);
     const nodes = status === null ? [] : [...now.nodes].flatMap(([node, entry]) => {
@@ -149,13 +149,15 @@ class Teller {
   readonly #own = new Set<number>();
   readonly #id: ResourceId;
   readonly #nameOf: NameOf;
-  /** Index of the newest line about each node, by the node's name. */
+  /** Index of the newest history line about each node, by the node's name. */
   readonly #nodes = new Map<string, number>();
-  /** Index of the newest line with a command, by the node or resource that the command names. */
+  /**
+   * For each node or resource, the index of the newest history line with a user command about it.
+   */
   readonly #orders = new Map<string, number>();
-  /** Index of the newest line about the resource itself. */
+  /** Index of the newest history line about the resource's state. */
   #resource: number | null = null;
-  /** Index of the newest line about the resource's definition. */
+  /** Index of the newest history line about the resource's definition. */
   #definition: number | null = null;
   /** The node to which the manager last assigned the resource. */
   #at: NodeId | null = null;
@@ -225,7 +227,7 @@ class Teller {
   #hearNode(step: StoryStep, { node, old, now }: StoryStep["nodes"][number]): void {
     const name = this.#nameOf(node);
     const given = this.#orders.get(name);
-    // Each command is carried out only once, so it is the cause of at most one line.
+    // A user command is carried out only once, so it can explain at most one event in the history.
     const order = (...verbs: string[]) => {
       if (given === undefined || !verbs.includes(this.#verbAt(given))) return null;
       this.#orders.delete(name);
@@ -260,8 +262,8 @@ class Teller {
   }
 
   /**
-   * Returns the index of the line that led to a decision about the resource, according to the
-   * decision's reason.
+   * Returns the index of the history line whose event caused a decision about the resource, judging
+   * by the reason that the manager gave.
    */
   #causeOf(
     { why, from, waited }: {
@@ -310,7 +312,7 @@ class Teller {
   }
 }
 
-/** True if the two entries do not differ in anything that the history shows. */
+/** True if two status entries of a node agree in every field that a resource's history shows. */
 function sameNode(a: NodeEntry, b: NodeEntry): boolean {
   return a.state === b.state && a.maintenance === b.maintenance &&
     a.shutdown?.how === b.shutdown?.how;

@@ -1,6 +1,6 @@
 /**
- * A plan in progress: the entries of nodes and resources, and running totals, so that each
- * placement takes the previous ones into account.
+ * The manager's working state during one round of planning: its decisions about nodes and resources
+ * so far, and running totals, so that each placement takes the previous ones into account.
  *
  * @module
  */
@@ -19,7 +19,7 @@ const HOLDS: ReadonlySet<string> = new Set([
   "freeze",
 ]);
 
-/** The entries of all nodes and resources, as decided so far in this plan. */
+/** The manager's decisions about all nodes and resources so far in this round of planning. */
 export class Draft {
   readonly nodes: Map<NodeId, NodeEntry>;
   /**
@@ -62,7 +62,7 @@ export class Draft {
     return this.#services.get(id);
   }
 
-  /** Sets the entry of a resource; null removes it. */
+  /** Records the manager's decision about a resource; null removes the resource. */
   set(id: ResourceId, entry: ServiceEntry | null): void {
     const old = this.#services.get(id);
     if (old === entry) return;
@@ -111,7 +111,7 @@ export class Draft {
 
   /**
    * Returns the memory that is left on a node, in bytes, once everything assigned to it is running;
-   * null if the node has not reported its size.
+   * null if the node has not reported its total memory.
    */
   freeMemory(node: NodeId): number | null {
     const size = this.#sizes?.node(node) ?? null;

@@ -12,7 +12,7 @@ import type { Resource } from "../files/resources.ts";
 import type { Situation } from "./plan_input.ts";
 import type { NodeEntry } from "../files/manager_status.ts";
 
-/** Tracks the proofs of node death that one of the manager's plans uses or is waiting for. */
+/** Tracks the proofs of node death that the manager uses or waits for in one round of planning. */
 export class Proofs {
   /** The nodes to lock out of shared disks; becomes `Plan.eject`. */
   readonly eject = new Map<NodeId, readonly string[] | null>();
@@ -41,7 +41,7 @@ export class Proofs {
   of(node: NodeId, resource: Resource | undefined): DeathProof | null {
     const entry = this.#nodes.get(node);
     // Keep the node in `awaited` even if its death is already proven, because the proof must still
-    // hold when the plan is committed.
+    // hold when the manager's decisions are committed.
     this.awaitDeath(node);
     if (entry?.state === "dead") return entry.proof ?? "wait";
     if (entry === undefined || resource?.recoverOn !== "storage") return null;
@@ -55,7 +55,7 @@ export class Proofs {
   }
 
   /**
-   * Requests that the node be removed from every shared disk that its resources use, or from all
+   * Requests that the node be locked out of every shared disk that its resources use, or out of all
    * disks if one of the resources does not name its disks.
    */
   #wantEjected(node: NodeId, luns: readonly string[]): void {

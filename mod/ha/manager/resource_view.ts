@@ -25,7 +25,10 @@ export interface Shown {
   readonly id: ResourceId;
   readonly state: ServiceState;
   readonly node: NodeId | null;
-  /** The node to which the resource returns once that node can take it again; null if it stays. */
+  /**
+   * The node that the resource will fail back to once that node can take it again; null if no
+   * failback is pending.
+   */
   readonly home: NodeId | null;
   readonly wanted: string;
   readonly reason: string;
@@ -45,15 +48,15 @@ export class ResourceBoard {
   readonly #context: HaContext;
   readonly #shown = new Map<ResourceId, Shown>();
   /**
-   * When each resource will have been healthy, or in `error`, long enough for its failures to be
-   * cleared.
+   * For each resource, the time at which its past failures can be cleared, provided that it stays
+   * healthy (or in `error`) until then.
    */
   readonly #steadyAt = new Map<ResourceId, Instant>();
   /**
    * The last logged state of each resource that the manager has assigned to this node.
    */
   readonly #said = new Map<ResourceId, ServiceState>();
-  /** The text of each reason, so that it is formatted only once. */
+  /** Caches the formatted text of each `Reason`. */
   readonly #sentences = new WeakMap<Reason, string>();
 
   constructor(context: HaContext) {
@@ -83,8 +86,8 @@ export class ResourceBoard {
       readonly vitals: () => string;
       readonly onRunning: (id: ResourceId, node: NodeId) => void;
       /**
-       * True if this node has applied the current decisions. Otherwise changes in a resource's
-       * state are not logged, because they may have happened long ago.
+       * True if this node has applied the manager's latest decisions. Otherwise changes in a
+       * resource's state are not logged, because they may have happened long ago.
        */
       readonly isNews: boolean;
     },

@@ -19,17 +19,17 @@ export interface Candidate {
   readonly node: NodeId;
   readonly name: string;
   readonly vitals: Vitals | null;
-  /** Number of resources that the node has, or was just given. */
+  /** Number of resources on the node, including those that were just assigned to it. */
   readonly resources: number;
   /**
-   * Number of resources assigned to the node in this plan, or assigned earlier and not yet running.
+   * Number of resources that are assigned to the node but not yet running.
    */
   readonly placed: number;
   /** Points that soft rules add to the score or subtract from it. */
   readonly lean?: number;
 }
 
-/** The score of one node, with every term of the sum. */
+/** The score of one node, and the components that it is computed from. */
 export interface Score {
   readonly node: NodeId;
   readonly name: string;

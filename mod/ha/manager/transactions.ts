@@ -54,7 +54,10 @@ export function unlockOf(clerk: Clerk, epoch: number): Transaction {
   return sign(clerk, { expect, operations, reason: "the manager stops" });
 }
 
-/** Returns the transaction that writes decisions, and removes the commands that led to them. */
+/**
+ * Returns the transaction that stores the manager's decisions and removes the user commands that it
+ * has processed.
+ */
 export function decisionOf(
   clerk: Clerk,
   files: HaFiles,
@@ -63,14 +66,17 @@ export function decisionOf(
     readonly bytes: Uint8Array | null;
     /** The last good definitions from user-edited files, to be saved in their `.good` files. */
     readonly records?: readonly DueRecord[];
-    /** The new mode of the HA stack; null if the mode does not change. */
+    /** The new HA mode (armed, disarmed or arming); null if it does not change. */
     readonly mode?: Mode | null;
     /**
      * The new list of forcibly removed nodes, without those that a user has just confirmed dead;
      * null if the list is unchanged.
      */
     readonly out?: ReadonlyMap<NodeId, string> | null;
-    /** Virtual machine definitions that move to their new owners with this decision. */
+    /**
+     * Operations that move the definition files of virtual machines to the directories of their new
+     * nodes.
+     */
     readonly moves?: Pick<Transaction, "expect" | "operations"> | null;
     /**
      * The reasons that the manager logged for its decisions. Those that explain a refused command
@@ -84,7 +90,8 @@ export function decisionOf(
     ...parents.map((path) => ({ path, version: 0 })),
     { path: LOCK, version: epoch },
     { path: STATUS_FILE, version: files.statusVersion },
-    // The plan depends on whether HA is armed, so reject it if that has changed in the meantime.
+    // The manager's decisions depend on whether HA is armed, so the transaction must fail if that
+    // has changed in the meantime.
     { path: DISARM_FILE, version: files.modeVersion },
   ];
   const operations: Operation[] = parents.map((path) => ({ op: "mkdir", path }));

@@ -138,8 +138,8 @@ export class ActionDriver {
         const driver = this.#of(effect.spec.action);
         return this.#unlessKilled(effect, (spec, done) => {
           const held = processes.note(spec.id) !== null;
-          // A virtual machine's leftover processes may still write to its disks, so the
-          // virtual machine counts as running.
+          // If a virtual machine has not been cleaned up yet, report it as running: its leftover
+          // processes might still write to its disks.
           if (held && isGuest(effect.spec.action)) return done(null);
           if (held) {
             return done(once("An instance that pentad started here has not been cleaned up yet"));
@@ -185,7 +185,10 @@ export class ActionDriver {
     });
   }
 
-  /** Calls `next` unless the resource's former cluster manager still runs on this host. */
+  /**
+   * Calls `next` unless the cluster software that managed the resource before pentad is still
+   * running on this host.
+   */
   #unlessManaged({ id, former }: StartSpec, done: Done, next: () => void): void {
     if (former === undefined) return next();
     const { process: processes } = this.#ports;

@@ -39,23 +39,23 @@ const WHY_BYTES_MAX = 300;
  */
 const STOPS_MAX = 32;
 /**
- * A failed stop is retried only while fewer than this many resources are stopping, so that
- * resources that cannot be stopped do not keep the others from stopping.
+ * A failed stop is retried only if fewer than this many stops are in progress, so that resources
+ * that cannot be stopped do not starve the others.
  */
 const STOPS_REPEATED_MAX = 16;
 
 /** What the agent may do now, as decided by `core.ts`. */
 export interface Permit {
   /**
-   * True if the agent may start resources: the node holds its lease, has passed a read barrier in
-   * this tenure, is online according to the manager's decisions, and knows whether it has a
+   * True if the agent may start resources: the node holds its lease, has passed a read barrier
+   * since acquiring it, is online according to the manager's decisions, and knows whether it has a
    * watchdog.
    */
   readonly start: boolean;
   /**
    * True if this node holds its lease, but neither it nor any other node is in contact with a
    * majority. Nothing can be decided then, so no other node can take over a resource that fails
-   * here. The agent restarts the resources that ran here as often as necessary.
+   * here. The agent therefore restarts failed resources locally, ignoring their restart limit.
    */
   readonly alone: boolean;
   /**
@@ -342,8 +342,8 @@ export class Agent {
     const { id, state, sum, why } = local;
     const runs = resource?.wanted === "started" && state === "running";
     const now = runs ? sumIn(resource) : null;
-    // A virtual machine has no definition checksum here. Its driver detects a changed definition
-    // and reports that in `why`.
+    // Virtual machines have no definition checksum to compare. Instead, their driver detects a
+    // changed definition and reports it in `why`.
     const isOutdated = (now !== null && sum !== null && now !== sum) ||
       (runs && why.includes(OUTDATED));
     if (isOutdated && !local.isOutdated) {
@@ -412,8 +412,8 @@ export class Agent {
       } else if (keeps && state !== "stopping" && because === null) {
         if (state === "running") local.held = null;
       } else if (may || state === "stopping") {
-        // While HA is disarmed, the other nodes stop nothing, so do not wait for their resources to
-        // stop first.
+        // While HA is disarmed, do not wait for dependent resources on other nodes to stop first,
+        // because those nodes will not stop them.
         const isNew = local.held === null;
         local.held = this.#order.stopsAfter(view, id, { all: drain, alone: permit.hold });
         if (isNew && local.held !== null) {
@@ -442,7 +442,7 @@ export class Agent {
     const ours = entry?.node === this.#context.self;
     if (ours && entry.state === "started") {
       // A halted virtual machine that was created to receive a migration must be removed once the
-      // migration is over, or it would keep the real one from starting here.
+      // migration is over, or it would block a normal start of that machine here.
       return !isGuestRoom(local) || this.#migrations.keeps(local, entry);
     }
     return (ours && entry.state === "fence") || this.#migrations.keeps(local, entry);
@@ -557,8 +557,8 @@ export class Agent {
     const again = scope === "once" && (local.tries <= max || this.#isAlone);
     local.state = "stopping";
     local.then = again ? "waiting" : scope === "everywhere" ? "invalid" : "failed";
-    // Resources that need the failed one must stop before it is cleaned up: they may
-    // still use its mount.
+    // Resources that need the failed one must stop before it is cleaned up: they might still be
+    // using a file system that it has mounted.
     const waits = (this.#view?.rules.after(local.id) ?? []).length > 0;
     if (!waits) this.#end(local, resource);
     if (!again) return;
@@ -612,7 +612,7 @@ export class Agent {
   }
 }
 
-/** The remark shown to users for a resource on this node; empty if there is none. */
+/** The status note shown to users for a resource on this node; empty if there is none. */
 function remarkOn({ held, state, why, isOutdated }: Local): string {
   if (held !== null) return formatReason(held);
   if (!isOutdated || state !== "running" || why.includes(OUTDATED)) return why;
@@ -624,9 +624,9 @@ function sumIn(resource: Resource | undefined): string | null {
 }
 
 /**
- * Returns, as text, the settings of a resource's check that can be changed while the resource runs.
- * If a changed check fails and has never succeeded, the mistake is more likely in the check than in
- * the resource.
+ * Serializes a resource's health check settings, to detect when they are changed on a running
+ * resource. If a changed check fails without ever having succeeded, the fault is more likely in the
+ * check than in the resource.
  */
 function checkOf({ action, monitorTimeoutMs }: Resource): string {
   return JSON.stringify(["monitor" in action ? action.monitor : null, monitorTimeoutMs]);

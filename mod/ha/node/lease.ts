@@ -14,7 +14,7 @@
 import { after, earliest, EPOCH, type Instant, latest, NEVER } from "../../base/time.ts";
 import type { Millis } from "../../base/time.ts";
 
-/** How a call changed the lease. */
+/** The effect of an operation on this node's lease. */
 export type LeaseTurn = "none" | "began" | "advanced" | "lapsed";
 
 /** Tracks whether this node holds its lease. */
@@ -131,8 +131,8 @@ export class Guard {
   /** Makes the lease lapse immediately, even if it has not expired yet. */
   lapse(now: Instant): LeaseTurn {
     this.#lapsedAt = now;
-    // Set this even if no lease is held: the caller is about to kill all resources, and the node
-    // must not get a new lease until that has completed.
+    // Block a new lease even if none is held now: the caller is about to kill all resources, and
+    // the node must not get a lease until they are gone.
     this.#dirty = true;
     this.#suspended = false;
     if (!this.#held) return "none";
@@ -150,7 +150,7 @@ export class Guard {
     return ++this.#failures;
   }
 
-  /** Records that nothing runs on this node any more, so that a new tenure may begin. */
+  /** Records that nothing runs on this node any more, so that it can acquire a new lease. */
   clean(): void {
     this.#failures = 0;
     this.#left = null;

@@ -1,8 +1,8 @@
 /**
- * Suspends this node's lease while HA is disarmed, once a read barrier in the current tenure has
- * shown that HA is still disarmed. When the node learns that HA is no longer disarmed, it resumes
- * the lease, counted from its newest heartbeat that the other nodes are known to have received. For
- * what the manager may rely on in between, see `mode.ts`.
+ * Suspends this node's lease while HA is disarmed, once a read barrier made under the current lease
+ * has shown that HA is still disarmed. When the node learns that HA is no longer disarmed, it
+ * resumes the lease, counted from its newest heartbeat that the other nodes are known to have
+ * received. For what the manager may rely on in between, see `mode.ts`.
  *
  * @module
  */
@@ -33,8 +33,9 @@ export class Duty {
   /**
    * True if a restarted daemon found HA disarmed in its stored decisions, and no read barrier has
    * yet shown whether that is still so. The resources are already running without a lease, so the
-   * daemon does not take a lease yet: it could expire, killing the resources, while the barrier
-   * goes unanswered. In the meantime, the keeper enforces the last lease that it was given.
+   * daemon does not take a lease yet: if the barrier went unanswered, that lease could expire and
+   * the resources would be killed. In the meantime, the keeper enforces the last lease that it was
+   * given.
    */
   get waits(): boolean {
     const { lease } = this.#parts;

@@ -66,7 +66,7 @@ export function reportedState({ state, held }: Local): LocalState {
 export interface Local {
   readonly id: ResourceId;
   state: LocalPhase;
-  /** Tag of the action in progress; null if there is none. */
+  /** ID of the action (such as a start or stop) in progress; null if there is none. */
   op: number | null;
   /** The phase that the resource enters once the current stop completes. */
   then: "gone" | "waiting" | "failed" | "invalid";

@@ -22,9 +22,10 @@ import type { ServiceEntry } from "../files/manager_status.ts";
 /** How long the source node of a migration waits for the target node to be ready. */
 export const ARRIVAL_MS: Millis = 30_000;
 /**
- * After a live migration of a virtual machine has failed, only a user can request another one for
- * this long. Each further failure makes the pause longer, so that a transient failure does not keep
- * a machine away from its group, and a machine that cannot migrate is not tried over and over.
+ * How long automatic migrations of a virtual machine are paused after a live migration has failed;
+ * a user can still request one. The pause starts short, so that a transient failure does not
+ * separate the machine from its resource group for long. It grows with each failure, so that a
+ * machine that cannot migrate is not retried constantly.
  */
 const PAUSE_MS: Millis = 15_000;
 const PAUSE_GROWTH = 4;
@@ -138,8 +139,8 @@ export class Migrations {
     const { resource: { id } } = permit;
     if (this.#refused.get(id)?.live === entry.live) return;
     if (entry.state === "started") {
-      // The virtual machine was running elsewhere until now, so it is resumed here rather than
-      // booted.
+      // The virtual machine has just been live-migrated to this node, so resume it instead of
+      // booting it.
       if (entry.node === self && permit.start) this.#resume(entry.live, permit);
     } else if (entry.state !== "relocate" || entry.target === null || entry.node === null) return;
     else if (entry.node === self) this.#send(entry.live, entry.target, permit);

@@ -44,7 +44,7 @@ export class StatusReports {
   readonly #lost = new Set<NodeId>();
   /** Nodes that have reported nothing since they were last online. */
   readonly #outdated = new Set<NodeId>();
-  /** True if a node has come back and may have missed this node's last report. */
+  /** True if another node is back online and might have missed this node's last report. */
   #isOwed = false;
   #vitals: Vitals | null = null;
   #said = "";
@@ -110,9 +110,9 @@ export class StatusReports {
   }
 
   /**
-   * Returns this node's final report, for use after it has failed and stopped all resources; null
-   * if it failed before it had listed the resources running here. The report is like that of a node
-   * that has shut down, because this incarnation starts nothing again.
+   * Returns this node's final report, for use after the node has failed and stopped all resources;
+   * null if the node failed before it knew which resources were running on it. The report is like
+   * that of a node that has shut down, because this incarnation starts nothing again.
    */
   last(): Uint8Array | null {
     if (!this.#parts.agent.ready) return null;
@@ -147,8 +147,8 @@ export class StatusReports {
   }
 
   /**
-   * Returns a node's message if the node is online and sent it in its current incarnation;
-   * otherwise null.
+   * Returns `said`, a message from `node`, if that node is online and sent it in its current
+   * incarnation; otherwise null.
    */
   #ofNow<T extends { readonly boot: string }>(node: NodeId, said: T | undefined): T | null {
     const known = this.#parts.health(node);
@@ -158,8 +158,8 @@ export class StatusReports {
   /** Sends this node's report to all members if it has changed, or if `anyway` is true. */
   report(anyway: boolean): void {
     if (!this.#parts.agent.ready) return;
-    // Send the news about migrations before the report: a node that reads in the report that a
-    // virtual machine is gone must already know whether it was handed over.
+    // Send the migration report before the status report: a node that learns that a virtual machine
+    // is no longer here must already know whether it was migrated.
     this.#reportNews(anyway);
     const { version: _version, ...report } = this.#own();
     const { status, departure, watchdog, services } = report;

@@ -1,6 +1,7 @@
 /**
- * Orderly shutdown of this node. If the policy says so, the node first asks the manager to freeze
- * or move its resources. Then it stops what is left, and leaves.
+ * Orderly shutdown of this node. If the policy says so, the node first asks the manager to move its
+ * resources, or to freeze them (have them wait for the node's return). Then it stops what is left,
+ * and leaves.
  *
  * Every wait has a time limit, so that the rest of the cluster can never block a shutdown.
  *
@@ -123,8 +124,8 @@ export class Departure {
    */
   isSettled(): boolean {
     const { now, timing, self } = this.#see();
-    // While HA is disarmed, the manager decides nothing, and a single node has no peer to report
-    // to.
+    // There is no need to wait if HA is disarmed, because the manager then decides nothing, or if
+    // this is the only node, because there is no peer to report to.
     if (this.#files.mode === "disarmed" || this.#context.spec.members.length === 1) return true;
     if (this.#emptyAt === NEVER) this.#emptyAt = now;
     const moves = [...this.#files.status.services.values()].some(({ node, state }) =>
@@ -169,5 +170,5 @@ export class Departure {
   }
 }
 
-/** States in which a resource need not be moved. */
+/** States in which a resource need not be moved off a node that is shutting down. */
 const AT_REST: ReadonlySet<string> = new Set(["stopped", "error", "recovery"]);

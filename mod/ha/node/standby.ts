@@ -58,7 +58,10 @@ export class Standby {
     return this.#checks.get(id)?.lacks ?? "";
   }
 
-  /** True if the resource must be checked again, `sinceMs` after its last check. */
+  /**
+   * True if the resource's prerequisites must be checked again; `sinceMs` is the time since the
+   * last check.
+   */
   isDue({ id, action }: { readonly id: ResourceId; readonly action: Action }, sinceMs: Millis) {
     const check = this.#checks.get(id);
     if (check === undefined) return false;

@@ -27,10 +27,10 @@ const LOOKS_MAX = 4;
 
 /**
  * The kinds of resources for which a node checks whether they were started outside of pentad.
- * Others need no check: an address is probed on the network, and a virtual machine has an owner. A
- * command that was started outside of pentad cannot be recognized. An address is checked only if
- * the definition names a previous cluster manager to adopt it from: any other address on an
- * interface may be the host's own.
+ * Others need no check: an address is probed on the network, and a virtual machine can be started
+ * only on the node that holds its definition. A command that was started outside of pentad cannot
+ * be recognized. An address is checked only if the definition names a previous cluster manager to
+ * adopt it from: any other address on an interface may be the host's own.
  */
 const KINDS: readonly Action["kind"][] = ["systemd", "ocf", "container"];
 
@@ -67,8 +67,8 @@ export function isLeft(
 ): boolean {
   const resource = definitions.resources.get(id);
   if (isOpen(entry, resource)) return true;
-  // The manager decides nothing about a resource that is ignored or whose definition cannot be
-  // read, even if its decisions were lost.
+  // Leave a resource alone if it is ignored or its definition is unreadable: the manager makes no
+  // decision about it, even if the manager's status file was lost.
   return entry === undefined && (isUnread(definitions, id) || resource?.wanted === "ignored");
 }
 
@@ -202,16 +202,16 @@ export class Strays {
       may && (leaving.has(each.id) || isOpen(services.get(each.id), each))
     );
     const isNow = this.#open = new Set(open.map(({ id }) => id));
-    // Drop the result of a check once the resource no longer needs one: an administrator may start
-    // it later.
+    // Once a resource is no longer waiting to be placed, forget whether it was found running here:
+    // an administrator might start it later.
     for (const found of [this.#absent, this.#byHand, this.#failures]) {
       for (const id of found.keys()) if (!isNow.has(id)) found.delete(id);
     }
     this.#standby.keep((id) => maybeStray(resources.get(id)));
     this.#tell();
     if (!may || this.#looks.size >= LOOKS_MAX) return;
-    // Skip OCF resources that run on another node, because some of their checks are
-    // expensive.
+    // Do not periodically probe for OCF resources that run on another node, because some OCF probes
+    // are expensive.
     const placed = known.filter(({ id, action }) => {
       const entry = services.get(id);
       if (needsStandby(action)) return entry?.node !== this.#context.self;
@@ -227,7 +227,7 @@ export class Strays {
     // due.
     const awaited = open.filter((each) =>
       !this.#absent.has(each.id) && !busy.has(each.id) &&
-      // Retry a failed check, and check a virtual machine, at most once every `haRoundMs`.
+      // Probe at most once per `haRoundMs` for a virtual machine, or after a failed probe.
       ((!leaving.has(each.id) && !this.#failures.has(each.id)) ||
         now - lookedAt(each) >= timing.haRoundMs)
     );
@@ -251,7 +251,10 @@ export class Strays {
     this.#tell();
   }
 
-  /** Returns the virtual machines that this node owns and that are to move to another node. */
+  /**
+   * Returns the stopped virtual machines whose definition is on this node and that are due to move
+   * to another node.
+   */
   #leavingHere(
     resources: readonly Resource[],
     services: ManagerStatus["services"],
@@ -266,8 +269,8 @@ export class Strays {
   }
 
   /**
-   * Updates the check results in this node's report. While checks are still in progress, this
-   * happens at most once per `haRoundMs`.
+   * Updates the list, in this node's report, of resources that were found not to be running here.
+   * While checks are still in progress, this happens at most once per `haRoundMs`.
    */
   #tell(): void {
     const { now, timing } = this.#context;
@@ -282,8 +285,9 @@ function runsElsewhere(entry: ServiceEntry | undefined): boolean {
 }
 
 /**
- * Returns the resources that run exactly the same thing as another resource, for example because
- * there is one for each node. A check cannot tell which of them is running here.
+ * Returns the resources that run the same unit, agent or command as another resource, with
+ * identical settings, as when one is defined per node. A check cannot tell which of them is running
+ * here.
  */
 function twinsIn(resources: Definitions["resources"]): ReadonlySet<ResourceId> {
   const known = TWINS.get(resources);

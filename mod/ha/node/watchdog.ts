@@ -47,7 +47,7 @@ export class Arming {
     return this.#state === "closed" ? "opening" : this.#state;
   }
 
-  /** Opens the watchdog. Called when a lease tenure begins. */
+  /** Opens the watchdog. Called when this node acquires a lease. */
   open(): void {
     if (this.#state === "opening" || this.#state === "armed") return;
     this.#state = "opening";

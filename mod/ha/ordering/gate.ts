@@ -24,8 +24,8 @@ export interface OrderView {
 /** Reported states in which no part of a resource is running on that node. */
 export const DOWN: ReadonlySet<LocalState | "unknown"> = new Set(["stopped", "failed", "invalid"]);
 /**
- * Reported states of a resource that is stopping or has failed. Right after a live migration, the
- * state `stopped` is inconclusive, because the resource's new node may not have reported it as
+ * Reported states of a resource that is stopping or has failed. `stopped` is left out because it is
+ * inconclusive right after a live migration: the resource's new node might not have reported it as
  * running yet.
  */
 const ENDING: ReadonlySet<string> = new Set(["stopping", "stuck", "failed", "invalid"]);
@@ -44,13 +44,13 @@ export interface Blocker {
   readonly strict: boolean;
 }
 
-/** Returns why a resource may not start yet; null if it may. */
+/** Returns the dependency that keeps a resource from starting; null if there is none. */
 export function blockerOf(view: OrderView, id: ResourceId): Blocker | null {
   for (const { id: other, by: rule, strict } of earlier(view, id)) {
     const entry = view.entry(other);
     const state = stateOf(view, other);
-    // A strict dependency must not be about to stop, nor on another node if the two must run
-    // together.
+    // Under a `strict` rule, a running dependency does not count if it is about to stop, or if it
+    // runs on another node although it must be colocated with this resource.
     const isOfUse = !strict || !(ends(view, other) || areParted(view, id, other));
     if (state === "running" && isOfUse) continue;
     // Without `strict`, a resource waits for a dependency only if the dependency is about to run,
@@ -78,9 +78,9 @@ export function endsFor(view: OrderView, id: ResourceId): Reason | null {
 }
 
 /**
- * Returns why a resource must not run anywhere for now: one of its dependencies should not or
- * cannot run. Returns null if it may run. A resource that has always run without that dependency
- * keeps running, so a rule that is added later stops nothing.
+ * Returns why a resource must not run anywhere for now: one of its dependencies is meant to be
+ * stopped or is unable to run. Returns null otherwise. A resource that is already running without
+ * that dependency keeps running, so that adding a rule stops nothing.
  */
 export function restsFor(view: OrderView, id: ResourceId, runs: boolean): Reason | null {
   for (const { id: other, by: rule, strict } of view.rules.before(id)) {
@@ -99,7 +99,8 @@ export function restsFor(view: OrderView, id: ResourceId, runs: boolean): Reason
 export function neededElsewhere(view: OrderView, id: ResourceId): ResourceId | null {
   const found = view.rules.before(id).find(({ id: other, strict }) =>
     strict && areParted(view, id, other) && stateOf(view, other) === "running" &&
-    // A dependency that is moving may be on its way here, even if it keeps running during the move.
+    // Ignore a dependency that is being moved, even live: it might be moving to this resource's
+    // node.
     !ends(view, other) && view.entry(other)?.state !== "relocate"
   );
   return found?.id ?? null;
@@ -153,8 +154,9 @@ function earlier(view: OrderView, id: ResourceId): Iterable<Neighbour> {
 }
 
 /**
- * Returns the resources next to a given one in its `ordering` rules. If such a neighbour is down,
- * the next resource in the same rule counts as well, so that the other resources keep their order.
+ * Yields the resources directly before or after `id` (depending on `next`) in its `ordering` rules.
+ * If such a neighbour is down, the next resource in the same rule counts as well, so that the other
+ * resources keep their order.
  */
 function* reach(
   view: OrderView,

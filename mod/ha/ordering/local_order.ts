@@ -43,7 +43,7 @@ export class LocalOrder {
     this.#asked.clear();
   }
 
-  /** Returns why a resource may not start yet; null if it may. */
+  /** Returns why a resource's start must wait; null if it can start now. */
   startsAfter(view: OrderView, { id }: Resource): Reason | null {
     const { deadMs, fenceWaitMs, haRoundMs } = this.#context.timing;
     // A silent node is proven dead after `deadMs + fenceWaitMs`, and the manager may need one more
@@ -77,9 +77,9 @@ export class LocalOrder {
   }
 
   /**
-   * Returns why a resource may not stop yet; null if it may. `all` is true if every resource on
-   * this node is being stopped. `alone` is true if the other nodes will not stop anything, because
-   * HA is disarmed.
+   * Returns why a resource's stop must wait; null if it can stop now. `all` is true if every
+   * resource on this node is being stopped. `alone` is true if the other nodes will not stop
+   * anything, because HA is disarmed.
    */
   stopsAfter(
     view: OrderView,
@@ -113,7 +113,8 @@ export class LocalOrder {
     // If the other resource's node is silent, wait until its lease expires and it kills its
     // resources.
     if (state === "unknown") return this.#waits(`${id} outlasts ${other}`, leaseMs + slackMs);
-    // Otherwise wait long enough to notice if the other resource's node has just fallen silent.
+    // The node that runs `other` still seems alive. Wait long enough to notice if it has in fact
+    // just fallen silent.
     return this.#waits(`${id} stops after ${other}`, deadMs + haRoundMs);
   }
 

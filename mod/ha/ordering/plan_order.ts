@@ -33,8 +33,8 @@ export function waitsFor(situation: Situation, draft: Draft, id: ResourceId): Re
 }
 
 /**
- * Returns the former ID under which a resource is still running, or may be, and the reason why it
- * cannot start yet. Returns null if there is none.
+ * A renamed resource must not start as long as it might still be running under its old ID. Returns
+ * that old ID and the reason for waiting; null if there is nothing to wait for.
  */
 export function waitsForFormer(
   { removed, status }: Situation,
@@ -42,7 +42,8 @@ export function waitsForFormer(
 ): { readonly other: ResourceId; readonly because: Reason } | null {
   const other = removed.formerIds(id).find((each) => status.services.has(each));
   if (other !== undefined) return { other, because: reason("ha.renamed", { id, other }) };
-  // A resource that has already run under this ID cannot be a newly renamed one.
+  // If `id` is already assigned to a node, it cannot be the new ID of a resource that was just
+  // renamed.
   if ((status.services.get(id)?.node ?? null) !== null) return null;
   const kind = id.slice(0, id.indexOf(":") + 1);
   const perhaps = removed.unknown.find((each) =>
@@ -73,14 +74,17 @@ export function stopsFor(situation: Situation, draft: Draft, id: ResourceId): Re
 }
 
 /**
- * True if a resource is known to wait for another one on its current node, so that it can just as
- * well wait on another node.
+ * True if a resource's start is known to be blocked by a dependency, so that moving it to another
+ * node interrupts nothing.
  */
 export function isWaiting(situation: Situation, draft: Draft, id: ResourceId): boolean {
   return blockerOf(viewOf(situation, draft), id)?.unknown === false;
 }
 
-/** Returns why a resource can never start on its node; null if it can. */
+/**
+ * Returns why a resource can never start on its assigned node: it must be colocated with a
+ * dependency that runs elsewhere. Returns null if that is not the case.
+ */
 export function stranded(situation: Situation, draft: Draft, id: ResourceId): string | null {
   const other = neededElsewhere(viewOf(situation, draft), id);
   const node = other === null ? null : draft.get(other)?.node ?? null;

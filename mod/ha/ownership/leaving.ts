@@ -23,8 +23,8 @@ import type { ServiceEntry } from "../files/manager_status.ts";
 import { toldIn } from "../wire.ts";
 
 /**
- * Where a virtual machine starts. `owner`: on the node that owns it. `free`: the owner reports that
- * the virtual machine does not run there, so any node may start it.
+ * Where a virtual machine starts. `owner`: on the node that holds its definition. `free`: the owner
+ * reports that the virtual machine does not run there, so any node may start it.
  */
 export type Start =
   | { readonly at: "owner" }
@@ -69,9 +69,9 @@ export function startOf(situation: Situation, draft: Draft, ask: LeavingVm): Sta
   const word = old.target === null ? null : wordOf(situation, ask);
   if (word === "down") return { at: "free" };
   if (word === "running") return { at: "owner" };
-  // If the owning node has not answered by now, it runs an older pentad version that never will.
-  // Unless a strict rule forbids it, start the virtual machine there, and move it once it is
-  // running.
+  // If the node that holds the virtual machine's definition has still not reported whether the
+  // machine runs there, it has an older pentad version that never will. Unless a strict rule
+  // forbids it, start the machine there, and move it once it is running.
   const isLate = old.target !== null && situation.unseenFor(id) >= LOOK_WAIT_MS;
   if (isLate && !isClosed) return { at: "owner" };
   const because = reason("ha.owner-asked", { id, node: name, to: best.name });
@@ -91,7 +91,8 @@ export function sentWhileStopped(
   if (owner === null || "why" in owner) return null;
   const order = situation.commands.findLast((each) => each.order === "migrate" && each.id === id);
   const target = order?.order === "migrate" ? order.node : old.target;
-  // List a stopped virtual machine on the node that owns it, wherever it ran last.
+  // Assign a stopped virtual machine to the node that holds its definition, regardless of where it
+  // last ran.
   const ended = (because: Reason) => ({
     next: { ...old, node: owner.node, target: null, why: because },
     because,

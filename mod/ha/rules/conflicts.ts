@@ -32,8 +32,8 @@ interface Group {
   /** Name of the rule that binds these resources together; null for a single resource. */
   readonly by: string | null;
   /**
-   * The nodes that all strict rules about these resources allow, with the last such rule; null if
-   * there is no such rule.
+   * The nodes that all strict rules for this group of resources allow, and the name of the last
+   * such rule; null if there is no such rule.
    */
   readonly allowed: { readonly nodes: ReadonlySet<string>; readonly by: string } | null;
 }
@@ -229,8 +229,8 @@ function apartConflict(
 }
 
 /**
- * Returns a conflict if the resources cannot all have a node of their own among those that strict
- * rules allow. Uses Kuhn's matching algorithm.
+ * Returns a conflict if the resources that `rule` keeps apart cannot each get a separate node,
+ * given the nodes that strict rules allow them. Uses Kuhn's matching algorithm.
  */
 function crowded(rule: ResourceRule, groups: ReadonlyMap<ResourceId, Group>): Conflict | null {
   const taken = new Map<string, ResourceId>();

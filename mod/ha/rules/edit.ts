@@ -33,7 +33,7 @@ export interface RuleWorld {
   readonly nodes: readonly string[];
   /** IDs of the resources that rules may name. */
   readonly resources: readonly string[];
-  /** The rules that were in force before, as text; null if none were ever recorded. */
+  /** The text of the last known good rules; null if none were ever saved. */
   readonly record: string | null;
 }
 
@@ -78,8 +78,9 @@ export function editAllRules(
 ): string | RuleRefusal {
   const file = parseSections(text.trim() === "" ? "" : text);
   const [stray] = file.strays;
-  // Refuse to edit a file that has an unreadable line. Such a line may be a damaged rule header, so
-  // pentad keeps enforcing rules that vanish from the file, and removing one would have no effect.
+  // Refuse to edit a file that has an unreadable line. Because that line might be a damaged rule
+  // header, pentad keeps enforcing rules that go missing from such a file, so removing a rule would
+  // have no effect.
   if (stray !== undefined) {
     return { code: "ha.bad-file", why: `"${RULES_FILE}" line ${stray.line}: ${stray.why}` };
   }
@@ -173,7 +174,8 @@ function refusalOf(next: string, { ids, text, world }: Before): RuleRefusal | nu
     .filter(({ rule, other, why }) => isOurs(rule) || isOurs(other) || !before.has(why));
   if (conflict === undefined) return null;
   const involved = [conflict.rule, conflict.other].filter((each) => each !== null);
-  // Name the edited rules first, even if they are not part of the conflict that they cause.
+  // In the error message, name the edited rule first, even if the conflict that it causes is
+  // between two other rules.
   const own = ids.length === 1 ? ids : involved.filter(isOurs);
   const names = [...new Set([...own, ...involved])].map((each) => `"${each}"`).join(" and ");
   return { code: "ha.rule-conflict", why: `${names}: ${conflict.why}` };
@@ -202,8 +204,9 @@ export function checkRules(
 }
 
 /**
- * Returns the enabled rules of the file that name an unknown node or resource, and the groups with
- * errors, by line. Such a rule still applies to the known nodes and resources.
+ * Returns an error, with its line number, for each invalid resource group and for each enabled rule
+ * that names an unknown node or resource. Such a rule still applies to the known nodes and
+ * resources.
  */
 export function strangersIn(text: string | FileText, world: RuleWorld): SectionFault[] {
   const { rules, missing } = readRules(text, world.record);

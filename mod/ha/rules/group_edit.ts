@@ -23,7 +23,7 @@ import { readRules, type Rule } from "./rules.ts";
 /** One change to the groups. */
 export type GroupEdit =
   | { readonly edit: "add" | "set"; readonly name: string; readonly members: readonly string[] }
-  /** Adds members at the end, and removes others. */
+  /** Appends the resources in `add` to the group, and removes those in `remove`. */
   | {
     readonly edit: "change";
     readonly name: string;

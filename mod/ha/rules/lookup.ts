@@ -112,8 +112,8 @@ export class RuleBook {
   }
 
   /**
-   * Returns the rule that specifies the nodes for a resource and its group. If resources of the
-   * group have different rules, the first one counts.
+   * Returns the node-affinity rule for a resource. If the resource must share a node with others,
+   * the rule of the first of these resources that has one applies to them all.
    */
   nodeRule(id: ResourceId): NodeRule | null {
     const own = this.#nodeRules.get(id);
@@ -139,7 +139,7 @@ export class RuleBook {
     return made;
   }
 
-  /** Returns the soft rules about the nodes that a resource prefers. */
+  /** Returns the soft (score-based) node-affinity rules for a resource. */
   leanings(id: ResourceId): readonly NodeRule[] {
     return this.#leanings.get(id) ?? [];
   }
@@ -179,8 +179,8 @@ export class RuleBook {
   depth(id: ResourceId): number {
     const known = this.#depths.get(id);
     if (known !== undefined) return known;
-    // This does not recurse, because a chain may be long. It terminates because the rules in force
-    // contain no cycle.
+    // Use a loop, not recursion, because dependency chains can be long. It terminates because the
+    // rules in force contain no cycle.
     const open = [id];
     for (let at = open.at(-1); at !== undefined; at = open.at(-1)) {
       const unknown = this.before(at).filter((each) => !this.#depths.has(each.id));

@@ -28,7 +28,7 @@ export interface ResourceGroup {
   readonly name: string;
   /** The members, in the order in which they start. */
   readonly members: readonly ResourceId[];
-  /** Line number of the group's first rule header. */
+  /** Line number in `ha/rules.cfg` of the first rule that defines the group. */
   readonly at: number;
   /**
    * What is wrong with the group's two rules, after a manual edit; null if they are valid.
@@ -117,8 +117,8 @@ function groupOf(
 }
 
 /**
- * Returns the errors in the groups, by line; `resources` contains the IDs of all resources. The
- * rules that define the groups still apply.
+ * Returns the errors in the resource groups, with line numbers; `resources` contains the IDs of all
+ * resources. A group's rules stay in force even if it has errors.
  */
 export function groupFaultsIn(
   rules: readonly Rule[],
@@ -194,8 +194,8 @@ export function withNewMembers(
   if (others.length !== resources.length - old.length) return null;
   if (kind !== "ordering") return [...new Set([...members, ...others])];
   if (old.some((each, place) => resources[at + place] !== each)) return null;
-  // If the rule already lists one of the new members, leave it unchanged. Should its order
-  // contradict the group's, the change is refused later as a rule conflict.
+  // Leave an `ordering` rule unchanged if it already lists a resource that is joining the group.
+  // Should its order contradict the group's, the change is refused later as a rule conflict.
   if (others.some((each) => members.includes(each))) return null;
   return [...resources.slice(0, at), ...members, ...resources.slice(at + old.length)];
 }

@@ -60,7 +60,7 @@ export interface NodeRule extends Common {
    * preferred.
    */
   readonly nodes: ReadonlyMap<string, number>;
-  /** True if the resources never run on any other node. */
+  /** True if the resources must never run on a node that the rule does not allow. */
   readonly strict: boolean;
   /**
    * For a soft rule, the points that it adds to the score of each node that it names; otherwise
@@ -83,7 +83,10 @@ export interface ResourceRule extends Common {
 /** Start order: each resource starts only once the one before it runs. */
 export interface OrderRule extends Common {
   readonly kind: "ordering";
-  /** True if a resource also waits while the one before it cannot run or should not run. */
+  /**
+   * True if a resource waits for its predecessor even when the predecessor is unable to run or is
+   * meant to be stopped.
+   */
   readonly strict: boolean;
 }
 
@@ -138,7 +141,7 @@ export function readRules(file: string | FileText, record: string | null = null)
   return { rules: [...values.values()], unknown: hides && record === null, ...rest };
 }
 
-/** Returns why a section would not be in force once it is written; null if it is a valid rule. */
+/** Returns why a section of `ha/rules.cfg` is not a valid rule; null if it is valid. */
 export function ruleFault(section: Section): string | null {
   return sectionFault(FORMAT, section);
 }
