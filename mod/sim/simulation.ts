@@ -67,8 +67,8 @@ export interface SimulationOptions {
   readonly seed: number;
   readonly profile: ClusterSpec["profile"];
   /**
-   * Whether the cluster has a witness. `remote` means that it is not a disk, so it cannot preempt a
-   * node.
+   * Whether the cluster has a witness. `remote` means that it is not a disk, so it cannot lock a
+   * node out with a SCSI PREEMPT.
    */
   readonly witness: boolean | "remote";
   readonly nodes: readonly SimulatedNode[];
@@ -128,7 +128,10 @@ export interface Simulation {
 /** Maximum time for the cluster to settle before the first event. */
 const SETTLE_MS = 120_000;
 const LOOK_MS = 500;
-/** A minimal definition of a virtual machine, because the real one is not known here. */
+/**
+ * A placeholder definition for virtual machines, whose real definitions the simulator does not
+ * know.
+ */
 const MACHINE = "memory: 512\n";
 
 /**
@@ -158,7 +161,10 @@ class Stage {
   readonly #cut = new Set<number>();
   /** Resources that events have added or changed. */
   readonly #defined = new Set<string>();
-  /** The commands that the next scheduled write will contain; null if no write is scheduled. */
+  /**
+   * Administrator commands that are waiting for the next write of the HA files; null if no write is
+   * scheduled.
+   */
   #orders: string[] | null = null;
   #zero: Millis = 0;
 
@@ -220,8 +226,8 @@ class Stage {
   }
 
   /**
-   * Writes the files once a node accepts writes, then waits until everything that can run is
-   * running.
+   * Writes the initial configuration files once a node accepts writes, then waits until everything
+   * that can run is running.
    */
   #settle(): void {
     const { world, nodes } = this.#cluster;
@@ -456,8 +462,9 @@ function maintainedIn({ nodes }: SimulationOptions): readonly string[] {
 }
 
 /**
- * The properties with which a resource is simulated. The simulator does not know what its command
- * does or what its agent accepts, so every resource starts and keeps running.
+ * The properties with which a resource is simulated. The simulator cannot know what a resource's
+ * command does or which parameters its OCF agent accepts, so it substitutes a command that starts
+ * and keeps running.
  */
 function playable(properties: Readonly<Record<string, string>>): Record<string, string> {
   const { params: _, adopt: __, ...rest } = properties;

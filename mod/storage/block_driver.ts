@@ -26,7 +26,7 @@ interface Pending {
 }
 
 /**
- * A request to open a disk that is still in progress. `tag` identifies the most recent call that is
+ * A pending request to open a disk. `tag` identifies the most recent call that is
  * waiting for the result.
  */
 interface Opening {

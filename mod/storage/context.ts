@@ -41,8 +41,8 @@ export class StorageContext implements CallSink {
    */
   inTieBreak = false;
   /**
-   * True while this node hears the other voter of a pair on the network, or if there is no other
-   * voter.
+   * True if this node can hear the other voter of a two-node cluster over the network, or if there
+   * is no other voter.
    */
   calm = true;
   /** When this node last held the witness vote. */
@@ -100,15 +100,19 @@ export class StorageContext implements CallSink {
     this.standing.look(now, this.#timing);
   }
 
-  /** True if this node may register a key that is missing from a disk. */
+  /**
+   * True if this node is allowed to register its SCSI reservation key on a disk from which the key
+   * is missing.
+   */
   mayRegister(loss: Omit<Loss, "inTieBreak">): boolean {
     const { inTieBreak } = this;
     return this.standing.mayRegister({ ...loss, inTieBreak }, this.#now, this.#timing);
   }
 
   /**
-   * Describes, as a clause, a registered key that does not belong to a node of this cluster; null
-   * if there is none. While such a key is registered, no node can win a tie-break on the disk.
+   * Describes, for use in a message, a SCSI reservation key on the disk that belongs to no node of
+   * this cluster; null if there is none. As long as such a key is registered, no node can win a
+   * tie-break on the disk.
    */
   strangerOn({ path, reservation }: KnownDisk): string | null {
     const us = { cluster: this.#spec.id, self: this.self, key: null };

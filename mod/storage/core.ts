@@ -26,8 +26,8 @@ import { GENERATION_MAX } from "./reservation_keys.ts";
 import { Witness } from "./tie_break/witness.ts";
 
 /**
- * Maximum number of queued compare-and-swap requests for the witness register (the block on the
- * witness that says which nodes may commit); further ones are refused immediately.
+ * Maximum number of queued compare-and-swap requests for the witness register; further ones are
+ * refused immediately.
  */
 export const SWAPS_MAX = 16;
 
@@ -159,22 +159,22 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
   onEjected(lun: Lun, raced: boolean): void {
     const because = reason("storage.registration-lost", { disk: lun.path });
     this.#witness.onLost(lun, because);
-    // Ignore the removal of this node's key from a witness that has no vote, because such a witness
-    // decides no tie-break.
+    // Ignore the removal of this node's reservation key from a witness that has no vote, because
+    // such a witness plays no part in tie-breaks.
     if (lun.isWitness && this.#context.spec.witness?.disk !== lun.uuid) return;
     this.#context.say(`scsi_res: key of this node removed from ${lun.path}`, because);
-    // With two voters, this node may keep its resources while it is still registered on a majority
-    // of the witness disks, unless it was competing for the disk from which it was removed. With
-    // more voters, it must stop them after a removal from any one disk, because they may then be
-    // started elsewhere.
+    // This node's SCSI reservation key was removed from a disk. With two voters, the node keeps its
+    // resources as long as its key is on a majority of the witness disks, unless it was competing
+    // for that disk in a tie-break. With more voters, it must stop them after a removal from any
+    // one disk, because they could then be started elsewhere.
     const votes = opponent(this.#context) !== null && this.#witness.isSeat(lun);
     if (votes && !this.#witness.beaten && !raced) return;
     this.#lose(because);
   }
 
   /**
-   * Reports that everything that runs here must stop. This node may register again only after all
-   * resource processes have exited (`ha.empty`).
+   * Reports that everything that runs here must stop. This node must not register its SCSI
+   * reservation key again until all resource processes have exited (`ha.empty`).
    */
   #lose(because: Reason): void {
     this.#context.standing.onLapse();
@@ -265,7 +265,8 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
 
   /**
    * Called when no resource runs here any more. If this node is stopping or its lease has expired,
-   * it now writes its shutdown marker. It may also register again where its key was removed.
+   * it now writes its shutdown marker. It is also allowed to register its SCSI reservation key
+   * again on disks from which the key was removed.
    */
   #empty(): void {
     if (this.#stopping) this.#leave("clean-stop", "ha.clean-stop");

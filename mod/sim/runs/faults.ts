@@ -1,6 +1,6 @@
 /**
- * The faults of a simulated cluster. The schedule is drawn from the seed before the run begins, so
- * that it can be printed, reproduced, and reduced to the faults that matter.
+ * The faults of a simulated cluster. Their schedule is generated from the seed before the run
+ * begins, so that it can be printed, reproduced, and reduced to the faults that trigger a bug.
  *
  * @module
  */
@@ -62,8 +62,8 @@ export type Fault =
       readonly ms: Millis;
     }
     /**
-     * A commit is acknowledged but not written, or written over another row. The daemon crashes
-     * `ms` later, so that the next daemon reads the damage.
+     * A database commit is acknowledged, but is lost or overwrites the wrong row. The daemon
+     * crashes `ms` later, so that it reads the damaged data when it restarts.
      */
     | { readonly fault: "lie"; readonly node: number; readonly lie: Lie; readonly ms: Millis }
     /** Nothing can be written to a host's own disk for `ms`, because it is full. */
@@ -143,8 +143,8 @@ export function drawFaults(prng: Prng, options: FaultOptions): Fault[] {
  * Chooses random database faults. A disk that lies (acknowledges writes but loses them) does no
  * harm until the database is read again. In a two-node cluster with a witness, the node with this
  * disk may at that point be the only one that had all committed data, and only an administrator
- * could get the cluster going again. So no disk lies in a cluster with a witness; scenarios cover
- * that case.
+ * could get the cluster going again. This fault is therefore never chosen for a cluster with a
+ * witness; scripted scenarios cover that case.
  */
 export function drawStoreFaults(prng: Prng, options: FaultOptions): Fault[] {
   const { nodes, witness, from, to, longest } = options;

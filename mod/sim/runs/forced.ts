@@ -65,7 +65,7 @@ export class Forced {
     if (runtime.node.config.view().role === "leader") {
       // The surviving node is already the leader. It need not be forced if it has the witness's
       // vote, or is the only member because an earlier `force-single` succeeded and only the reply
-      // was lost. Otherwise it has not noticed yet that the other nodes are gone.
+      // was lost. In any other case, wait for it to notice that the other nodes are gone.
       const alone = runtime.spec.members.length === 1;
       return alone || witnessVotes(runtime.spec) ? this.#end() : undefined;
     }
@@ -90,5 +90,5 @@ export class Forced {
 }
 
 function nothing(): void {
-  // Does nothing, because no listener is set by default.
+  // The default callback, which does nothing.
 }

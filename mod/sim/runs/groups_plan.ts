@@ -90,8 +90,8 @@ function drawDependencies(prng: Prng, groups: readonly (readonly number[])[]): C
     if (prng.chance(0.7)) {
       rules.push({ rule: "after", resources: [...before, ...group], strict: prng.chance(0.8) });
     }
-    // As with a rule that names a group, a resource that must not share a node with one group
-    // member must not share one with any of them.
+    // To keep two groups on separate nodes, the rule need only name one member of each, because the
+    // members of a group always share a node.
     if (isApart) {
       rules.push({ rule: "apart", resources: [...before.slice(0, 1), ...group.slice(0, 1)] });
     }

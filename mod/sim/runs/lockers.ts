@@ -1,7 +1,8 @@
 /**
  * Programs on any host that increment a number in a file while they hold its lock (flock(2)). Two
  * of them must never hold the lock at once. The next holder must see everything that was written
- * under the lock before, so no number may be written and closed successfully twice.
+ * under the lock before, so the same number must never be saved twice (written, followed by a
+ * successful close).
  *
  * A holder whose node has been silent for so long that it counts as dead has lost its lock, whether
  * it knows that or not: its later writes must not be committed over those of the next holder.
@@ -77,8 +78,8 @@ export class Lockers {
   }
 
   /**
-   * Checks, at the end of a run, that each file contains at least the highest number that a program
-   * has written and closed successfully, on every node.
+   * Checks, at the end of a run, that on every node each counter file contains at least the highest
+   * value that a program has saved with a successful close(2).
    */
   verify(): void {
     for (const [path, numbers] of this.#counted) {
@@ -149,8 +150,8 @@ export class Lockers {
   }
 
   /**
-   * True if the holder may still act on its lock, because its daemon is alive and other nodes have
-   * heard from it recently.
+   * True if a program still counts as holding its file lock: the daemon that granted the lock is
+   * alive, and other nodes have heard from that daemon recently.
    */
   #believes({ node, incarnation }: Holder): boolean {
     if (!node.host.alive || node.host.lives !== incarnation) return false;

@@ -33,8 +33,8 @@ export interface MemberOrder {
   readonly order: "join" | "leave" | "transfer" | "stop";
   readonly to: number | null;
   /**
-   * How to stop the member. By default only its daemon stops. If its host goes down, the host
-   * starts again.
+   * How to stop the member. By default only its daemon stops. If its whole host is shut down, the
+   * host is booted again afterwards.
    */
   readonly how?: ShutdownHow;
 }
@@ -46,7 +46,10 @@ export class Membership {
   #lastId: NodeId | null = null;
   #askedAt = -Infinity;
   #leaveSince: number | null = null;
-  /** The spare host's daemon that was told to stop, and whether it has no resources left. */
+  /**
+   * The daemon that was told to stop on the host that is being removed, and whether it has no
+   * resources left.
+   */
   #stopping: { readonly incarnation: NodeRuntime; empty: boolean } | null = null;
   /** Daemons that were told to stop, and how. */
   readonly #stops = new WeakMap<NodeRuntime, ShutdownHow>();
@@ -76,8 +79,8 @@ export class Membership {
     const { incarnation } = node;
     const how = incarnation === null ? undefined : this.#stops.get(incarnation);
     if (fact.fact === "config.yielded" && how !== undefined) {
-      // Stop the daemon from a later simulation event, not while it is still reporting that it has
-      // given up leadership.
+      // The daemon is in the middle of reporting that it has given up leadership, so defer stopping
+      // it to a separate simulation event.
       this.#cluster.world.after(0, () => {
         if (node.incarnation !== incarnation) return;
         if (this.#strands(node)) this.stranded++;
@@ -89,7 +92,10 @@ export class Membership {
     this.#stopping.empty = true;
   }
 
-  /** Takes the next step in adding or removing the spare host. Called periodically. */
+  /**
+   * Takes the next step in adding the simulation's extra host to the cluster, or in removing it.
+   * Called periodically.
+   */
   nudge(): void {
     const [spare] = this.#cluster.spares;
     const runtime = this.#writable();
@@ -109,7 +115,8 @@ export class Membership {
   }
 
   /**
-   * Describes how the spare host's membership differs from the desired one; null if it does not.
+   * Describes why the simulation's extra host has not finished joining or leaving the cluster; null
+   * if it has.
    */
   unrest(): string | null {
     const [spare] = this.#cluster.spares;
@@ -162,7 +169,7 @@ export class Membership {
     const referred = (node: NodeId | null) =>
       runtime.node.ha.view().resources.some((each) => each.node === node && node !== null);
     if (id === null) {
-      // The spare host is no longer a member, but a resource may still be assigned to it. Switch
+      // The removed host is no longer a member, but a resource may still be assigned to it. Switch
       // the host off, so that its death can be confirmed.
       if (!referred(this.#lastId) || !this.#isTime()) return;
       if (spare.spec !== null) this.#cluster.dismiss(spare);

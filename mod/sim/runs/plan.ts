@@ -27,11 +27,11 @@ export interface RunPlan {
   /** Number of clients whose operations are recorded for the linearizability checker. */
   readonly registers: number;
   /**
-   * Number of programs that write files on the mounts. If this and `lockers` are 0, nothing is
-   * mounted.
+   * Number of programs that write files through the FUSE mount. If this and `lockers` are 0,
+   * nothing is mounted.
    */
   readonly scribes: number;
-  /** Number of programs on the mounts that increment a number in a file under a lock. */
+  /** Number of programs that increment a counter file on the FUSE mount under a file lock. */
   readonly lockers: number;
   readonly safetyMs: number;
   readonly faults: readonly Fault[];
@@ -51,11 +51,14 @@ export interface RunPlan {
   readonly force: number | null;
   /** True if nothing fails, so that no node has a reason to stand for election. */
   readonly calm: boolean;
-  /** Rules for the resources; used only in runs with many resources under rules (`crowd.ts`). */
+  /**
+   * Affinity and ordering rules; used only in runs that test such rules on many resources
+   * (`crowd.ts`).
+   */
   readonly rules: readonly CrowdRule[];
   /**
-   * Faults that hit the HA manager in the middle of its work; used only in runs with many resources
-   * under rules (`crowd.ts`).
+   * Faults that hit the HA manager in the middle of its work; used only in runs that test affinity
+   * and ordering rules on many resources (`crowd.ts`).
    */
   readonly dc: readonly DcFault[];
   /** Properties of the resources, by index. */
@@ -200,7 +203,10 @@ export function drawWorld(prng: Prng, log: Prng): Partial<WorldOptions> {
   };
 }
 
-/** Chooses random programs that use the mounts; only one in five clusters has its tree mounted. */
+/**
+ * Chooses at random how many programs use the FUSE mount; only one in five simulated clusters has
+ * it mounted.
+ */
 function drawPrograms(prng: Prng): Pick<RunPlan, "scribes" | "lockers"> {
   if (!prng.chance(0.2)) return { scribes: 0, lockers: 0 };
   return { scribes: prng.between(0, 3), lockers: prng.between(1, 3) };

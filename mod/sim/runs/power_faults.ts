@@ -13,8 +13,8 @@ import { SWITCH_MODES, type SwitchMode, switchSection } from "../host/power.ts";
 /** Time between changes in the behaviour of a power switch. */
 const CHANGE_MS: Range = [1000, 9000];
 /**
- * The modes that a power switch may get during a run. `vacant` is not one of them: a switch that
- * first controlled its host, and then reports that the power is off although it controls nothing,
+ * The modes that a power switch can change to during a run. This excludes `vacant`, in which the
+ * switch controls no host and always reports "off": if a working switch changed to that mode, it
  * would deceive every node.
  */
 const PASSING = SWITCH_MODES.filter((mode) => mode !== "vacant");

@@ -18,14 +18,17 @@ const PATIENCE_MS = 6000;
 const PAUSE_MS_MAX = 1200;
 /**
  * Time from the start of the clients until they stop issuing operations. It is short, so that the
- * checker can search the whole history.
+ * linearizability checker can cope with all the recorded operations.
  */
 const WINDOW_MS = 12_000;
 /** Files that serve as registers: clients read and write their content. */
 const FILES = ["x0", "x1"] as const;
 /** Names of files that clients only create, remove and list. */
 const NAMES = ["l0", "l1", "l2"] as const;
-/** The {@link Recorded.key} of operations that create, remove or list names. */
+/**
+ * The {@link Recorded.key} of operations that create, remove or list files, rather than access
+ * their content.
+ */
 export const NAMES_KEY = "names";
 
 /**
@@ -68,7 +71,10 @@ interface Session {
   transaction: Transaction | null;
   node: SimNode | null;
   tag: string;
-  /** Time of the last request; between two operations, the earliest time of the next one. */
+  /**
+   * When the client last sent a request; if the client is idle, the earliest time for its next
+   * operation.
+   */
   since: number;
 }
 
@@ -205,7 +211,7 @@ export class Registers {
   #onOutcome(each: Session, outcome: Outcome): void {
     if (outcome.ok) return this.#done(each, { done: true });
     const { code } = outcome.problem;
-    // No node remembers the request: it may or may not have been applied.
+    // The cluster no longer keeps this request's outcome, so it is unknown whether it was applied.
     if (code === "config.expired-request") return this.#done(each, null);
     const refused = code === "config.version-mismatch" || code === "config.exists" ||
       code === "config.not-found";

@@ -59,7 +59,7 @@ export function play(plan: RunPlan, hear: (line: string) => void = quiet): RunRe
 }
 
 function quiet(): void {
-  // By default the log is dropped.
+  // The default log handler, which discards every line.
 }
 
 class Run {
@@ -109,7 +109,8 @@ class Run {
           const { stream, text, routine, because } = saying;
           if (stream === "config" && text.startsWith("snapshot=")) this.#snapshots++;
           if (stream === "config" && text === "recovered") this.#recoveries++;
-          // A leader hands over on command, or because its node is in maintenance.
+          // Count leadership transfers, which happen on command or when the leader is in
+          // maintenance.
           if (because?.code === "config.hands-over") this.#handed++;
           if (!routine) line(node, stream, text);
           this.#crowd.onSaying(node, saying);
@@ -259,7 +260,7 @@ class Run {
     for (const id of this.#ids) {
       const runs = this.#cluster.site.plant.running().get(id)?.size ?? 0;
       const shown = ha?.resources.find((each) => each.id === id);
-      // An administrator handles this resource, so it does not matter whether it runs.
+      // An ignored resource is managed manually, so it does not matter whether it runs.
       if (shown?.wanted === "ignored") continue;
       const wanted = shown?.wanted === "started";
       // A resource that failed on every node has been abandoned, which is a valid final state.

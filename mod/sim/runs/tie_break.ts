@@ -31,25 +31,29 @@ export interface TieBreakResult {
   readonly trace: number;
   readonly simulatedMs: number;
   readonly takeovers: number;
-  /** Number of takeovers for which a preemption on the disks was the proof of death. */
+  /**
+   * Number of takeovers in which the old node counted as dead because it had been locked out of the
+   * shared disks (SCSI PREEMPT).
+   */
   readonly byStorage: number;
   /** How many times a node got the witness vote. */
   readonly votes: number;
-  /** How many times a node lost its registration on a disk. */
+  /** How many times a node lost its SCSI reservation key on a shared disk. */
   readonly losses: number;
-  /** How many times a node saw that a target had forgotten all registrations. */
+  /** How many times a node saw that a SCSI target had lost all registered reservation keys. */
   readonly forgotten: number;
   readonly pills: number;
   /**
-   * How many times a node was preempted without ABORT, or another node had to wait because commands
-   * of a preempted node might still take effect.
+   * How many times a node was locked out of a disk with a plain SCSI PREEMPT instead of PREEMPT AND
+   * ABORT, or another node had to wait because the locked-out node's commands might still take
+   * effect.
    */
   readonly unproven: number;
   readonly written: number;
   readonly refused: number;
   /**
-   * Number of node, network and disk faults, by kind. Wrong disk blocks are counted twice:
-   * when the fault is set (`disk torn`) and when it takes effect (`block torn`).
+   * Number of node, network and disk faults, by kind. A fault that corrupts a disk block is counted
+   * twice: when it is injected (`disk torn`) and when it takes effect (`block torn`).
    */
   readonly struck: Readonly<Record<string, number>>;
 }
@@ -63,7 +67,7 @@ export function playTieBreak(
 }
 
 function quiet(): void {
-  // By default the log is dropped.
+  // The default log handler, which discards every line.
 }
 
 class TieBreakRun {

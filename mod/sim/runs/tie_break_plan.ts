@@ -45,8 +45,8 @@ export interface DiskFault {
 }
 
 /**
- * A cluster with its disks. With `habits`, its targets deviate from the standard as real arrays do,
- * differently for each seed.
+ * A cluster and its number of shared disks. With `habits`, the simulated SCSI targets have the
+ * quirks of real storage arrays, which vary with the seed.
  */
 export type TieBreakShape = ClusterShape & { readonly disks: number; readonly habits?: boolean };
 
@@ -68,10 +68,11 @@ export interface TieBreakPlan {
   readonly faults: readonly Fault[];
   readonly diskFaults: readonly DiskFault[];
   /**
-   * The witness changes that an administrator makes. There are none if the disks vote as a group.
+   * The witness changes that an administrator makes. There are none if several disks together form
+   * the witness.
    */
   readonly moves: readonly WitnessMove[];
-  /** True if the targets support PREEMPT AND ABORT. */
+  /** True if the simulated SCSI targets support PREEMPT AND ABORT. */
   readonly aborts: boolean;
   readonly safetyMs: Millis;
 }
@@ -93,9 +94,9 @@ export function drawTieBreak(seed: number, shape: TieBreakShape): TieBreakPlan {
   const lasting = prng.chance(0.5);
   const resources = Array.from({ length: prng.between(1, 3) }, (): DiskResource => {
     const own = Array.from({ length: disks }, (_, at) => at).filter(() => prng.chance(0.6));
-    // Let a resource rely on preemption on the disks for its takeover only if the target keeps its
-    // registrations: a preemption counts as proof of death only for as long as the target remembers
-    // it.
+    // Let a resource's takeover rely on locking its old node out of the disks (SCSI PREEMPT) only
+    // if the SCSI target never loses its reservation keys: the lockout holds only as long as the
+    // target remembers it.
     return { storage: lasting && prng.chance(0.7), disks: own };
   });
   const window = { from: CALM_MS, to: safetyMs };
@@ -131,9 +132,9 @@ export function drawTieBreak(seed: number, shape: TieBreakShape): TieBreakPlan {
   };
   const more = drawMore(new Prng(seed * 64 + nodes * 8 + disks + 32), { shape, ...window });
   const { lost } = more;
-  // If the plan cuts a node off or makes it hang (`lost`), omit the faults that erase
-  // registrations. Such a node is preempted immediately only if its resources rely on preemption
-  // for their takeover, and that requires targets that keep their registrations.
+  // If the plan cuts a node off or makes it hang (`lost`), omit the faults that erase SCSI
+  // reservation keys. Such a node is locked out of the disks immediately only if the takeover of
+  // its resources relies on that lockout, which requires that the disks never lose their keys.
   const kept = lost === null
     ? diskFaults
     : diskFaults.filter(({ fault }) => !WIPES.includes(fault));
@@ -148,9 +149,9 @@ export function drawTieBreak(seed: number, shape: TieBreakShape): TieBreakPlan {
 }
 
 /**
- * Chooses at random how the targets of a run deviate from the simple model: a nexus belongs to a
- * host and not to a process, arrays count registrations that they do not list, and a PREEMPT by the
- * holder removes no registration.
+ * Chooses at random which real-world quirks the simulated SCSI targets have: all processes of a
+ * host share one I_T nexus, the generation counter also counts registrations that are not listed,
+ * and a PREEMPT by the reservation holder removes no registration.
  */
 function drawHabits(seed: number): Partial<WorldOptions> {
   const prng = new Prng(seed * 64 + 62);
@@ -230,16 +231,17 @@ function drawMoves(
 }
 
 /**
- * Additional faults in a run: wrong disk blocks, targets without ABORT, and a node that is lost.
+ * Additional faults in a run: corrupted disk blocks, SCSI targets that do not support PREEMPT AND
+ * ABORT, and a node that becomes unreachable.
  */
 interface More {
   readonly aborts: boolean;
   readonly flaws: readonly DiskFault[];
   /**
    * The faults that make the other nodes lose contact with one node; null if there are none. Either
-   * the node is cut off from the others, and for a shorter time from the disks, so that it reaches
-   * the disks first and finds the stop command that the others left there. Or it hangs while its
-   * resources keep running, so that only a preemption on the disks stops their writes.
+   * the node is cut off from the others and, for a shorter time, from the shared disks, so that it
+   * regains the disks first and finds the others' request there to stop its resources. Or it hangs
+   * but its resources keep running, so that only locking it out of the disks stops their writes.
    */
   readonly lost: { readonly fault: Fault; readonly ways: readonly DiskFault[] } | null;
 }

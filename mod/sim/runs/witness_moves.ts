@@ -36,7 +36,8 @@ export class WitnessMoves {
   /** Continues the witness change. Called periodically. */
   nudge(): void {
     const wanted = this.#wanted;
-    // Take turns among the nodes that accept writes: an administrator would not seek the leader.
+    // Rotate requests among the nodes that accept writes: a real administrator would not look for
+    // the leader first.
     const found = this.#cluster.nodes.filter(({ runtime }) =>
       runtime?.board.position?.writable === true
     );

@@ -236,8 +236,8 @@ class Stage {
         if (!isSwitchMode(second)) return SWITCH_MODES.join("|");
         return this.#cluster.site.power.set(first, second), null;
       case "clear":
-        // Removes all registrations from the shared disk, as an administrator can do. The same
-        // happens if a target does not store them.
+        // Remove all SCSI reservation keys from the shared disk, as an administrator can. The same
+        // happens on a SCSI target that does not persist them.
         this.#cluster.site.disks.disk(SHARED_DISK)?.reservations.wipe({ power: false });
         return null;
       case "expect":

@@ -171,7 +171,7 @@ export class Hands {
     }
   }
 
-  /** Makes the spare host join, which takes some time. */
+  /** Starts adding the simulation's extra host to the cluster; the join completes later. */
   #letIn(): null {
     const { cluster: { world }, cluster, admin } = this.#parts;
     const members = new Membership(cluster, admin);

@@ -81,8 +81,8 @@ export class Programs {
 }
 
 /**
- * Takes one step of the key renewal: offers the next key, or continues once all nodes have
- * completed the current stage. Returns why that is not possible yet, or null.
+ * Advances the rotation of the cluster key: starts it with a new key, or begins its next stage once
+ * all nodes have completed the current one. Returns why that is not possible yet, or null.
  */
 export function renewKey({ nodes }: SimCluster): string | null {
   const runtime = nodes.find(({ runtime }) => runtime?.board.position?.writable === true)?.runtime;

@@ -12,7 +12,7 @@
  */
 import { DURABLE, type ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
 
-/** An instance as its own server describes it. */
+/** What the database server on one node reports about itself. */
 export interface InstanceIdentity {
   /** Unique to each run of the instance's server. */
   readonly run: string;
@@ -79,8 +79,8 @@ export function judgeClaim(
 /** A follower that is connected to the writer. */
 export interface Follower extends InstanceIdentity {
   /**
-   * True if the writer now waits for this follower, and the follower has everything that the writer
-   * has confirmed.
+   * True if the writer replicates to this follower synchronously, and the follower has every
+   * transaction that the writer has confirmed.
    */
   readonly isComplete: boolean;
 }
@@ -136,8 +136,8 @@ export function nextOfWriter(
     const next = { ...database, current: Object.fromEntries(left), at: now };
     return { step: "store", next, why: `${lost.join(" and ")} stopped following ${self}` };
   }
-  // Update the record if an administrator has changed whether a current instance writes its
-  // transactions to disk.
+  // Update the record of current copies if an administrator has switched durable (on-disk)
+  // transactions on or off for one of them.
   const held = Object.fromEntries(
     [[self, scene] as const, ...followers].filter(([node]) => node in database.current)
       .map(([node, identity]) => [node, heldBy(identity)]),
@@ -166,9 +166,10 @@ export function nextOfWriter(
 }
 
 /**
- * Returns the record to store before the writer hands over, once it has stopped all writes: only
- * the followers in `sent` have received the final transactions. The record must be stored even if
- * it is unchanged, because that invalidates every change that is still in flight.
+ * Returns the record of current copies to store when the writer has stopped all writes and is about
+ * to give up its role: only the followers in `sent` have received the final transactions. The
+ * record must be stored even if it is unchanged, because that invalidates every change that is
+ * still in flight.
  */
 export function withSent(
   database: ReplicatedDatabase,
@@ -193,8 +194,8 @@ export type FollowerStep =
    */
   | { readonly step: "follow"; readonly isSecond: boolean }
   /**
-   * Keep the instance stopped. It has transactions that an administrator chose to continue without,
-   * and following the writer would overwrite them.
+   * Keep this database instance stopped. An administrator chose to continue with another copy that
+   * lacks some of its transactions, and replicating from the writer would overwrite those.
    */
   | { readonly step: "keep-apart" };
 

@@ -15,7 +15,8 @@ import { type DrbdState, DrbdStates } from "./drbd_states.ts";
 import { copiesSeen, isOverruled, judgeAlone, judgePromotion, judgeResync } from "./judge.ts";
 
 /**
- * How long DRBD is left alone before pentad retries a connection or a request, or demotes a writer.
+ * How long pentad waits for DRBD to make progress before it retries a connection or a request, or
+ * demotes a writer.
  */
 const PATIENCE_MS = 10_000;
 
@@ -29,7 +30,10 @@ export type CopyEvent =
   | "before-resync-target"
   | typeof PROMOTION;
 
-/** A request from a process that is waiting for the reply. */
+/**
+ * A request for permission to perform an operation on a replicated disk, such as a promotion. The
+ * requesting process waits for the reply.
+ */
 export interface CopyQuestion {
   readonly event: CopyEvent;
   /** Unique to each request. */
@@ -122,7 +126,10 @@ export class CopyDecisions<Question extends CopyQuestion> {
   readonly #node: CopyNode;
   /** The state that DRBD reports on this host. */
   readonly states = new DrbdStates();
-  /** The replies to requests whose processes are still waiting, by request id. */
+  /**
+   * The exit status that was sent in reply to each request, by request ID; kept until the
+   * requesting process exits.
+   */
   #answered = new Map<string, number>();
   /** When each pending request was first seen, by request id. */
   #since = new Map<string, number>();
@@ -138,8 +145,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
   }
 
   /**
-   * Replies to every request that can be decided now; `questions` are the requests of all live
-   * processes.
+   * Answers every request for permission (to promote a copy, for example) that can be decided now.
+   * `questions` lists all requests whose processes are still waiting.
    */
   *answerAll(questions: readonly Question[]): CopyDecision<Question> {
     const ids = new Set(questions.map(({ id }) => id));
@@ -169,8 +176,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
   }
 
   /**
-   * Returns the exit status to reply with, after a majority has stored any change to the disk's
-   * record that the reply depends on.
+   * Decides a request for permission, and returns the exit status for the requesting process. If
+   * the decision changes the disk's record of current copies, a majority stores that change first.
    */
   *#judge(name: string, { event, id }: Question): CopyDecision<Question, number | null> {
     const { self } = this.#node;
@@ -315,7 +322,7 @@ function isBlank({ isReached, own, peer }: DrbdState): boolean {
   return isReached && own === "Inconsistent" && peer === "Inconsistent";
 }
 
-/** False while a new disk could still be rejected because its backing devices differ in size. */
+/** True once a new disk can no longer be rejected for having backing devices of different sizes. */
 function isSizeSettled(disk: ReplicatedDisk): boolean {
   if (disk.size !== null) return true;
   return disk.nodes.every((node) => disk.offered[node] !== undefined) &&

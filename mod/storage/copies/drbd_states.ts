@@ -7,7 +7,7 @@
 import type { ComparisonCounts } from "./comparison.ts";
 import type { CopyView } from "./judge.ts";
 
-/** The state of one resource. */
+/** The state of one DRBD resource (a replicated disk). */
 export interface DrbdState extends CopyView {
   /** True if this node may write to the disk. */
   readonly isPrimary: boolean;
@@ -40,7 +40,10 @@ export class DrbdStates {
   readonly #resources = new Map<string, Objects>();
   readonly #comparisons = new Map<string, ComparisonCounts>();
 
-  /** Processes one line; returns the name of the resource that it is about, or null. */
+  /**
+   * Processes one line of `drbdsetup events2` output; returns the name of the DRBD resource that it
+   * is about, or null.
+   */
   take(line: string): string | null {
     const [event, object, ...words] = line.trim().split(" ");
     const fields = Object.fromEntries(words.map((word) => {
@@ -59,7 +62,7 @@ export class DrbdStates {
     if (object === "peer-device") {
       const from = before.get(object)?.replication;
       // An event other than "change" means that events were missed or the connection has ended, so
-      // it counts as interrupting a comparison.
+      // it counts as interrupting any online verification of the copies.
       this.#count(name, from, event === "change" ? fields.replication ?? from : undefined);
     }
     if (event === "destroy") {
@@ -96,7 +99,9 @@ export class DrbdStates {
     };
   }
 
-  /** Counts of a resource's completed and interrupted comparisons on this host. */
+  /**
+   * How many online verifications of a DRBD resource were completed or interrupted on this host.
+   */
   comparisonsOf(name: string): ComparisonCounts {
     return this.#comparisons.get(name) ?? { completed: 0, interrupted: 0 };
   }
@@ -106,7 +111,10 @@ export class DrbdStates {
     return [...this.#resources.keys()].find((name) => this.of(name)?.minor === minor) ?? null;
   }
 
-  /** Updates the comparison counts after a change in the replication state. */
+  /**
+   * Updates the counts of completed and interrupted online verifications after a change in DRBD's
+   * replication state.
+   */
   #count(name: string, from: string | undefined, to: string | undefined): void {
     const { completed, interrupted } = this.comparisonsOf(name);
     if (from === "VerifyS" && to === "Established") {

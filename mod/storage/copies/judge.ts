@@ -10,8 +10,9 @@
 import type { DiskCopies } from "../../base/cluster/replicated_disk.ts";
 
 /**
- * Replies to DRBD, as exit statuses of its `fence-peer` handler (drbd.conf(5)). DRBD would also
- * continue after 5, "the peer does not answer and is probably dead", which is how copies diverge.
+ * Replies to DRBD, as exit statuses of its `fence-peer` handler (drbd.conf(5)). Status 5, "the peer
+ * does not answer and is probably dead", is never used: DRBD would resume writing, and the copies
+ * could diverge.
  */
 export const ANSWERS = { goOn: 4, beOld: 6 } as const;
 export type CopyAnswer = typeof ANSWERS[keyof typeof ANSWERS];

@@ -1,6 +1,7 @@
 /**
- * Decides what a node does next for a scheduled copy: the source takes snapshots, the others
- * receive them, and one of them takes over. Pure.
+ * Decides what a node does next for a scheduled copy (a directory or volume that is replicated by
+ * periodic snapshots): the source node takes the snapshots, the other nodes receive them, and one
+ * of them can take over. Pure.
  *
  * Each decision is based on the newest record and on what is on this host at that moment, so a node
  * that was interrupted at any point simply decides again. Three rules keep data from being lost:
@@ -29,9 +30,9 @@ export interface CopyScene {
   readonly now: number;
   /** The node on which the disk's resource runs, or may still run; null if there is none. */
   readonly runsOn: string | null;
-  /** True if any node receives signs of life from the source. */
+  /** True if any node receives signs of life from the source node, which takes the snapshots. */
   readonly isSourceAlive: boolean;
-  /** What is at the copy's path on this host. */
+  /** Whether the replicated directory or volume exists on this host, and whether it is writable. */
   readonly data: "none" | "writable" | "read-only";
   /** The complete snapshots on this host. */
   readonly snapshots: readonly SnapshotId[];
@@ -56,7 +57,7 @@ export type ScheduledStep =
   }
   /** Answer the resource's driver; `refusal` is null if it may start. */
   | { readonly step: "answer"; readonly refusal: string | null }
-  /** Make the data writable, or read-only. */
+  /** Make the replicated directory or volume writable (`open`) or read-only (`close`). */
   | { readonly step: "open" | "close" }
   /** Restore the data from a snapshot. */
   | { readonly step: "restore"; readonly id: SnapshotId }
@@ -69,7 +70,10 @@ export type ScheduledStep =
     readonly keeps: boolean;
     readonly covers: readonly SnapshotId[];
   }
-  /** Keep a snapshot for the administrator, because no node has taken over its content. */
+  /**
+   * Keep a snapshot for the administrator, because it contains writes that were left behind in a
+   * takeover.
+   */
   | { readonly step: "keep"; readonly id: SnapshotId; readonly covers: readonly SnapshotId[] }
   /** Take a snapshot, and then record it with {@link withTaken}. */
   | { readonly step: "take"; readonly id: SnapshotId; readonly isFinal: boolean }
@@ -145,8 +149,9 @@ function nextOfReceiver(copy: ScheduledCopy, scene: CopyScene): ScheduledStep | 
 }
 
 /**
- * Returns how this node takes over, or why it must not; null if it has to wait, because the source is
- * alive and will send everything.
+ * Decides whether this node can become the new source of the replicated data. Returns how it takes
+ * over, or why it must not; null if it has to wait for the current source, which is alive, to send
+ * its final snapshot.
  */
 function judgeTakeover(copy: ScheduledCopy, { self, now, isSourceAlive }: CopyScene) {
   const { source, isFinal, accepted, maxLossMs } = copy;
@@ -168,7 +173,7 @@ function judgeTakeover(copy: ScheduledCopy, { self, now, isSourceAlive }: CopySc
   return { step: "answer", refusal: refusalOf(copy, self, now, isSourceAlive) } as const;
 }
 
-/** Explains why the node may not take over. */
+/** Explains why the node is not allowed to take over the replicated data. */
 function refusalOf(
   copy: ScheduledCopy,
   self: string,
@@ -273,7 +278,10 @@ export function withReceived(
     : withSnapshot(copy, self, held);
 }
 
-/** True if a snapshot comes from the current source and is newer than the one that the node had. */
+/**
+ * True if a snapshot comes from the current source node and is newer than the one recorded for the
+ * node `self`.
+ */
 function isNewer(copy: ScheduledCopy, self: string, id: SnapshotId): boolean {
   const own = copy.snapshots[self] ?? null;
   return partsOf(id).term === copy.term && (own === null || compareSnapshots(id, own.id) > 0);
@@ -299,7 +307,10 @@ export function dispensable(
   return here.filter((id) => !named.includes(id) && compareSnapshots(id, own.id) < 0);
 }
 
-/** A name that no snapshot of this source has, not even one that was never recorded. */
+/**
+ * Returns an ID for a new snapshot that differs from all of this node's snapshots, including those
+ * that were never recorded in the cluster.
+ */
 function freshId({ term, snapshots: held }: ScheduledCopy, { snapshots }: CopyScene): SnapshotId {
   const known = [...snapshots, ...Object.values(held).map((each) => each?.id ?? "")];
   return snapshotId(term, 1 + Math.max(...known.map((id) => partsOf(id).number)));

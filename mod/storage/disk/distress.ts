@@ -28,7 +28,10 @@ import type { Lun } from "./lun.ts";
 /** The distress messages that this node has read from and written to one disk. */
 interface DiskState {
   isBusy: boolean;
-  /** True once the disk has been checked for a message from an earlier incarnation of this node. */
+  /**
+   * True once the disk has been checked for a distress message left by an earlier incarnation of
+   * this node.
+   */
   hasRead: boolean;
   /** The latest message that was written to the disk, and when. */
   written: Uint8Array | null;
@@ -114,7 +117,7 @@ export class DistressMessages {
       // Wait until the silent node's lease has expired, because until then it may still write a
       // message.
       const isOver = after(since, leaseMs - deadMs + beatMs) <= this.#context.now();
-      // A message is stale if it comes from an earlier incarnation than the node's newest pulse.
+      // Accept a distress message only from the incarnation that wrote the node's newest pulse.
       const boot = lun.pulse.seen().get(node)?.slot.boot;
       if (!isOver || boot === undefined || disk.heard.has(node)) continue;
       disk.heard.add(node);
@@ -123,7 +126,10 @@ export class DistressMessages {
     return null;
   }
 
-  /** True if this node has a new message, and its lease is about to expire. */
+  /**
+   * True if this node has a distress message that is not on the disk yet, and its lease is about to
+   * expire.
+   */
   #mustWrite({ written, writtenAt }: DiskState): boolean {
     const { timing: { beatMs }, livesByVote } = this.#context;
     const hasNews = this.#words !== written && this.#words?.length !== 0;
