@@ -33,8 +33,8 @@ const STALL_MS = 60_000;
  */
 const API_VERSION = "1";
 /**
- * Maximum number of changes in progress. Read requests are never refused, so `pentad status`
- * answers under any load.
+ * Maximum number of concurrent write requests. Read requests are never refused, so `pentad
+ * status` answers under any load.
  */
 export const CHANGES_MAX = 128;
 const REASON_CHARACTERS_MAX = 200;
@@ -52,7 +52,7 @@ export interface AppOptions {
   readonly readOnly?: boolean;
   /** Identifies this run of the daemon in event IDs; random unless given. */
   readonly incarnation?: string;
-  /** Aborted when the server closes. */
+  /** A signal that is aborted when the HTTP server closes. */
   readonly stopping?: AbortSignal;
   readonly keepAliveMs?: number;
   /** The client of an event stream is disconnected if it accepts no data for this long. */

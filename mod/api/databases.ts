@@ -1,7 +1,7 @@
 /**
  * Validates resources that are replicated databases. Their OCF agent promotes one node's instance
  * to be the writer, so pentad must know which nodes have an instance; `pentad database add` records
- * that.
+ * those nodes.
  *
  * @module
  */

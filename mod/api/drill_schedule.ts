@@ -17,12 +17,12 @@ import { isNodeName } from "../base/id.ts";
 export const SCHEDULE_FILE = "ha/drill.cfg";
 
 /**
- * How a rehearsal ended. `skipped`: the state of the cluster would have made the result
- * meaningless.
+ * The possible results of a takeover rehearsal. `skipped` means that the state of the cluster would
+ * have made the result meaningless.
  */
 export const REHEARSAL_RESULTS = ["worked", "failed", "skipped"] as const;
 
-/** A rehearsal that has taken place. */
+/** A takeover rehearsal that has taken place. */
 export interface Rehearsed {
   /** Milliseconds since 1970. */
   readonly at: number;
@@ -32,7 +32,7 @@ export interface Rehearsed {
   readonly said: string;
 }
 
-/** When to rehearse. */
+/** The schedule for takeover rehearsals. */
 export interface DrillSchedule {
   readonly every: "week" | "month";
   /**
@@ -53,7 +53,7 @@ const BYTES_MAX = 4096;
 const SAID_MAX = 500;
 const LAST = /^(\S+) (\S+) (worked|failed|skipped) (.+)$/;
 
-/** Reads the file; returns null if it is missing or invalid, in which case nothing is scheduled. */
+/** Parses `ha/drill.cfg`; returns null (nothing is scheduled) if it is missing or invalid. */
 export function parseSchedule(bytes: Uint8Array | null): DrillSchedule | null {
   const text = bytes === null || bytes.length > BYTES_MAX ? null : decodeText(bytes);
   if (text === null) return null;
@@ -72,7 +72,7 @@ export function parseSchedule(bytes: Uint8Array | null): DrillSchedule | null {
   return { every, day, minute, since, last: lastIn(values.get("last") ?? "") };
 }
 
-/** Returns the content of the file for a schedule. */
+/** Formats a schedule as the content of `ha/drill.cfg`. */
 export function printSchedule({ every, day, minute, since, last }: DrillSchedule): Uint8Array {
   const lines = [
     ...[`every: ${every}`, `day: ${day}`, `time: ${timeText(minute)}`],

@@ -33,8 +33,8 @@ export interface DeviceEdit {
 }
 
 /**
- * Adds a fence device. If the request may be a retry, it is not an error if an identical device
- * already exists.
+ * Adds a fence device. If the request may be a retry, an identical existing device is not an error,
+ * because the first attempt may have added it.
  */
 export function addDevice(
   text: string,
@@ -102,9 +102,9 @@ function changed(old: Section, change: DeviceChange): { section: Section; device
 }
 
 /**
- * Returns the parameters of a section after applying the changes; null if none are left. The old
- * parameters are used even if the rest of the section has errors, so that correcting an error keeps
- * the password.
+ * Returns a fence device's parameters with `changes` applied; null if none are left. The existing
+ * parameters are kept even if the device's definition has other errors, so that a user who corrects
+ * such an error does not lose the stored password.
  */
 function changedParameters(
   old: Section,

@@ -103,8 +103,8 @@ export async function haFilesOf(
   const found = await node.contents(asks);
   const versions = found.map(({ entry }) => entry?.version ?? 0);
   if (before !== undefined && isSame(versions)) return before.files;
-  // If files were cached, the node has sent only those that have changed since. Mixing new and
-  // cached files could give an inconsistent state, so read all files again in one request.
+  // If the HA files were cached, the first read returned only those that had changed. Mixing new
+  // and cached files could give an inconsistent state, so read them all again in one request.
   const contents = before === undefined
     ? found
     : await node.contents(SECTION_PATHS.map((path) => ({ path })));
@@ -243,7 +243,7 @@ function mustKeep(
   if (why !== null) throw new ProblemError("ha.bad-file", why);
 }
 
-/** Returns a resource that was just written to the file and is valid. */
+/** Reads a newly written, valid resource back from the text of `ha/resources.cfg`. */
 export function justWritten(text: string, id: string): WrittenResource {
   const section = sectionIn(parseSections(text), id);
   const properties = propertiesOf(section);
@@ -298,15 +298,15 @@ export function forgotten(
 }
 
 /**
- * Returns the text of `ha/resources.cfg` with an additional resource; null if the file already
- * defines the same resource and this request may be a retry.
+ * Returns the text of `ha/resources.cfg` with an additional resource; null if this request may be a
+ * retry and the file already has an identical definition, which the first attempt may have added.
  */
 export function addResource(
   text: string,
   { id, properties, mayBeRetry, record }: {
     readonly id: string;
     readonly properties: PropertyChange;
-    /** The last valid definitions, as the manager recorded them; null if there are none yet. */
+    /** The manager's saved copy of the last valid resource definitions; null if it has none yet. */
     readonly record: string | null;
     readonly mayBeRetry: boolean;
   },

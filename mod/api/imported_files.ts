@@ -1,7 +1,7 @@
 /**
- * Turns an import into one transaction: the HA files with the new sections, and all other files.
- * The import is refused if one of its names is already in use, because the existing item may be an
- * unrelated one.
+ * Builds the single transaction that writes a configuration imported from another cluster manager:
+ * its resources, its rules and any other files. The import is refused if it uses a name that
+ * already exists, because the existing item may be unrelated.
  *
  * @module
  */
@@ -29,7 +29,7 @@ import {
 import type { ChangeRequest, RunningNode } from "./node/running_node.ts";
 import { readText, writeWhole } from "./transact.ts";
 
-/** What an import writes. */
+/** The resources, rules and files imported from another cluster manager. */
 export interface Import {
   readonly resources: readonly ImportedResource[];
   readonly rules: readonly ImportedRule[];
@@ -39,8 +39,8 @@ export interface Import {
 const NAMED_MAX = 8;
 
 /**
- * Returns the transaction that writes the import. It fails if HA has been armed in the meantime, or
- * if one of the files has changed.
+ * Returns the transaction that writes an imported configuration. The transaction fails if, before
+ * it is applied, HA is armed or one of the files that it writes is changed.
  */
 export function importChange(
   node: RunningNode,

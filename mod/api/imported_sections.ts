@@ -132,9 +132,9 @@ export function adoptionIn(text: string): Adoption {
 }
 
 /**
- * Returns `ha/resources.cfg` with the adoption from another cluster manager completed: the `adopt`
- * marks are removed, and `exec` resources, which were kept stopped until now, may start. Returns
- * null if no adoption was in progress.
+ * Finishes adopting resources from another cluster manager, and returns the new `ha/resources.cfg`:
+ * the `adopt` marks are removed, and the marked `exec` resources, which were kept stopped until
+ * now, are allowed to start. Returns null if no resource is marked.
  */
 export function finishedAdoption(text: string): string | null {
   const file = parseSections(text);

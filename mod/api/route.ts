@@ -77,7 +77,7 @@ export interface RouteSpec<Query extends z.ZodType, Body extends z.ZodType> {
   readonly answer: {
     readonly status: number;
     readonly content: z.ZodType | string;
-    /** An alternative media type, used by some responses. */
+    /** A second media type that this route can respond with, instead of `content`. */
     readonly also?: string;
   };
   /**
@@ -91,7 +91,7 @@ export interface RouteSpec<Query extends z.ZodType, Body extends z.ZodType> {
   handle(call: Call<z.infer<Query>, z.infer<Body>>): Promise<Response> | Response;
 }
 
-/** A route without its specific types, as the app stores it. */
+/** A route with its query and body types erased, so that all routes fit in one list. */
 export type Route = RouteSpec<z.ZodType, z.ZodType>;
 
 /**

@@ -5,7 +5,7 @@ import type { Raft } from "./raft/state.ts";
 /** Explains why a replica that differs from its peers is blocked. */
 const DIVERGED = "this replica differs from its peers; it is being rebuilt from the leader's state";
 
-/** Builds the view of a replica; `rest` holds the fields that cannot be read from `raft`. */
+/** Builds a replica's status report; `rest` holds the fields that cannot be read from `raft`. */
 export function viewOf(
   raft: Raft,
   rest: Pick<

@@ -2,9 +2,9 @@
 /** Mounts file systems that this process serves (FUSE). */
 export interface FusePort {
   /**
-   * Mounts on a directory, which is created if needed. Replaces the mount of a daemon that has
-   * died; anything else that is mounted there is left alone and reported as a failure. The first
-   * request may arrive as soon as `done` has returned.
+   * Mounts a FUSE file system on a directory, which is created if needed. Replaces the mount of a
+   * daemon that has died; anything else that is mounted there is left alone and reported as a
+   * failure. The first request may arrive as soon as `done` has returned.
    */
   mount(
     options: FuseMountOptions,
@@ -39,8 +39,8 @@ export interface FuseHandlers {
    */
   onRequest(bytes: Uint8Array): void;
   /**
-   * Called when the current batch of requests ends: either no more are waiting, or other work gets
-   * its turn first.
+   * Called after a batch of FUSE requests has been delivered: either no more are waiting, or
+   * delivery pauses to let other work run.
    */
   onRest(): void;
   /** Called exactly once, when the file system is no longer mounted; nothing is called after it. */

@@ -36,7 +36,7 @@ export async function readBody(request: Request, limitMs = BODY_LIMIT_MS): Promi
   try {
     return await PATIENCE.wait(inParts(reader), limitMs, late);
   } catch (error) {
-    // The server discards the rest of the body, so do not wait for the cancellation to finish.
+    // Cancel the read without waiting: the HTTP server discards the rest of the request body.
     reader.cancel().catch(() => {});
     throw error;
   }

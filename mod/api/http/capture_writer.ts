@@ -8,8 +8,8 @@ import { PcapngWriter } from "../../capture/pcapng.ts";
 import type { StreamName } from "../../streams.ts";
 
 /**
- * Converts the chunks of a capture into a pcapng file, or into lines; `stream` selects the messages
- * of one stream.
+ * Converts captured traffic into a pcapng file or into lines of text. If `stream` is given (such as
+ * `heartbeat`), the messages of the node's other streams are left out.
  */
 export function captureWriter(
   format: "pcapng" | "lines",

@@ -8,7 +8,7 @@ export interface CertificatePaths {
   readonly key: string;
 }
 
-/** The content of the files, as `Deno.listenTls` expects it. */
+/** A certificate and its private key as PEM text, the form that `Deno.listenTls` expects. */
 export interface Certificate {
   readonly cert: string;
   readonly key: string;
@@ -18,7 +18,7 @@ export interface Certificate {
 export function readCertificate({ certificate, key }: CertificatePaths): Certificate {
   try {
     const pair = { cert: Deno.readTextFileSync(certificate), key: Deno.readTextFileSync(key) };
-    // Opening a listener is the only way to check that the files are valid and match.
+    // Opening a listener is the only way to check that the certificate and key are valid and match.
     Deno.listenTls({ hostname: "127.0.0.1", port: 0, ...pair }).close();
     return pair;
   } catch (error) {

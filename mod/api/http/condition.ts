@@ -20,7 +20,7 @@ export function etagOf(version: number): string {
   return `"${version}"`;
 }
 
-/** The condition of a change request. Throws `api.bad-request` if it is invalid. */
+/** Parses the `If-Match` or `If-None-Match` header. Throws `api.bad-request` if it is invalid. */
 export function conditionOf(headers: Headers): Condition {
   const match = headers.get("If-Match");
   const none = headers.get("If-None-Match");

@@ -30,9 +30,9 @@ export interface Piece {
   readonly bytes: Uint8Array;
   /** Number of the first event in the chunk; null if there is none. */
   readonly first: number | null;
-  /** The reader's position after this chunk. */
+  /** The position in the event log after which the next chunk begins. */
   readonly last: number;
-  /** True if events between the reader's old position and the first event are no longer stored. */
+  /** True if the client has missed events before this chunk, because they are no longer stored. */
   readonly gap: boolean;
   /** True if there may be more events after this chunk. */
   readonly more: boolean;
@@ -50,7 +50,7 @@ export class EventPieces {
     this.#incarnation = incarnation;
   }
 
-  /** The next chunk for a reader at the position `ask.after`. */
+  /** Returns the chunk of the event log that follows the position `ask.after`. */
   async next(ask: PieceOptions): Promise<Piece> {
     const key = `${ask.after} ${ask.stream} ${ask.routine}`;
     const known = this.#pieces.get(key);
@@ -63,8 +63,8 @@ export class EventPieces {
       isFull = piece.more;
       return piece;
     } finally {
-      // Cache a chunk for other readers only if it is full: new events then go into later chunks,
-      // so it never changes.
+      // Cache a chunk of events for other clients only if it is full. A partial chunk would become
+      // stale as soon as a new event arrives.
       if (!isFull) this.#pieces.delete(key);
       const [oldest] = this.#pieces.keys();
       if (oldest !== undefined && this.#pieces.size > PIECES_MAX) this.#pieces.delete(oldest);

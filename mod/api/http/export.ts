@@ -7,7 +7,7 @@
 
 /** Media type of JSON lines, which is widely used though not registered. */
 export const LINES_TYPE = "application/jsonl";
-/** Maximum number of characters in a line, which holds a whole file in base64, and its path. */
+/** Maximum characters per line of an export: enough for a whole file in base64 plus its path. */
 export const EXPORT_LINE_MAX = 2 * 1024 * 1024;
 
 /** The first line of an export. */
@@ -18,7 +18,7 @@ export interface ExportHead {
   readonly entries: number;
 }
 
-/** A line for one file or directory. */
+/** The line of an export that describes one file or directory. */
 export interface ExportEntry {
   readonly path: string;
   readonly kind: "file" | "directory";

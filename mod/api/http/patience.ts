@@ -1,7 +1,7 @@
 /**
- * Timeouts that share one timer. Almost all waits end before their deadline, which leaves the timer
- * untouched. When it fires, it fails only the waits that have reached their deadline. While no wait
- * is pending, the timer does not keep the process alive.
+ * Timeouts for many promises, using a single timer. Almost all promises settle in time, which
+ * leaves the timer untouched. When it fires, only the promises that have reached their deadline
+ * time out. While no promise is pending, the timer does not keep the process alive.
  *
  * @module
  */
@@ -12,7 +12,7 @@ interface Wait {
   readonly end: () => void;
 }
 
-/** A group of waits that share one timer. */
+/** Applies timeouts to any number of promises, using a single timer. */
 export class Patience {
   readonly #waits = new Set<Wait>();
   #timer: ReturnType<typeof setTimeout> | undefined;

@@ -12,8 +12,9 @@ const SOCKET_MODE = 0o660;
 /** Mode of the private directory in which sockets are created. */
 const ROOM_MODE = 0o700;
 /**
- * A socket is first created in a private directory, which is named after the socket. That name is
- * shortened by this many characters, so that the temporary path is no longer than the final one.
+ * A socket is first created in a private directory, whose name is the socket's name minus this many
+ * characters. Socket paths have a length limit, so the temporary path must be no longer than the
+ * final one.
  */
 const ROOM_NAME_SHORTER = 3;
 /** Mode bit of a directory (stat(2)): other users may write to it. */
@@ -83,8 +84,8 @@ export function openTo(made: string, socket: string, group: number | null = null
 }
 
 /**
- * Removes a socket that nothing is listening on any more. The server checks its sockets
- * periodically and recreates missing ones.
+ * Removes a socket that nothing is listening on any more. If the API server is still running, its
+ * periodic check will recreate the socket.
  */
 export function dropSocket(socket: string): void {
   try {

@@ -54,7 +54,7 @@ class SseReader {
   };
   readonly #forget: () => void;
   #closed = false;
-  /** True if new events may have arrived since the last chunk was requested. */
+  /** True if new events may have arrived since the source was last asked for events. */
   #news = false;
   #awake: (() => void) | null = null;
   #stalled: ReturnType<typeof setTimeout> | undefined;

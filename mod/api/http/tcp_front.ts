@@ -1,9 +1,9 @@
 /**
  * Accepts the API's TCP connections and checks their token before it forwards them to Deno's HTTP
  * server. That server limits neither the number of connections nor the time in which a request's
- * headers must arrive. So a client reaches it only after presenting the token. Only a few clients
- * without a valid token can be connected at the same time, and only for a short time; wrong tokens
- * are answered slowly and logged as events.
+ * headers must arrive. To protect it, a client is forwarded only after presenting a valid token.
+ * Only a few clients without a valid token can be connected at the same time, and only for a short
+ * time; invalid tokens are answered slowly and logged as events.
  *
  * @module
  */
@@ -19,8 +19,8 @@ export const CONNECTIONS_MAX = 256;
  */
 export const STRANGERS_MAX = 64;
 /**
- * Number of file descriptors to reserve for each connection. A connection uses up to three, so
- * reserving twice as many leaves at least half of the process's limit for everything else.
+ * Number of file descriptors to reserve for each connection. A connection uses up to three;
+ * counting six keeps all connections together within half of the process's limit on open files.
  */
 const DESCRIPTORS_PER_CONNECTION = 6;
 /** Time limit for receiving the headers of the first request. */
@@ -38,18 +38,18 @@ const HEAD_PIECE_BYTES = 2048;
  */
 const CROWDED_MS = 2;
 /**
- * A connection is closed if no data passes for this long after a response; event streams send
- * keepalives.
+ * A connection is closed if it is idle for this long after a response. Event streams avoid this by
+ * sending keepalives.
  */
 const IDLE_MS = 120_000;
 /**
- * Time limit for the response to a request. It is longer than any request takes: the test of a
- * fence device waits for a whole boot, and a shutdown waits until the resources have moved.
+ * Time limit for the response to a request. It is longer than any request takes: testing a fence
+ * device waits for a node to reboot, and a shutdown waits until the node's resources have moved.
  */
 const ANSWER_MS = 1_800_000;
-/** Delay before responding to a request with a wrong token. */
+/** Delay before responding to a request with an invalid token. */
 const WRONG_TOKEN_MS = 1000;
-/** Minimum interval between two events that report wrong tokens. */
+/** Minimum interval between two logged events that report invalid tokens. */
 const TELL_MS = 60_000;
 /**
  * Pause before the next attempt to accept a connection after running out of file descriptors.
@@ -82,8 +82,7 @@ export class TcpFront {
   readonly #most = connectionsMax();
   #closed = false;
   /**
-   * Wrong tokens that have not been reported yet: their number, and the address that sent the last
-   * one.
+   * How many invalid tokens have not been logged yet, and the address that sent the last one.
    */
   #wrong = { count: 0, from: "" };
   #telling: ReturnType<typeof setTimeout> | undefined;
@@ -186,8 +185,8 @@ export class TcpFront {
   }
 
   /**
-   * Delays the response to a wrong token and reports the attempt, so that guessing a token is slow
-   * and visible.
+   * Delays the response to an invalid token and reports the attempt, so that guessing a token is
+   * slow and visible.
    */
   async #onWrongToken({ remoteAddr: { hostname } }: TcpConn): Promise<void> {
     this.#wrong = { count: this.#wrong.count + 1, from: hostname };

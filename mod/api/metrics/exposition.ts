@@ -1,6 +1,6 @@
 /** Writes metrics in the text format of Prometheus, version 0.0.4. @module */
 
-/** The media type of the format. */
+/** The media type of the Prometheus text format. */
 export const EXPOSITION_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
 /** The labels of one sample, in the order in which they are written. */

@@ -1,4 +1,4 @@
-/** The part of a running node that renews the cluster key. @module */
+/** The types that the API uses to ask a running node to renew the cluster key. @module */
 
 /**
  * A request for the next stage of a key renewal. `start` begins a renewal if none is in progress,

@@ -1,4 +1,4 @@
-/** The part of a running node that manages members and leadership. @module */
+/** A running node's interface for managing members and leadership. @module */
 import type { ForceReport } from "../../base/cluster/force.ts";
 import type { ProfileName } from "../../base/timing.ts";
 
@@ -20,15 +20,15 @@ export interface MemberRow {
   readonly note: string;
 }
 
-/** An administrator's request that one node continue alone. */
+/** An administrator's request to force a node to carry on as a single-node cluster. */
 export interface ForceRequest {
-  /** True to continue alone; false to only report which data would be lost. */
+  /** True to force a single-node cluster; false for a dry run that reports what would be lost. */
   readonly commit: boolean;
   readonly author: string;
   readonly reason: string;
 }
 
-/** The result of a request that one node continue alone. */
+/** The result of a request to force a node to carry on as a single-node cluster. */
 export interface ForceAnswer {
   readonly done: boolean;
   readonly report: ForceReport;
@@ -79,8 +79,8 @@ export interface MembershipNode {
   /** Renames a member, provided that nothing refers to its old name. */
   rename(name: string, to: string): Promise<void>;
   /**
-   * Tells the cluster the new addresses of a member. If `ask` is null, the member is this node, and
-   * the addresses are from its settings.
+   * Tells the cluster the new addresses of a member. If `ask` is null, announces this node's own
+   * addresses, taken from its settings.
    */
   readdress(ask: ReaddressRequest | null): Promise<AddressChange>;
   /**
@@ -92,6 +92,6 @@ export interface MembershipNode {
    * Returns the name of the new leader.
    */
   transferLead(name: string | null): Promise<string>;
-  /** Makes this node continue alone, or only reports which data would be lost. */
+  /** Forces this node to become a single-node cluster; a dry run reports what would be lost. */
   forceSingle(request: ForceRequest): Promise<ForceAnswer>;
 }

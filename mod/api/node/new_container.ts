@@ -14,6 +14,9 @@ export type Prepared =
 export interface NewContainer {
   readonly name: string;
   readonly properties: Readonly<Record<string, string>>;
-  /** True if only the image changes, so the existing container may already be using the ports. */
+  /**
+   * True if an existing container is only getting a new image. Its ports may then already be in
+   * use, by the container itself.
+   */
   readonly isChange: boolean;
 }

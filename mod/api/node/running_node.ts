@@ -33,7 +33,7 @@ export interface TreeEntry {
 /** A request for the content of a file or directory. */
 export interface ContentRequest {
   readonly path: string;
-  /** The version that the caller already has; if it is the newest, its data is not sent again. */
+  /** The file version that the caller already has; if it is current, the content is omitted. */
   readonly known?: number;
 }
 
@@ -55,7 +55,7 @@ export interface HistoryEntry {
   readonly time: number;
   readonly diff: readonly string[];
   readonly problem: string | null;
-  /** Why the entry cannot be read; in that case only its log index is known. */
+  /** Why this history entry cannot be read; in that case only its log index is known. */
   readonly damaged?: string | undefined;
 }
 
@@ -85,7 +85,7 @@ export interface HistoryList {
   readonly limits: HistoryBounds;
 }
 
-/** The limits within which this node keeps its history. */
+/** The size and age limits of this node's transaction history. */
 export interface HistoryBounds {
   readonly bytes: number;
   readonly seconds: number;
@@ -146,7 +146,7 @@ export interface ResourceLogRequest {
 export interface ResourceLog {
   readonly id: string;
   readonly lines: readonly StoryLine[];
-  /** True if there are older lines, which were not returned. */
+  /** True if the resource's history has older lines that were not returned. */
   readonly more: boolean;
   /**
    * The log index at which the resource's history begins; the node no longer stores older
@@ -168,7 +168,7 @@ export interface PastEventsRequest {
 /** Recorded events of a node, oldest first. */
 export interface PastEvents {
   readonly events: readonly PastEvent[];
-  /** True if there are older events in the range, which were not returned. */
+  /** True if the requested time range has older events that were not returned. */
   readonly more: boolean;
 }
 
@@ -201,7 +201,7 @@ export interface ChangeEvent {
 /** A page of transactions after a log index, in log order. */
 export interface ChangePage {
   readonly events: readonly ChangeEvent[];
-  /** The page covers every transaction up to and including this log index. */
+  /** This page of results covers every transaction up to and including this log index. */
   readonly upTo: number;
   /** True if there are more transactions, which another call returns. */
   readonly more: boolean;
@@ -306,7 +306,7 @@ export interface RunningNode {
    * at most `ageMs` old, it is returned immediately, without asking the node's thread.
    */
   stamp(ageMs?: number): Stamp;
-  /** The whole state of a core as plain JSON, for example for `heartbeat show` and HA scores. */
+  /** Returns a stream's whole state as plain JSON; used by `heartbeat show` and for HA scores. */
   streamView(stream: "heartbeat" | "config" | "ha"): unknown;
   timing(): readonly TimingRow[];
   /**
@@ -347,8 +347,8 @@ export interface RunningNode {
   /** Events of this node, including those from before its daemon started. */
   pastEvents(ask: PastEventsRequest): Promise<PastEvents>;
   /**
-   * Evaluates the timing profiles against the heartbeats recorded since `from`, in milliseconds
-   * since 1970.
+   * Reports which timing profiles are safe, judging by the heartbeat delays recorded since `from`
+   * (a Unix time in milliseconds).
    */
   provenTiming(from: number): Promise<ProvenTiming>;
   /**
@@ -360,7 +360,7 @@ export interface RunningNode {
   undo(ask: UndoRequest): Promise<UndoAnswer>;
   /**
    * Streams the tree as it was at a point in its history, in the format of `export.ts`. Cancelling
-   * the stream releases its resources.
+   * the stream frees everything that the export holds.
    */
   exportTree(at: Point): Promise<ReadableStream<Uint8Array>>;
   /** Log index of the last transaction that this node has applied. */
@@ -386,7 +386,7 @@ export interface RunningNode {
    */
   restore(ask: RestoreRequest): Promise<RestoreReport>;
   /**
-   * Throws if HA must not be armed, because this cluster was restored from a backup with HA
+   * Checks that HA can be armed. Throws if this cluster was restored from a backup with HA
    * disarmed, and a member of the cluster that made the backup is still running.
    */
   mayArm(): Promise<void>;

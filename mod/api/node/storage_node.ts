@@ -1,4 +1,4 @@
-/** The part of a running node that manages shared disks and the witness. @module */
+/** A running node's interface for managing shared disks and the witness. @module */
 import type { BucketHome, FolderHome } from "../../base/cluster/witness_home.ts";
 
 /** A disk that is part of the witness, or could be. */
@@ -27,8 +27,8 @@ export interface WitnessState {
   /** Which node would win the witness vote now, and why. */
   readonly verdict: string;
   /**
-   * The location of a witness that is not a shared disk, even if it has no vote; null if there is
-   * none.
+   * Where the witness is, if it is a host, directory or bucket rather than a shared disk; otherwise
+   * null. Set even if the witness currently has no vote.
    */
   readonly place: string | null;
 }
@@ -46,8 +46,8 @@ export interface WitnessChange {
   readonly before: string | null;
   readonly after: string | null;
   /**
-   * The sequence of witnesses that the cluster switches through to make the change; null stands for
-   * no witness.
+   * The witness after each step of the change, where null means no witness. For example, a null
+   * followed by a disk first removes the old witness and then adds the new one.
    */
   readonly steps: readonly (string | null)[];
   readonly warnings: readonly string[];
@@ -74,7 +74,7 @@ export interface PlaceChange {
   /** The previous disk or location of the witness; null if there was none. */
   readonly before: string | null;
   readonly after: string;
-  /** How long one write at the new location took, in milliseconds; null if nothing was written. */
+  /** How long one write to the new witness took, in milliseconds; null if nothing was written. */
   readonly changeMs: number | null;
   readonly warnings: readonly string[];
 }

@@ -1,7 +1,7 @@
-/** The part of a running node that manages join tickets. @module */
+/** A running node's interface for managing join tickets. @module */
 import type { TicketState } from "../../base/cluster/ticket_state.ts";
 
-/** A complete join ticket; any host that has the text can join. */
+/** A new join ticket, including the secret text that lets any host join the cluster. */
 export interface NewTicket {
   readonly ticket: string;
   /** The ID that is shown in ticket lists and events. */

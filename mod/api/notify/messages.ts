@@ -23,7 +23,7 @@ export interface News {
   readonly drill: string | null;
 }
 
-/** A message as text. */
+/** A notification rendered as a subject and a text body. */
 export interface Message {
   readonly subject: string;
   readonly text: string;

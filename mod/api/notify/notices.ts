@@ -13,24 +13,24 @@ export interface Condition extends Warning {
   readonly key: string;
   /** Milliseconds since 1970. */
   readonly since: number;
-  /** True if this node has observed the condition for long enough to report it. */
+  /** True if this node has observed the problem for long enough to report it. */
   readonly lasts: boolean;
 }
 
-/** What has been reported to a target. */
+/** What has already been reported to one recipient of notifications. */
 export interface Told {
   /** The keys of the conditions that were reported to the target and have not cleared since. */
   readonly open: readonly string[];
   /** When the last message was sent: milliseconds since 1970. */
   readonly at: number;
-  /** The day of the last daily message: `2026-11-22`. */
+  /** The date on which the last daily status message was sent, such as `2026-11-22`. */
   readonly day: string;
 }
 
 /**
- * `new`: a new condition needs attention. `over`: all conditions have cleared. `daily`: a sign of
- * life, or a reminder of what still needs attention. `quiet`: some conditions have cleared; this is
- * recorded, but no message is sent.
+ * Why a notification is due. `new`: a new problem needs attention. `over`: all problems have
+ * cleared. `daily`: the daily status message, or a reminder of unresolved problems. `quiet`: some
+ * problems have cleared; this is recorded, but no message is sent.
  */
 export type Occasion = "new" | "over" | "daily" | "quiet";
 
@@ -39,7 +39,7 @@ export interface Due {
   readonly occasion: Occasion;
   /** The conditions that are new to the target; the message lists them first. */
   readonly fresh: readonly Condition[];
-  /** The other conditions that need attention. */
+  /** The conditions that were reported earlier and still need attention. */
   readonly others: readonly Condition[];
   readonly told: Told;
 }
@@ -62,9 +62,9 @@ const DISARMED_MS = 3_600_000;
  */
 const REST_MS = 120_000;
 /**
- * A placeholder in the list of conditions reported to a target. It is stored when all of those have
- * cleared but unreported conditions persist. The all-clear message is sent only if the list is not
- * empty, so without the placeholder the target would never get that message.
+ * A placeholder which records that a recipient is still owed an all-clear message. An all-clear is
+ * sent only if the recipient's list of reported problems is not empty. This value keeps the list
+ * non-empty when all reported problems have cleared, but unreported ones still delay the all-clear.
  */
 const OWED = "over";
 
@@ -155,9 +155,9 @@ export function dueFor(
 }
 
 /**
- * Maximum time between the last event of an incident and the start of a related condition. The
- * limit is generous because a new manager treats existing conditions as having begun when it took
- * over.
+ * A problem is attributed to an incident only if it began within this time of the incident's last
+ * event. The limit is generous because a new manager treats existing problems as having begun when
+ * it took over.
  */
 const RELATED_MS = 600_000;
 

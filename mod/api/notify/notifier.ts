@@ -28,10 +28,10 @@ import {
 import { type Letter, send } from "./senders.ts";
 import { NOTIFICATIONS_FILE, readTargets, type Target } from "./targets.ts";
 
-/** What has been reported to each target, by name. */
+/** The file that records which notifications each recipient has been sent. */
 export const TOLD_FILE = "ha/notified";
 const LOOK_MS = 5000;
-/** Delay before a failed attempt is retried; it doubles up to the maximum. */
+/** Delay before a failed notification is retried; it doubles up to {@link AGAIN_MAX_MS}. */
 const AGAIN_MS = 60_000;
 const AGAIN_MAX_MS = 3_600_000;
 const INCIDENT_EVENTS = 500;
@@ -88,7 +88,7 @@ export class Notifier {
   }
 
   async #tell(): Promise<void> {
-    // Read the targets first: most clusters have none, and then the periodic poll stops here.
+    // Read the notification targets first: most clusters have none, so the poll can end early.
     const [file, told, drilled] = await this.#node.contents([
       { path: NOTIFICATIONS_FILE },
       { path: TOLD_FILE },

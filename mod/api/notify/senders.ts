@@ -9,13 +9,13 @@ import { hmac } from "../../base/codec/seal.ts";
 import type { Message, News } from "./messages.ts";
 import type { MailTarget, ScriptTarget, Target, WebhookTarget } from "./targets.ts";
 
-/** How long one attempt may take. */
+/** Time limit for one attempt to send a notification. */
 const LIMIT_MS = 30_000;
 const WHY_MAX = 300;
 
 /** A message together with its machine-readable details. */
 export interface Letter extends Message {
-  /** The same for each attempt to send this message, so that receivers can detect duplicates. */
+  /** The message's ID. It stays the same across retries, so receivers can detect duplicates. */
   readonly id: string;
   readonly news: News;
 }
@@ -51,7 +51,10 @@ async function mail(target: MailTarget, { id, subject, text }: Letter): Promise<
   }
 }
 
-/** With a secret, the header `Pentad-Signature` contains the HMAC-SHA-256 of the body in hex. */
+/**
+ * Posts a notification to a webhook. If the webhook has a secret, the `Pentad-Signature` header
+ * contains the HMAC-SHA-256 of the body in hex.
+ */
 async function post({ url, secret }: WebhookTarget, letter: Letter): Promise<void> {
   const { news: { occasion, cluster, node, at, fresh, others }, id, subject, text } = letter;
   const body = JSON.stringify({

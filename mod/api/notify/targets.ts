@@ -22,7 +22,7 @@ export const TARGETS_MAX = 32;
 /** The properties common to all targets. */
 interface Common {
   readonly name: string;
-  /** True if this target is notified only of actual problems, not of warnings. */
+  /** True if this recipient is notified only of serious problems, not of mere warnings. */
   readonly onlyBad: boolean;
   /** Time of the daily status message, as `HH:MM`; null for no daily message. */
   readonly daily: string | null;
@@ -85,7 +85,7 @@ export function readTargets(
   };
 }
 
-/** Reads a section, or returns an error message. */
+/** Parses one section of `priv/notifications.cfg`; returns an error message if it is invalid. */
 export function targetOf(section: Section): Target | string {
   const { type, id: name, fault } = section;
   const keys = Object.hasOwn(TARGET_KEYS, type) ? TARGET_KEYS[type as Target["kind"]] : undefined;

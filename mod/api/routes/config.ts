@@ -150,7 +150,7 @@ async function writePath(call: Call<z.infer<typeof PUT_QUERY>, unknown>): Promis
     throw new ProblemError("api.bad-request", "a directory cannot have content");
   }
   const stated = conditionOf(call.request.headers);
-  // A directory can only be created, so the condition is always that it must not exist.
+  // A directory cannot be overwritten, so its default precondition is that it must not exist.
   const condition: Condition = directory && stated.kind === "none" ? { kind: "absent" } : stated;
   if (condition.kind === "none") throw unconditional(path, call.node.entry(path));
   if (directory && condition.kind !== "absent") {
@@ -178,8 +178,8 @@ async function removePath(call: Call<unknown, unknown>): Promise<Response> {
   const path = mustBeBelowRoot(pathOf(call));
   const condition = conditionOf(call.request.headers);
   const entry = await newestEntry(call, path);
-  // The file may be missing because an earlier attempt of this request removed it. In that case,
-  // propose the removal again: the log remembers the request and returns the same outcome.
+  // The file may be missing because an earlier attempt of this request removed it. If so, propose
+  // the removal again: the cluster recognizes the request ID and repeats the outcome.
   if (entry === null && !call.mayBeRetry) throw missing(path);
   if (condition.kind === "none") throw unconditional(path, entry);
   if (condition.kind === "absent") {
@@ -195,9 +195,9 @@ async function removePath(call: Call<unknown, unknown>): Promise<Response> {
 }
 
 /**
- * Returns the newest entry of a path; null if the path does not exist. This node's copy of the tree
- * may be out of date, so if the path is missing, the node catches up with the cluster and checks
- * again.
+ * Returns the metadata of a file or directory; null if the path does not exist. This node's copy of
+ * the tree may be out of date, so if the path is missing, the node catches up with the cluster and
+ * checks again.
  */
 async function newestEntry(
   { node }: Call<unknown, unknown>,

@@ -90,7 +90,7 @@ export const eventRoutes: readonly Route[] = [
 interface Place {
   after: number;
   begun: boolean;
-  /** True if the client's position is from an earlier run of the daemon, whose events are lost. */
+  /** True if the client's last event ID is from an earlier daemon run, whose events are lost. */
   lost: boolean;
 }
 
@@ -137,8 +137,8 @@ class Lines {
   async next(quiet: boolean): Promise<Uint8Array | null> {
     const { query, stopping } = this.#call;
     if (!this.#place.begun) {
-      // Send the `retry` line first: it makes the server send the headers, and tells the client how
-      // soon to reconnect.
+      // Start with the `retry` field of server-sent events: it flushes the response headers, and
+      // tells the client how soon to reconnect.
       this.#place.begun = true;
       return encodeText(RETRY);
     }

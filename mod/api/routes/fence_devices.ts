@@ -161,8 +161,8 @@ export const fenceDeviceRoutes: readonly Route[] = [
       ...["node.not-ok-to-stop", "config.no-quorum"] as const,
     ],
     async handle(call) {
-      // Only a node that is in contact with a majority may switch another node off, and only such a
-      // node knows which resources run there.
+      // Check that this node has a quorum. Without one, it must not power off another node, and
+      // cannot know which resources run there.
       await call.node.barrier();
       const member = memberNamed(call, call.parameters.name ?? "");
       const { name, self, resources } = member;
@@ -227,7 +227,7 @@ async function powerCycle({ node }: AnyCall, devices: readonly FenceDevice[]) {
   };
 }
 
-/** Writes a change to a fence device to the file, after checking that the device responds. */
+/** Saves a new or changed fence device; unless `unchecked`, first checks that it responds. */
 async function write(
   call: AnyCall,
   edit: (text: string) => DeviceEdit,

@@ -151,8 +151,8 @@ export const groupRoutes: readonly Route[] = [
     problems: [...MOVE_PROBLEMS, ...RESOURCE_PROBLEMS],
     async handle(call) {
       const { members } = await show(call);
-      // Moving one member moves the whole group, because the manager also moves all resources that
-      // must run on the same node.
+      // Moving one resource moves its whole group, because the manager also moves all resources
+      // that must run on the same node.
       const moved = members.find(({ wanted }) => wanted === "started") ??
         members.find(({ id }) => id.startsWith("vm:")) ?? members[0];
       if (moved !== undefined) await moveResource(call, moved.id);
@@ -196,7 +196,7 @@ async function allGroups({ node }: AnyCall): Promise<z.infer<typeof GROUP>[]> {
       const [now, defined] = [node.resource(id), written.get(id)];
       if (defined === undefined) return now === null ? [] : [now];
       // Take the wanted state from the resources file: the manager's status lags behind the file,
-      // and may not include a new resource yet.
+      // and might not include a new resource yet.
       const { wanted, remarks } = defined;
       const fresh = { id, state: "unknown", node: null, reason: remarks, detail: "" };
       return [{ ...(now ?? fresh), wanted: wanted ?? now?.wanted ?? "started" }];
@@ -229,7 +229,8 @@ async function update(call: Call<unknown, z.infer<typeof CHANGE>>): Promise<void
     : isPartial
     ? { edit: "change", name, add: add ?? [], remove: leave ?? [] }
     : null;
-  // This node may be lagging behind, so wait until it has the latest state of the members.
+  // This node may be lagging behind, so wait until it has the latest state of the group's
+  // resources.
   await call.node.barrier();
   const before = await show(call);
   const known = await worldOf(call);

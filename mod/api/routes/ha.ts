@@ -350,8 +350,8 @@ export async function moveResource(
   mustBeArmed(call);
   const now = await show(call, id);
   const target = memberNamed(call, call.body.node);
-  // Accept an `isolated` target as well: this node cannot reach it, but the manager may still be in
-  // contact with it.
+  // Also allow a move to an `isolated` node: this node cannot reach it, but the manager may still
+  // be in contact with it.
   if (target.state !== "online" && target.state !== "isolated") {
     throw new ProblemError("ha.node-unfit", `"${target.name}" is ${target.state}`);
   }
@@ -402,7 +402,7 @@ function idOf(call: AnyCall): string {
 }
 
 /**
- * Returns one resource. A removed resource is returned, too, as long as it may not have stopped
+ * Returns one resource. A removed resource is still returned until it is known to have stopped
  * completely.
  */
 async function show(call: AnyCall, id: string): Promise<z.infer<typeof FULL>> {
@@ -442,7 +442,7 @@ function removed(now: ResourceStatus): z.infer<typeof FULL> {
   return { ...now, remarks: "", properties: {} };
 }
 
-/** True if the resource has been removed, but may not have stopped completely yet. */
+/** True if the resource has been removed, but might not have stopped completely yet. */
 function isLeft({ wanted }: { readonly wanted: string }): boolean {
   return wanted === "removed";
 }
@@ -474,8 +474,8 @@ async function add(call: AnyCall, id: string, properties: Properties): Promise<s
 }
 
 /**
- * Sets how many consecutive failed checks a new resource tolerates. If a program carries out the
- * check, it may occasionally be slow, so one failure is ignored. Other checks cannot be slow: they
+ * Returns the default `failure_threshold` for a new resource. A health check that runs a program
+ * can occasionally be slow, so one failure is tolerated. Other health checks cannot be slow: they
  * only test whether an address or a process exists.
  */
 function tolerance(id: string, { monitor, failure_threshold: own }: Properties): Properties {

@@ -86,8 +86,8 @@ export class Installer {
   }
 
   /**
-   * Called after each event: drops a snapshot that no leader will continue. The leader of the
-   * current term may continue it even after a long silence, because a term has only one leader.
+   * Called after each event: discards a partly received snapshot once the term has changed. There
+   * is no timeout: within its term, the leader can resume the transfer even after a long silence.
    */
   tend(): void {
     if (this.#incoming !== null && this.#incoming.term !== this.#raft.term) this.#incoming = null;
@@ -101,8 +101,9 @@ export class Installer {
   }
 
   /**
-   * Called when the leader reports that this replica differs from the others. This is stored,
-   * because until the replica has been rebuilt, it must not lead, and its vote is restricted.
+   * Called when the leader reports that this replica's data has diverged from the others'. The fact
+   * is persisted: until the replica has been rebuilt, it must not become leader, and may vote only
+   * for the other node of a two-node cluster.
    */
   #admit(from: NodeId, { index }: SnapshotMessage): void {
     const raft = this.#raft;

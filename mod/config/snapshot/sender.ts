@@ -44,8 +44,8 @@ export class Transfer {
   /** One more than the highest chunk number that was ever sent. */
   #most = 0;
   /**
-   * Chunks up to this number were sent twice, so a reply that asks for one of them does not prove
-   * that it was lost.
+   * Chunks up to this number were sent twice. Duplicates cause repeated replies, so a repeated
+   * request for one of these chunks does not prove that it was lost.
    */
   #doubled = -1;
   /** How many times in a row chunks were sent again without progress. */
@@ -66,8 +66,8 @@ export class Transfer {
   }
 
   /**
-   * Factor by which the wait before a resend is extended: a slow receiver gains nothing from more
-   * resends.
+   * Backoff multiplier for the delay before chunks are resent; frequent resends would not help a
+   * receiver that is merely slow.
    */
   get patience(): number {
     return 2 ** Math.min(this.#resends, RESENDS_MAX);

@@ -3,11 +3,11 @@
  * arrived.
  *
  * A member needs a snapshot if its log ends before the leader's begins, or if its state was found
- * to differ from that of its peers. A member that differs is rebuilt regardless of its state, but
- * only when this cannot lose data: the member itself reports that it is wrong
+ * to differ from that of its peers. The snapshot overwrites a diverged member's state, so it is
+ * sent only when no data can be lost: the member itself reports that its replica is wrong
  * (`raft/divergence_verdict.ts`); an entry of the leader's own term is committed, so the leader's
- * state contains everything that was ever committed; and every other voter that answers was
- * compared with the leader.
+ * state contains everything that was ever committed; and the state of every other responsive voter
+ * has been compared with the leader's.
  *
  * @module
  */
@@ -56,8 +56,8 @@ export class Transfers {
     const { raft } = this.#parts;
     let needed = false;
     for (const [node, progress] of raft.progress) {
-      // Also abort an ordinary snapshot if its receiver turns out to differ: the receiver would be
-      // overwritten before it is known which of the two replicas is wrong.
+      // If a member's data turns out to differ from the leader's, abort any catch-up snapshot: it
+      // would overwrite that data before it is known which of the two replicas is wrong.
       if (progress.diverged && progress.transfer?.forced !== true) {
         Object.assign(progress, { behind: mayRebuild(raft, node, progress), transfer: null });
       }
@@ -83,8 +83,8 @@ export class Transfers {
 
   /**
    * Returns the index after which the log must be kept for other members; null if none needs it. A
-   * member that gets a snapshot needs the entries after it, and a member that answers needs those
-   * that it does not have yet.
+   * member that is receiving a snapshot needs the entries after that snapshot, and any other
+   * responsive member needs those that it does not have yet.
    */
   needed(): number | null {
     const { raft } = this.#parts;
@@ -115,7 +115,8 @@ export class Transfers {
       return this.#send(from, transfer);
     }
     const { index } = transfer.snapshot.base;
-    // A forced snapshot replaces the member's state, so its earlier acknowledgements are void.
+    // A forced snapshot overwrites a diverged member's state, so the member's earlier
+    // acknowledgements of log entries no longer count.
     progress.match = transfer.forced ? index : Math.max(progress.match, index);
     beginAt(progress, progress.match + 1);
     Object.assign(progress, { transfer: null, behind: false });
@@ -172,9 +173,9 @@ function mayRebuild(raft: Raft, node: NodeId, { divergedAt, confessed }: Progres
   // Rebuild a member only if it reports that its own replica is wrong, because it found damage or a
   // majority disagrees with it. Otherwise the leader's replica could be the wrong one.
   if (!confessed) return false;
-  // The leader must first commit an entry of its own term, except in a cluster with two voters and
-  // a committed spec. There the leader already has everything that is committed, and could not
-  // commit anything until the other node has been rebuilt.
+  // Before it rebuilds another replica, the leader must commit an entry of its own term, except in
+  // a cluster with two voters and a committed cluster spec. There the leader already has everything
+  // that is committed, and could not commit anything until the other node has been rebuilt.
   if (raft.commit < raft.termStart && !raft.isSettledPair) return false;
   return raft.electors.every((id) => {
     const progress = raft.progress.get(id);

@@ -1,11 +1,11 @@
 /**
- * Tracks whether the leader can read the message forms added after the first release.
+ * Tracks whether the leader can read the message formats added after the first release.
  *
  * Clusters are upgraded node by node, and an older version drops a message that it does not know.
- * So a node sends a later form only to a leader that has reported, in its current term, that it
- * reads this form; otherwise it uses the older form. Later forms exist only for requests to the
- * leader: every member must be able to read a log entry, and so must the version to which a node
- * may be rolled back.
+ * So a node sends a newer format only to a leader that has reported, in its current term, that it
+ * can read that format; otherwise it uses the older one. Newer formats exist only for requests to
+ * the leader: every member must be able to read a log entry, and so must the version to which a
+ * node may be rolled back.
  *
  * @module
  */
@@ -14,16 +14,16 @@ import type { NodeId } from "../../base/id.ts";
 import type { Raft } from "../raft/state.ts";
 import type { MessageOf } from "../wire/messages.ts";
 
-/** The message forms added after the first release that this version can read. */
+/** The message formats added after the first release that this version can read. */
 export const LATER_FORMS = ["patch"] as const;
-/** A message form that was added after the first release. */
+/** A message format that was added after the first release. */
 export type LaterForm = typeof LATER_FORMS[number];
 
-/** Tracks whether the leader can read the message forms added after the first release. */
+/** Tracks whether the leader can read the message formats added after the first release. */
 export class Dialect {
   readonly #raft: Raft;
   /**
-   * The message forms that the leader reported it can read. They are valid for the whole term,
+   * The message formats that the leader reported it can read. The list is valid for the whole term,
    * because a leader cannot change its version without restarting and thereby losing leadership.
    */
   #known: { readonly term: number; readonly forms: ReadonlySet<string> } | null = null;
@@ -35,8 +35,8 @@ export class Dialect {
   }
 
   /**
-   * True if the leader, which must be another node, is known to read this form. If that is not
-   * known yet, asks the leader and returns false.
+   * True if the leader, which must be another node, is known to support this message format. If
+   * that is not known yet, asks the leader and returns false.
    */
   isRead(form: LaterForm): boolean {
     const { term } = this.#raft;
@@ -46,7 +46,8 @@ export class Dialect {
   }
 
   /**
-   * Called when another member reports which forms it reads, or asks which ones this node reads.
+   * Called when another member reports which message formats it can read, or asks which ones this
+   * node can read.
    */
   onReads(from: NodeId, { term, forms, ask }: MessageOf<"reads">): void {
     const raft = this.#raft;

@@ -24,8 +24,8 @@ export function printOut(out: ForcedEntry["out"]): string {
 }
 
 /**
- * Returns the transaction that writes the list of removed members. `tree` is the tree to which it
- * is applied; null if the transaction is only needed for the history.
+ * Returns the transaction that records which members were removed from the cluster by force. `tree`
+ * is the tree to which it will be applied, or null if it is only to be shown in the history.
  */
 export function transactionOfForced(entry: ForcedEntry, tree: TreeReader | null): Transaction {
   const { request, author, reason, time, out } = entry;

@@ -29,8 +29,8 @@ import {
 } from "../wire/locks.ts";
 
 /**
- * The key under which the lock sessions are stored. All other keys are inode numbers, which are
- * never 0.
+ * The lock table is stored by inode number. This key, which no inode uses, holds the list of lock
+ * sessions (a node starts a new session each time it mounts the file system).
  */
 const LIVES_KEY = 0;
 
@@ -47,8 +47,8 @@ export interface CommandOutcome {
 /** How a log entry changed the lock table. */
 export interface LockStep {
   /**
-   * One outcome for each command; null if the entry has no commands, is void, or was applied
-   * before.
+   * One outcome for each lock command in the log entry; null if the entry has no commands, was
+   * ignored as stale, or has already been applied.
    */
   readonly outcomes: readonly CommandOutcome[] | null;
   /** The changed parts of the lock table, as they are stored. */
@@ -101,7 +101,7 @@ export class LockTable {
     return this.#locks.get(ino) ?? [];
   }
 
-  /** Returns the newest lock session of a node; undefined if the table contains none. */
+  /** Returns a node's latest lock session (one per mount); undefined if it has none. */
   incarnation(node: number): Incarnation | undefined {
     return this.#lives.get(node);
   }
@@ -148,8 +148,8 @@ export class LockTable {
   }
 
   /**
-   * Ends a lock session of a node and releases its locks. Does nothing if the node has begun
-   * another session.
+   * Ends a node's lock session (one per mount) and releases its file locks. Does nothing if the
+   * node has since begun another session.
    */
   release(node: number, incarnation: string): LockStep {
     const known = this.#lives.get(node);
@@ -162,8 +162,8 @@ export class LockTable {
   }
 
   /**
-   * Releases the locks of all nodes that are no longer members of the cluster, and forgets their
-   * lock sessions. Node ids are never reused, so these sessions will not be needed again.
+   * Releases the locks of all nodes that are no longer members of the cluster, and forgets those
+   * nodes entirely. That is safe because node ids are never reused.
    */
   keep(members: ReadonlySet<number>): LockStep {
     const strangers = [...this.#lives.keys()].filter((node) => !members.has(node));

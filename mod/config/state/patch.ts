@@ -25,7 +25,7 @@ export interface Patch {
   readonly mtime: number | null;
 }
 
-/** A file as the author of a patch saw it. */
+/** The path, version and length that a file had when a patch to it was created. */
 export interface Seen {
   readonly path: string;
   readonly version: number;
@@ -37,9 +37,9 @@ export interface FilePatch extends Patch {
   readonly ino: number;
   readonly seen: Seen;
   /**
-   * The lock session (`lock_table.ts`) of the node that made the patch; null if the node held no
-   * file locks. If the session has ended since, another node may have taken the locks and written
-   * to the file, so the patch must not be applied to a newer version.
+   * The lock session (one per mount; see `lock_table.ts`) of the node that made the patch; null if
+   * the node held no file locks. If the session has ended since, another node may have taken the
+   * locks and written to the file, so the patch must not be applied to a newer version.
    */
   readonly incarnation: string | null;
 }
@@ -75,7 +75,10 @@ export function operationsOf(patch: Patch, path: string, length: number): Operat
   return operations;
 }
 
-/** Returns the part of a transaction that applies a patch to the file as its author saw it. */
+/**
+ * Returns the operations that apply a patch to the given version of a file, and the precondition
+ * that the file still has that version.
+ */
 export function planOf(
   patch: Patch,
   { path, version, length }: Seen,
@@ -98,7 +101,7 @@ type Step = ((length: number) => number) | null;
 export class Forecast {
   /** The operations on each path whose log entries have not been applied yet, in log order. */
   readonly #steps = new Map<string, { readonly index: number; readonly step: Step }[]>();
-  /** The entries that have not been applied yet, in log order. */
+  /** The log entries that have not been applied yet, in order, with the paths they change. */
   #noted: { readonly index: number; readonly paths: ReadonlySet<string> }[] = [];
 
   /** Called when a transaction has been appended to the log at an index. */
@@ -144,8 +147,8 @@ export class Forecast {
     if (row === null || path === null) return seen;
     let now = { path, version: row.version, length: row.data.length };
     for (const { index, step } of this.#steps.get(path) ?? []) {
-      // Stop predicting at an operation that creates, removes or renames the path. If the path then
-      // refers to a different file, the patch is refused, and its author checks the tree again.
+      // The file's state cannot be predicted past a pending create, remove or rename. If the path
+      // ends up naming a different file, the patch is refused, and its sender rereads the tree.
       if (step === null) break;
       const length = step(now.length);
       // The tree refuses an entry that makes a file too long, so the file stays as it is.

@@ -1,6 +1,7 @@
 /**
- * The HA manager's protected files. An undo never restores the manager's decisions. If a user's
- * save of the definitions fails, the manager keeps the previous definitions.
+ * HA files that get special protection. Undoing a transaction never restores the files that hold
+ * the manager's decisions. If a user fails to save the resource or rule definitions, the manager
+ * keeps the previous ones.
  *
  * The manager's decisions are based on what it knew at the time. If an old version of them were
  * restored, nodes would act on it as if it were still true: the resources of a dead node would be
@@ -20,7 +21,7 @@ import type { RowsView } from "./rows.ts";
 export const STATUS_FILE = "ha/manager_status";
 /**
  * While this file exists, nodes may run resources without a lease: all nodes or, if the file
- * contains `arming`, only those that are marked in the manager's decisions.
+ * contains `arming`, only those marked `unguarded` in `ha/manager_status`.
  */
 export const DISARM_FILE = "ha/disarmed";
 
@@ -31,9 +32,9 @@ export function isDisarmed(tree: Pick<RowsView, "find">): boolean {
 }
 
 /**
- * The HA manager's lock: an empty directory. The manager takes and releases it with
- * transactions that expect a certain version of it. With anything else in its place, no node could
- * take it.
+ * The HA manager's lock: an empty directory. The manager takes and releases it with transactions
+ * that are conditional on the directory's version. If anything other than an empty directory were
+ * at this path, no node could take the lock.
  */
 export const MANAGER_LOCK = "priv/lock/ha_manager_lock";
 
@@ -64,8 +65,8 @@ export function isManagerLock(path: string): boolean {
 }
 
 /**
- * Returns the path at which a user's operation would write the manager's decisions or replace its
- * lock; null if it does neither.
+ * If a user's operation would write to a file that holds the manager's decisions, or to the
+ * manager's lock, returns that path; otherwise null.
  */
 export function decidedBy(operation: Operation): string | null {
   if (operation.op === "remove" || operation.op === "rmdir") return null;

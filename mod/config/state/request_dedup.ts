@@ -14,7 +14,7 @@ import type { Problem } from "../../base/problem/problem.ts";
  */
 export const REQUEST_WINDOW = 65_536;
 
-/** The index of the log entry that decided a request, and the problem if it was refused. */
+/** The outcome of a request: its log index and, if it was refused, the reason. */
 export interface Remembered {
   readonly index: number;
   readonly problem: Problem | null;

@@ -171,8 +171,8 @@ export class Rows {
   }
 
   /**
-   * Removes a row from its directory. If it is a directory itself, its contents are kept until
-   * {@link forget}.
+   * Removes a file or directory from its parent. A directory's list of children is kept until
+   * {@link forget} is called.
    */
   displace(row: StoredRow): void {
     this.#rows.delete(row.ino);
@@ -182,7 +182,7 @@ export class Rows {
     this.#bytes -= row.data.length;
   }
 
-  /** Drops the contents of a directory that was permanently removed. */
+  /** Discards a directory's list of children, once the directory has been deleted for good. */
   forget(ino: number): void {
     this.#children.delete(ino);
   }
@@ -195,7 +195,7 @@ export class Rows {
   }
 }
 
-/** Converts a row into a change, as the node's other cores (HA, for example) receive it. */
+/** Builds the change notification that other cores, such as HA, get for a file or directory. */
 export function changeOf(path: string, row: StoredRow): Change {
   const { kind, version } = row;
   return {

@@ -64,7 +64,7 @@ export interface ReplicaState {
 /** The replicated state of one node. */
 export class Replica {
   readonly #limits: TreeLimits | undefined;
-  /** What each row contributes to the content hash, by inode. */
+  /** Each file's or directory's contribution to the hash of the replicated state, by inode. */
   readonly #rowParts = new Map<number, number>();
   /** What the locks of each inode contribute to the content hash, by inode. */
   readonly #lockParts = new Map<number, number>();
@@ -116,8 +116,8 @@ export class Replica {
       request,
       problem: refused?.code ?? "",
       why: refused?.why ?? "",
-      // Leave out expired request outcomes. They are dropped from memory only when a transaction is
-      // applied, so some may have expired during later entries (locks, a new leader).
+      // Leave out expired request outcomes. Only transactions purge them from memory, but other log
+      // entries (locks, a new leader) also age them, so some expired ones may remain.
     })).filter(({ index }) => index + REQUEST_WINDOW >= this.#applied);
     const rows = this.#tree.rows();
     const locks = this.#locks.stored();
@@ -219,8 +219,8 @@ export class Replica {
     // Treat a request as a duplicate only if its earlier outcome is recent, judged by log index. A
     // replica may still have an older outcome in memory, but all replicas must decide alike.
     if (before !== undefined && before.index + REQUEST_WINDOW >= index) return this.#again(before);
-    // A request must be based on a recent log index, and not on a future one. Otherwise it could be
-    // applied a second time once its outcome has been forgotten.
+    // A request carries the log index that its sender had seen (`base`). Refuse it if that index is
+    // too old or in the future: it could be a duplicate whose outcome has been forgotten.
     const { base } = transaction;
     const late = base >= index || index - base > REQUEST_WINDOW;
     const result = late
@@ -235,7 +235,7 @@ export class Replica {
   }
 
   /**
-   * Applies the entry of a cluster spec that was adopted without a majority. The file that lists
+   * Applies a log entry that forces a new cluster spec without a majority. The file that lists
    * the removed members is written even if its path is occupied or the tree is full, because those
    * members may still be running resources.
    */

@@ -21,7 +21,7 @@ import { FILE_BYTES_MAX, OPERATIONS_MAX } from "../wire/messages.ts";
 export const TREE_BYTES_MAX = 128 * 1024 * 1024;
 /** Maximum number of files and directories. */
 export const INODES_MAX = 256 * 1024;
-/** Inode number of the root directory, which has no row. */
+/** Inode number of the root directory, which is implicit and never stored. */
 export { ROOT_INO } from "./rows.ts";
 const EMPTY = new Uint8Array(0);
 
@@ -168,8 +168,8 @@ export class Tree {
       const refused = this.#one(operation, { ...stamp, time, ino: inoOf(stamp.index, at) });
       if (refused !== null) return refused;
     }
-    // A forced transaction, which ignores the limits, may have made the tree too large. In that
-    // case, allow changes that do not make it larger: otherwise nothing could be removed.
+    // The tree may already exceed its size limit, because forced transactions ignore the limit. In
+    // that case, allow changes that do not make it larger: otherwise nothing could be removed.
     if (!stamp.forced && this.#rows.bytes > Math.max(this.limits.bytes, bytes)) {
       return problem(
         "config.full",
@@ -278,7 +278,7 @@ export class Tree {
   #rename(path: string, to: string, stamp: Stamp): Problem | null {
     const row = this.find(path);
     if (row === null) return missing(path);
-    // The directory would contain itself, and could no longer be reached.
+    // A directory that is moved into itself would become unreachable.
     if (to.startsWith(`${path}/`)) {
       return problem("config.bad-path", `"${path}" cannot be moved to "${to}", which is inside it`);
     }
@@ -326,9 +326,9 @@ export class Tree {
   }
 
   /**
-   * Returns the undo information for a row that the transaction is about to change for the first
-   * time: the row and its path. The path is still the original one, because the directories above
-   * the row are not empty, and an ordinary transaction can move or remove only empty directories.
+   * Returns the undo record (state and path) of a file or directory that the current transaction is
+   * about to change for the first time. Its path cannot have changed yet: its parent directories
+   * are not empty, and an ordinary transaction can move or remove only empty directories.
    */
   #asIs(row: Row | null): Omit<UndoRow, "ino"> {
     return { path: row === null ? "" : this.#rows.pathOf(row.ino) ?? "", before: row };
@@ -374,8 +374,8 @@ export class Tree {
 }
 
 /**
- * Returns the number of the inode that operation `at` of the transaction at log index `index`
- * creates.
+ * Derives a new inode number from a transaction's log index and the position `at` of the creating
+ * operation within that transaction.
  */
 export function inoOf(index: number, at: number): number {
   return index * OPERATIONS_MAX + at + 1;

@@ -6,7 +6,7 @@
  * @module
  */
 
-/** The name of each kind of guest in `.vmlist`, by the directory of the guests' files. */
+/** Maps each directory of guest configuration files to the guest type shown in `.vmlist`. */
 const KINDS: Readonly<Record<string, GuestKind>> = { "qemu-server": "qemu", lxc: "lxc" };
 
 export type GuestKind = "qemu" | "lxc";
@@ -22,7 +22,7 @@ export interface Guest {
   readonly kind: GuestKind;
 }
 
-/** The VMID of the guest that a file with this name may configure; null for any other name. */
+/** Extracts the VMID from a file name such as `100.conf`; null for any other name. */
 export function vmidOf(name: string): string | null {
   return /^([1-9]\d*)\.conf$/.exec(name)?.[1] ?? null;
 }

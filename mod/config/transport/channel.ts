@@ -65,10 +65,10 @@ export interface Introduction {
   readonly boot: BootId;
 }
 
-/** What the owner of a channel must do, in order. */
+/** An action that a channel asks its caller to perform; actions must be performed in order. */
 export type ChannelOutput =
   | { readonly kind: "write"; readonly bytes: Uint8Array }
-  /** The other end is authenticated. `id`: cluster id or ticket id, 32 hex digits. */
+  /** The other end has been authenticated. `id` is the cluster or ticket id (32 hex digits). */
   | {
     readonly kind: "open";
     readonly mode: ChannelMode;
@@ -82,8 +82,8 @@ export type ChannelOutput =
   | { readonly kind: "close"; readonly why: ChannelFault };
 
 /**
- * Finds the keys for the mode and id that an initiator named, the most likely one first. If there
- * is none, the initiator is refused.
+ * Returns the candidate keys for an incoming connection, most likely first, given its mode (member
+ * or join) and its cluster or ticket id. If there are none, the connection is refused.
  */
 export type KeyLookup = (mode: ChannelMode, id: string) => readonly Uint8Array[];
 
@@ -116,7 +116,7 @@ const ANSWER_BYTES = MESSAGE_OVERHEAD_BYTES + INTRODUCTION_BYTES;
 const SEALED_BYTES_MIN = 1 + TAG_BYTES;
 const SEALED_BYTES_MAX = SEALED_BYTES_MIN + FRAME_BYTES_MAX;
 
-/** The key that all members of a cluster use for this channel. */
+/** Derives the pre-shared key for connections between members from the cluster key. */
 export function peerKey(clusterKey: Uint8Array): Uint8Array {
   return deriveKey(clusterKey, "pentad peer");
 }
@@ -128,7 +128,7 @@ export class Channel {
   readonly #options: ChannelOptions;
   readonly #header = new Uint8Array(LENGTH_BYTES);
   #state: State;
-  /** Length of the body that is being received; null while a header is being received. */
+  /** Body length of the incoming message; null while its header is still being received. */
   #length: number | null = null;
   /** Buffer for a body that arrives in several reads. */
   #body: Uint8Array | null = null;
@@ -322,8 +322,8 @@ export class Channel {
   }
 
   /**
-   * Reads the other end's introduction from a decrypted payload. Closes the channel and returns
-   * null if it is invalid.
+   * Reads the other end's node id and incarnation from a decrypted handshake payload. If the
+   * payload is invalid, closes the channel and returns null.
    */
   #meet(payload: Uint8Array | null, out: ChannelOutput[]): Introduction | null {
     const read = payload && decode(INTRODUCTION, payload);

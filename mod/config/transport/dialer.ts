@@ -12,7 +12,9 @@ import type { TimerHandle } from "../../host/ports.ts";
 import type { Introduction } from "./channel.ts";
 import { PeerSession, type SessionEnd, type SessionPorts } from "./session.ts";
 
-/** Delay before the second attempt; it doubles up to {@link RETRY_MAX_MS}. */
+/**
+ * Delay before a failed connection attempt is first retried; it doubles up to {@link RETRY_MAX_MS}.
+ */
 export const RETRY_MIN_MS = 100;
 /** Maximum delay between two attempts, not counting up to 25% of random jitter. */
 export const RETRY_MAX_MS = 2000;
@@ -57,12 +59,12 @@ export class Dialer {
   readonly #events: DialEvents;
   readonly #timer: TimerHandle;
   #session: PeerSession | null = null;
-  /** The key used for the latest attempt. */
+  /** The pre-shared key used for the latest connection attempt. */
   #psk: Uint8Array | null = null;
   #failures = 0;
-  /** Index of the next attempt's address; wraps around after the last address. */
+  /** Index of the address to dial next; wraps around after the last address. */
   #way = 0;
-  /** Index of the next attempt's key. */
+  /** Index of the key to use for the next connection attempt. */
   #key = 0;
   #closed = false;
 
@@ -89,7 +91,8 @@ export class Dialer {
   }
 
   /**
-   * Replaces the keys. A session that was opened with any key but the first is closed and reopened.
+   * Replaces the list of pre-shared keys to try. If the current session does not use the first key
+   * in the new list, it is closed and reopened.
    */
   setKeys(keys: readonly Uint8Array[]): void {
     this.#keys = keys;

@@ -1,4 +1,4 @@
-/** The joining host's end of the peer channel: one session, opened with a ticket. @module */
+/** Opens a joining host's encrypted connection to a member, using a join ticket. @module */
 import type { BootId } from "../../base/id.ts";
 import { KEY_BYTES } from "../../base/codec/seal.ts";
 import { PeerSession, type SessionPorts } from "./session.ts";

@@ -1,7 +1,7 @@
 /**
- * The listening side of the peer channel. It holds the sessions that are not authenticated yet
- * (limited in number, so a new one may evict the oldest), those of members (only the newest of each
- * member counts), and those of joining hosts.
+ * Accepts encrypted connections from other hosts. It holds the sessions that are not authenticated
+ * yet (limited in number, so a new one may evict the oldest), those of members (only the newest of
+ * each member counts), and those of joining hosts.
  *
  * @module
  */
@@ -17,8 +17,8 @@ export const PENDING_MAX = 64;
 /** Maximum number of hosts that may be joining at the same time. */
 export const JOINS_MAX = 16;
 /**
- * Maximum number of members that may be connected at the same time: more than a cluster has,
- * because members may change.
+ * Maximum number of members that may be connected at the same time. It exceeds the maximum cluster
+ * size, to leave room for membership changes.
  */
 const ACCEPTED_MAX = 2 * MEMBERS_MAX;
 const JOIN_STREAM = 5;
@@ -160,8 +160,8 @@ export class Acceptor {
   }
 
   #join(session: PeerSession, { id }: SessionPeer): Place | null {
-    // If there are too many sessions, close the oldest one: a session may outlive its ticket, and
-    // must not keep other hosts from joining.
+    // If too many joining hosts are connected, close the oldest session: it can stay open after its
+    // ticket has expired, and must not keep other hosts from joining.
     const [oldest] = this.#joins.values();
     if (oldest !== undefined && this.#joins.size >= JOINS_MAX) oldest.close("crowded");
     const number = this.#nextJoin++;
@@ -176,7 +176,7 @@ export class Acceptor {
   }
 }
 
-/** Receives the events of an authenticated session. */
+/** The handlers for an authenticated session's incoming frames and for its end. */
 interface Place {
   onFrame(stream: number, bytes: Uint8Array): void;
   onEnd(): void;

@@ -1,9 +1,10 @@
 /**
- * The peer channel of a node. It has two connections with every other member: one that this node
- * dialed, and one that the member dialed. Frames go out on the connection that this node dialed.
- * While that connection is not open, for example because this node was offline and does not know
- * the member's new address yet, frames go out on the connection that the member dialed. Best
- * effort: a frame is dropped and counted if no session is open or too many bytes are queued.
+ * A node's encrypted connections to its peers. The node has two connections with every other
+ * member: one that this node dialed, and one that the member dialed. Frames go out on the
+ * connection that this node dialed. While that connection is not open, for example because this
+ * node was offline and does not know the member's new address yet, frames go out on the connection
+ * that the member dialed. Best effort: a frame is dropped and counted if no session is open or too
+ * many bytes are queued.
  *
  * @module
  */
@@ -18,7 +19,7 @@ import type { SessionEnd, SessionPorts } from "./session.ts";
 /** Why a session ended, or why a frame was not sent. */
 export type PeerCount = SessionEnd | "dropped-unconnected" | "dropped-full";
 
-/** The options of the driver. */
+/** The options of a {@link PeerDriver}. */
 export interface PeerDriverOptions extends SessionPorts, KeyRing {
   readonly self: Introduction & { readonly node: NodeId };
   readonly cluster: ClusterId;
@@ -34,7 +35,7 @@ export interface PeerDriverOptions extends SessionPorts, KeyRing {
   readonly members: ReadonlyMap<NodeId, readonly string[]>;
 }
 
-/** The events of the driver. */
+/** The callbacks of a {@link PeerDriver}. */
 export interface PeerEvents {
   onFrame(from: NodeId, stream: number, bytes: Uint8Array): void;
   /** Called for each frame that this node sends, or drops for the given reason. */
@@ -50,8 +51,8 @@ export interface PeerEvents {
 }
 
 /**
- * The peer channel of one node. The constructor throws if it cannot listen on any of the configured
- * addresses.
+ * Manages a node's encrypted connections to the other members. The constructor throws if it cannot
+ * listen on any of the configured addresses.
  */
 export class PeerDriver {
   readonly #options: PeerDriverOptions;

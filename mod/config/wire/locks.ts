@@ -25,12 +25,13 @@ export const LOCKS_PER_FILE_MAX = 1024;
 /** Maximum number of locks per node, so that a node that takes too many affects only itself. */
 export const LOCKS_PER_NODE_MAX = 1024;
 /**
- * Maximum number of nodes whose lock sessions are remembered: members that have ever locked a file.
+ * Maximum number of nodes that the lock table tracks; it tracks every member that has ever locked a
+ * file.
  */
 export const INCARNATIONS_MAX = 4096;
 /** Maximum size in bytes of the locks of one inode, or of all lock sessions. */
 export const LOCKS_BYTES_MAX = 128 * 1024;
-/** The placeholder lock session id of a node that has never locked a file. */
+/** The all-zero session id, which stands for a node that has never locked a file. */
 export const NO_INCARNATION = "0".repeat(16);
 
 /**
@@ -61,26 +62,27 @@ const COMMAND = struct({
 });
 
 /**
- * Commands from one of a node's lock sessions, in order; the lock table applies them in one step.
+ * A log entry with file lock commands from one node; they are applied in order, in one step.
  */
 export const LOCKS_ENTRY = struct({
   node: u16,
   incarnation: hex(8),
   /**
-   * The id of the sender's previous lock session, which a new session replaces. An entry that
-   * begins a session is void unless the lock table still lists this id for the sender.
+   * The id of the sender's previous lock session (a node starts a new one with each mount). A log
+   * entry that begins a session is ignored unless the lock table still lists this id for the
+   * sender.
    */
   before: hex(8),
   /**
-   * Increases with each entry of a lock session, so that a duplicate entry is applied only once.
+   * Sequence number of the log entry within its sender's session, used to ignore duplicates.
    */
   seq: u64,
   commands: list(COMMAND, COMMANDS_MAX),
 });
 
 /**
- * Releases all locks of a node's lock session. The leader writes this entry when it knows that the
- * node can no longer write anything under those locks.
+ * Releases all file locks that a node took during one mount. The leader writes this entry when it
+ * knows that the node can no longer write anything under those locks.
  */
 export const RELEASE_ENTRY = struct({ node: u16, incarnation: hex(8) });
 
@@ -101,7 +103,8 @@ const LIVES = list(
 
 /**
  * The locks of one inode, as they are stored in the database and in a snapshot. The key is the
- * inode; key 0 stands for all lock sessions instead. The body is empty if there are none.
+ * inode number, and the body is empty if there are no locks. Key 0 is special: it holds the list of
+ * the nodes' lock sessions (one per mount).
  */
 export const STORED_LOCKS = struct({ key: u64, body: bytes(LOCKS_BYTES_MAX) });
 
@@ -115,8 +118,8 @@ export type LocksEntry = Infer<typeof LOCKS_ENTRY>;
 /** One locked range. */
 export type Lock = Infer<typeof LOCK>;
 /**
- * A node's lock session as the lock table knows it. If `gone` is true, the session has ended and
- * its commands are void.
+ * A node's lock session: it begins with a mount, and the node's file locks belong to it. If `gone`
+ * is true, the session has ended and its lock commands are ignored.
  */
 export type Incarnation = Infer<typeof LIVES>[number];
 
@@ -130,17 +133,17 @@ export function decodeLocks(body: Uint8Array): readonly Lock[] | null {
   return body.length === 0 ? [] : decode(LOCKS, body);
 }
 
-/** Encodes all lock sessions. */
+/** Encodes the list of the nodes' lock sessions (one per mount). */
 export function encodeLives(lives: readonly Incarnation[]): Uint8Array {
   return encode(LIVES, lives);
 }
 
-/** Decodes all lock sessions; null if the bytes are invalid. */
+/** Decodes the list of the nodes' lock sessions (one per mount); null if it is invalid. */
 export function decodeIncarnations(body: Uint8Array): readonly Incarnation[] | null {
   return body.length === 0 ? [] : decode(LIVES, body);
 }
 
-/** The changed parts of the lock table, as input for the rolling CRC. */
+/** Serializes changed parts of the lock table for the rolling CRC of the replicated state. */
 export function bytesOfStored(stored: readonly Infer<typeof STORED_LOCKS>[]): Uint8Array {
   const writer = new Writer();
   for (const each of stored) STORED_LOCKS.write(writer, each);

@@ -112,7 +112,7 @@ const ENTRY = union({
   transaction: [1, struct({ writer: u16, transaction: TRANSACTION })],
   /** `highest` is the highest node id ever assigned; ids are never reused. */
   spec: [SPEC_TAG, struct({ spec: CLUSTER_SPEC, highest: u16 })],
-  /** One voter continues alone on an administrator's command (`raft/force_single.ts`). */
+  /** An administrator has forced one voter to become the sole member (`raft/force_single.ts`). */
   forced: [
     FORCED_TAG,
     struct({
@@ -211,7 +211,7 @@ export const MESSAGE = union({
        * continue from this index.
        */
       index: u64,
-      /** CRC chain of the log at `index`. */
+      /** Cumulative CRC of all log entries up to and including `index`. */
       chain: u32,
       applied: u64,
       /** Rolling CRC of all changes to the state, at index `applied`. */
@@ -271,8 +271,8 @@ export const MESSAGE = union({
    */
   locks: [17, LOCKS_ENTRY],
   /**
-   * The sender has a mount and wants the entries of `.clusterlog`: those that exist, and later ones
-   * as they are written.
+   * The sender has mounted the replicated file system, and subscribes to the entries of
+   * `.clusterlog`: the existing ones, and new ones as they are written.
    */
   "log-ask": [18, struct({})],
   /** Entries of `.clusterlog` that the receiver may not have yet. There is no reply. */
@@ -294,7 +294,7 @@ export const MESSAGE = union({
       index: u64,
       /** Term of the entry at `index`. */
       lastTerm: u64,
-      /** CRC chain of the log up to `index`. */
+      /** Cumulative CRC of all log entries up to and including `index`. */
       chain: u32,
       /** Rolling CRC of all changes to the state, up to `index`. */
       state: u32,
@@ -331,14 +331,14 @@ export const MESSAGE = union({
   /** The receiver is no longer a member, according to the cluster spec at this index. */
   removed: [10, struct({ index: u64 })],
   /**
-   * The sender is recovering from a loss of data (`raft/recovery.ts`). `nonce` identifies the loss;
-   * 0 means that the sender has all its data again. `known` is true if it still knows its term and
-   * vote.
+   * The sender is recovering from a loss of data (`raft/recovery.ts`). `nonce` identifies this
+   * recovery; 0 means that the sender has all its data again. `known` is true if it still knows its
+   * term and vote.
    */
   recovery: [11, struct({ term: u64, nonce: u64, known: bool })],
   /**
-   * Once the receiver holds everything up to `commit`, it has recovered from the loss that this
-   * nonce identifies.
+   * Tells a replica that lost data that its recovery, identified by `nonce`, is complete once it
+   * holds all log entries up to `commit`.
    */
   recovered: [12, struct({ term: u64, nonce: u64, commit: u64 })],
   /** The receiver's log holds less than the receiver has acknowledged, so it has lost data. */
@@ -371,9 +371,9 @@ const PART = union({
       data: bytes(CHUNK_BYTES_MAX),
     }),
   ],
-  /** More content of the row that was sent last. */
+  /** The next part of the content of a file that did not fit into the preceding snapshot item. */
   more: [3, struct({ data: bytes(CHUNK_BYTES_MAX) })],
-  /** The outcome of a request. */
+  /** The outcome of a recent client request, kept so that a retry is not applied twice. */
   request: [
     4,
     struct({ index: u64, request: hex(8), problem: text(63), why: text(WHY_BYTES_MAX) }),

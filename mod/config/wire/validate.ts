@@ -37,7 +37,7 @@ export const TERM_MAX = 2 ** 48;
 export const INDEX_MAX = 2 ** 42;
 const U32_MAX = 2 ** 32 - 1;
 const ADDRESS_BYTES_MAX = 255;
-/** Maximum encoded size in bytes of one operation or expectation, excluding its path and data. */
+/** Maximum encoded size in bytes of one operation or precondition, excluding its path and data. */
 const FRAME_BYTES = 16;
 /**
  * Maximum encoded size in bytes of a transaction, excluding its operations: author and reason at

@@ -161,8 +161,8 @@ function highestOf({ members }: ClusterSpec): number {
 }
 
 /**
- * Gives a file its final name. Unlike a rename, a link never replaces a file that was created in
- * the meantime.
+ * Moves a temporary file to its final name by hard-linking it. Unlike a rename, this never
+ * overwrites a file that has appeared under that name in the meantime.
  */
 function give(temporary: string, target: string): void {
   try {

@@ -31,9 +31,8 @@ export interface FormerCluster {
 type FormerMember = Pick<Member, "id" | "name" | "links" | "peer">;
 
 /**
- * The file in the tree that describes the former clusters after a backup was restored with HA
- * disarmed: one {@link FormerCluster} per line. It is kept until HA is armed, no matter on which
- * member.
+ * After a backup is restored with HA disarmed, this replicated file lists the clusters that the
+ * data came from, one {@link FormerCluster} per line. It is kept until any member arms HA.
  */
 export const FORMER_FILE = "priv/former-clusters";
 
@@ -119,7 +118,7 @@ function formerIn(text: string | null): readonly FormerCluster[] {
  * throws while a member of a former cluster may be running, and otherwise forgets those clusters.
  */
 export async function mayArm({ runtime, member }: TreeParts): Promise<void> {
-  // A member that has just joined may not have the file yet.
+  // Catch up first: a member that has just joined might not have the list of former clusters yet.
   await member.barrier();
   const path = FORMER_FILE;
   const version = member.entry(path)?.version ?? 0;

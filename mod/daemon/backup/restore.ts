@@ -47,8 +47,8 @@ export interface RestoreInto {
 }
 
 /**
- * The result of a restore. Everything except the identity is already in the state directory and
- * synced to disk.
+ * The result of a restore. Everything is already in the state directory and synced to disk, except
+ * the node's new `identity`, which the caller must store.
  */
 export interface Restored {
   readonly identity: Identity;
@@ -70,7 +70,7 @@ export function restoreBackup(
 ): Restored {
   const copy = `${directory}/${DATABASE_NAME}.new`;
   try {
-    // Verify and use a private copy, so that changes to the original file have no effect.
+    // Work on a private copy of the backup, so that later changes to the original have no effect.
     copyFile(file, copy);
     const { entry, at, applied, tree, clusterKey: formerKey } = readBackup(copy, file);
     const others = entry.spec.members.filter(({ name }) => name !== self.name);
@@ -126,8 +126,8 @@ export function restoreBackup(
 const OUTDATED: readonly string[] = [STATUS_FILE, COMMANDS_FILE, WITNESS_FILE, KEY_FILE];
 
 /**
- * Returns operations that remove what is outdated in the new cluster. The SSH keys of former
- * members must be removed, because some of those members may have been removed since, or their
+ * Returns operations that remove restored data that applies only to the old cluster. That includes
+ * its members' SSH keys: since the backup, some of those members may have been removed, or their
  * disks may have changed hands.
  */
 function outdated(tree: BackupContent["tree"]): readonly Operation[] {

@@ -20,8 +20,8 @@ export interface Backed {
   /** When the last attempt to make a backup failed; null if it succeeded. */
   readonly failed: number | null;
   /**
-   * When this daemon started. If there is no backup yet, the first one is due at this time, or at
-   * the first scheduled time of day after it.
+   * When this daemon started. If there is no backup yet, the first one is due at this time (for an
+   * interval schedule), or at the next scheduled time of day (for a daily schedule).
    */
   readonly since: number;
 }
@@ -44,6 +44,6 @@ function timeOfDayAfter(after: number, minute: number): number {
   const day = new Date(after);
   const at = (offset: number) =>
     new Date(day.getFullYear(), day.getMonth(), day.getDate() + offset, 0, minute).getTime();
-  // If a clock change skips this time of day, `Date` returns a time one hour later.
+  // If daylight saving time skips the scheduled time, `Date` returns a time one hour later.
   return at(0) > after ? at(0) : at(1);
 }

@@ -41,8 +41,8 @@ export interface BackupParts {
   /** Path of the live database. */
   readonly database: string;
   /**
-   * Returns the node's current identity. This is a function because the identity includes the
-   * cluster key, which may be renewed.
+   * Returns the data that makes this host a member. It is a function because that data includes the
+   * cluster key, which can be renewed at run time.
    */
   readonly identity: () => Identity;
   readonly pool: ArchivePool;

@@ -12,7 +12,7 @@ export function isBootTestDue(
   return minute !== null && lastTime(minute, now) > Math.max(last, since);
 }
 
-/** Returns the most recent occurrence of this time of day, in local time. */
+/** Returns the most recent moment at which local time was `minute` minutes past midnight. */
 function lastTime(minute: number, now: number): number {
   const date = new Date(now);
   date.setHours(Math.floor(minute / 60), minute % 60, 0, 0);

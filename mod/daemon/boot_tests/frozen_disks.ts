@@ -1,7 +1,7 @@
 /**
  * Frozen copies of a virtual machine's disks on this host, which do not change during a boot test:
- * a snapshot of the logical volume that backs a replicated disk, or the newest snapshot of a
- * scheduled copy.
+ * a snapshot of the logical volume that backs a replicated disk, or the newest snapshot that this
+ * host has received through scheduled replication.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { must, run, WITHOUT_DRBD } from "../copies/programs.ts";
 import { deviceIn } from "../copies/resource_file.ts";
 import { resourceFile } from "../copies/setup.ts";
 
-/** The cluster's records of all replicated disks and scheduled copies. */
+/** The cluster's records of all replicated disks, and of all data copied on a schedule. */
 export interface CopyRecords {
   readonly replicated: ReadonlyMap<string, ReplicatedDisk>;
   readonly scheduled: ReadonlyMap<string, ScheduledCopy>;
@@ -90,8 +90,8 @@ export async function freeze(
   const id = copy.snapshots[self]?.id;
   const file = `${snapshotFolder(name, copy)}/${id}/data${path.slice(copy.path.length)}`;
   if (id === undefined || !isThere(file)) throw new Error(`"${path}" is missing from its copy`);
-  // There is nothing to hold or release: even if the snapshot is removed during the test, btrfs
-  // keeps its data while QEMU has the file open.
+  // The btrfs snapshot needs no lock, so `release` does nothing: even if the snapshot is removed
+  // during the test, btrfs keeps its data as long as QEMU has the file open.
   return { file, release: () => Promise.resolve() };
 }
 

@@ -42,8 +42,8 @@ const LOOK_MS = 60_000;
 const LIMIT_MS = 10 * 60_000;
 const WATCH_MS = 60_000;
 /**
- * Test results older than this are not logged, because they are not news. A node sees such results
- * when it catches up, or when an older version of the results file is restored.
+ * Test results older than this are not logged as events. A node sees such old results when it
+ * catches up with the cluster, or when an older version of the results file is restored.
  */
 const NEWS_MS = 20 * 60_000;
 
@@ -131,7 +131,7 @@ export class BootTests {
       const read = readTestMachine(text ?? "");
       const holders = "why" in read ? read : holdersOf(read.paths, records, machine.runner);
       if ("why" in holders || "why" in read) {
-        // Report that a machine has no copy only if the test was explicitly requested.
+        // Report that a virtual machine cannot be tested only if its test was explicitly requested.
         if (machine.runner !== self || plan.asked[machine.id] === undefined) continue;
         const why = "why" in holders ? holders.why : "";
         return await this.#record(machine.id, this.#result(self, "skipped", `not tested: ${why}`));

@@ -23,13 +23,13 @@ export interface BootTest {
   readonly hasAgent: boolean;
   /** How long to wait for the guest agent to respond. */
   readonly limitMs: Millis;
-  /** How long to watch a guest that has no agent. */
+  /** How long a virtual machine without a guest agent must keep running to pass the test. */
   readonly watchMs: Millis;
 }
 
 /**
- * Runs the test, then stops the machine. Resolves with a description of the result; throws an Error
- * with the reason if the machine did not become ready.
+ * Boots a copy of a virtual machine as a test, then stops it. Resolves with a description of the
+ * result; throws an Error with the reason if the machine did not become ready.
  */
 export async function testBoot(test: BootTest, ports: QmpPorts): Promise<string> {
   const { command, sockets, hasAgent, limitMs, watchMs } = test;

@@ -30,16 +30,16 @@ interface Begun {
   readonly percent: number;
 }
 
-/** A comparison that this daemon has started. */
+/** A comparison of a disk's two copies (`drbdadm verify`) that this daemon has started. */
 interface Comparing {
-  /** Identifies the request that triggered this comparison. */
+  /** Identifies the request that triggered this comparison of a disk's two copies. */
   readonly asked: number;
   /**
    * DRBD's comparison counters when this comparison started, used to tell later whether it has
    * finished or was interrupted.
    */
   readonly counts: ComparisonCounts;
-  /** How many bytes differed; null until the comparison is complete. */
+  /** How many bytes differed between the disk's two copies; null until the comparison ends. */
   differed: number | null;
 }
 
@@ -96,7 +96,7 @@ export class BlockWorks {
     }
   }
 
-  /** Records when a comparison began or ended. */
+  /** Stores the start or end of a comparison of a disk's two copies in the disk's record. */
   async #note(name: string, comparison: DiskComparison): Promise<void> {
     const { disk, version } = this.#records.read(name);
     if (disk === null) return;

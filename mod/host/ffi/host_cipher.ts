@@ -1,6 +1,6 @@
 /**
- * AES-256-GCM using the host's OpenSSL. The runtime's own functions create two streams for each
- * message, which takes ten times as long as encrypting a heartbeat.
+ * AES-256-GCM using the host's OpenSSL. The runtime's built-in cipher creates two stream objects
+ * for each message, which takes ten times as long as encrypting a heartbeat.
  *
  * The C prototype of each function is given above its symbol; see EVP_EncryptInit(3).
  *
@@ -65,7 +65,7 @@ export function hostCipher(): Cipher | null {
   return isRight(cipher) ? cipher : null;
 }
 
-/** Creates a context for one direction: 1 encrypts, 0 decrypts. Returns null if that fails. */
+/** Creates an OpenSSL cipher context; `way` is 1 to encrypt, 0 to decrypt. Null on failure. */
 function prepared(library: Library, way: number): Deno.PointerValue {
   const context = library.EVP_CIPHER_CTX_new();
   const kind = library.EVP_aes_256_gcm();

@@ -1,6 +1,6 @@
 /**
- * CRC-32 from the host's zlib. The runtime's own is in `node:zlib`, which takes 5 MiB of memory in
- * a thread that needs no other module of Node.js.
+ * CRC-32 from the host's zlib. This avoids importing `node:zlib`, which costs 5 MiB of memory in a
+ * thread that needs no other Node.js module.
  *
  * @module
  */
@@ -12,10 +12,10 @@ const SYMBOLS = {
   // uLong crc32(uLong crc, const Bytef *buf, uInt len);
   crc32: { parameters: ["u64", "buffer", "u32"], result: "u32" },
 } as const satisfies Deno.ForeignLibraryInterface;
-/** The standard check value of CRC-32: that of the digits 1 to 9. */
+/** The standard CRC-32 check value: the checksum of the string "123456789". */
 const CHECK = 0xcbf43926;
 
-/** Returns the host's CRC-32; null if the library is missing or computes something else. */
+/** Returns the host zlib's CRC-32 function; null if zlib is missing or gives wrong results. */
 export function hostCrc32(): Crc32 | null {
   let library: Deno.DynamicLibrary<typeof SYMBOLS>["symbols"];
   try {

@@ -1,6 +1,6 @@
 /**
- * Talks to this host's management board (BMC) through the kernel's driver (linux/ipmi.h). The calls
- * block for up to the timeout.
+ * Talks to this host's management board (BMC) through the kernel's driver (linux/ipmi.h). Each
+ * request blocks the thread until it is answered or times out.
  *
  * @module
  */

@@ -53,7 +53,8 @@ type Library = Deno.DynamicLibrary<typeof SYMBOLS>["symbols"];
 let loaded: Library | null = null;
 
 /**
- * The result of a command: the controller's status, or an errno if the kernel did not accept it.
+ * The result of an NVMe command: the controller's status, or an errno if the kernel rejected the
+ * command.
  */
 export type NvmeCompletion =
   | { readonly status: number; readonly data: Uint8Array }

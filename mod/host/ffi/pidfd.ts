@@ -46,8 +46,8 @@ export function boottime(): Instant {
 
 /**
  * Sends a signal to the process `pid`. It first opens a pidfd, and then calls `same()` to confirm
- * that the pid still belongs to the intended process. Returns false if the process is gone, is a
- * different process, or may not be signalled.
+ * that the pid still belongs to the intended process. Returns false if the process is gone, the pid
+ * has been reused, or permission is denied.
  */
 export async function signalProcess(
   pid: number,

@@ -13,8 +13,8 @@ const NICE = -10;
 
 /**
  * Raises the priority of this thread, because heartbeats and the lease must be on time however busy
- * the host is. Everything that it starts (resources, other threads, helpers) runs at normal
- * priority. Returns false if this is not permitted or not supported.
+ * the host is. Everything that the thread starts (resources, other threads, helpers) runs at normal
+ * priority. Returns false if raising the priority is not permitted or not supported.
  */
 export function goFirst(): boolean {
   try {

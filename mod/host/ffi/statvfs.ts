@@ -13,13 +13,13 @@ export const STATVFS = new CStruct({
   ...{ f_bsize: "u64", f_frsize: "u64", f_blocks: "u64", f_bfree: "u64", f_bavail: "u64" },
   ...{ f_files: "u64", f_ffree: "u64" },
 });
-/** The size of the whole structure. */
+/** The size of the whole `struct statvfs`, in bytes. */
 export const STATVFS_BYTES = 112;
 
 const SYMBOLS = {
   // int statvfs(const char *path, struct statvfs *buf);
   statvfs: { parameters: ["buffer", "buffer"], result: "i32" },
-  // The same, but it runs on a separate thread, so that a disk that hangs does not block the caller.
+  // Runs statvfs(3) on a separate thread, so that a hung disk does not block the caller.
   statvfsLater: {
     name: "statvfs",
     parameters: ["buffer", "buffer"],
@@ -34,7 +34,7 @@ export interface Capacity {
   readonly freeBytes: number;
   /** Like `freeBytes`, without the blocks that are reserved for root. */
   readonly availableBytes: number;
-  /** 0 if the file system has no fixed number of inodes. */
+  /** Total number of inodes; 0 if the file system has no fixed number. */
   readonly inodes: number;
   readonly freeInodes: number;
 }

@@ -1,7 +1,7 @@
 /**
- * Sets options on TCP sockets that the runtime opens but does not let us configure. It does not
- * expose their file descriptors either, so we search all open files of this process for the
- * listener.
+ * Sets options on TCP sockets that the runtime opens but does not let us configure. The runtime
+ * does not expose their file descriptors either, so we find a listening socket by searching all
+ * open files of this process.
  *
  * @module
  */

@@ -64,7 +64,7 @@ export class WatchdogFile {
     return fd < 0 ? null : new WatchdogFile(libc, fd);
   }
 
-  /** Returns the options and the identity; null if the file is not a watchdog. */
+  /** Returns the device's capability flags and name; null if the file is not a watchdog. */
   info(): WatchdogInfo | null {
     const bytes = new Uint8Array(INFO_BYTES);
     if (this.#libc.ioctl(this.#fd, BigInt(WDIOC_GETSUPPORT), bytes) !== 0) return null;

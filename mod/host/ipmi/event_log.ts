@@ -38,7 +38,7 @@ const DEASSERTED = 0x80;
  */
 const CLOCK_SET = 0x20000000;
 
-/** The cause of a host outage, according to an event in the log. */
+/** The cause of a host outage, according to the IPMI event log. */
 export type BoardEvent =
   | "overheated"
   | "watchdog"
@@ -49,16 +49,16 @@ export type BoardEvent =
 
 /** The events that can explain why a host went down, by sensor type and offset. */
 const SPECIFIC: Readonly<Record<number, Readonly<Record<number, BoardEvent>>>> = {
-  // Processor
+  // Sensor type "Processor".
   0x07: { 0x1: "overheated" },
-  // Power supply: a host with a redundant supply may keep running.
+  // Sensor type "Power Supply". A host with a redundant supply might survive this event.
   0x08: { 0x3: "no-power" },
-  // Power unit
+  // Sensor type "Power Unit".
   0x09: { 0x0: "switched-off", 0x1: "switched-off", 0x4: "no-power" },
-  // The older watchdog timer: reset by the BIOS or the system, shutdown, power down, power cycle
+  // Legacy sensor type "Watchdog 1": BIOS reset, OS reset, shutdown, power down, power cycle.
   0x11: { 0x0: "watchdog", 0x1: "watchdog", 0x2: "watchdog", 0x3: "watchdog", 0x4: "watchdog" },
   0x14: { 0x0: "power-button", 0x2: "reset-button" },
-  // The watchdog timer: reset, power down, power cycle
+  // Sensor type "Watchdog 2": reset, power down, power cycle.
   0x23: { 0x1: "watchdog", 0x2: "watchdog", 0x3: "watchdog" },
 };
 const TEMPERATURE = 0x01;
@@ -109,7 +109,7 @@ function eventIn(record: Uint8Array): BoardEvent | null {
 /** Maximum number of records that are read: some boards log the same fault every second. */
 const RECORDS_MAX = 200;
 
-/** The new events in the log. */
+/** The events added to the IPMI event log since it was last read. */
 export interface LogNews {
   /** Id of the newest record; null if the log is empty. */
   readonly last: number | null;

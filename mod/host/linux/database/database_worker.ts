@@ -109,9 +109,8 @@ function vacuumIn(ms: number): void {
 }
 
 /**
- * Rewrites the seal file, which records the database's progress, if an update is due. Called after
- * a commit has been acknowledged, so if the seal file cannot be written, it is the next commit that
- * fails.
+ * Rewrites the seal file (used to detect a rolled-back database) if an update is due. This runs
+ * after a commit has been acknowledged, so a write error fails the next commit instead.
  */
 function tendSeal(): void {
   try {

@@ -1,8 +1,8 @@
 /**
- * The seal: a small file beside the database that records how far the database had got, so that a
- * missing database or an older copy of it is noticed. The term, vote and cluster spec in the seal
- * are always current, because the seal is written before any other node learns of a change to them.
- * Its other values may be out of date.
+ * The seal: a small file beside the database that records the database's identity and progress, to
+ * detect when the database has been lost or replaced by an older copy. The term, vote and cluster
+ * spec in the seal are always current, because the seal is written before any other node learns of
+ * a change to them. Its other values may be out of date.
  *
  * Once the seal exists, it is never removed. A database that does not match its seal is not used.
  *
@@ -14,12 +14,15 @@ import type { SealedSpec } from "../../ports.ts";
 import { bytesDurable } from "../fs/atomic_write.ts";
 import { smallText } from "../fs/files.ts";
 
-/** Suffix of the seal file, which is beside the database: `config.db-seal`. */
+/** Suffix of the file that is used to detect a lost or rolled-back database: `config.db-seal`. */
 export const SEAL_SUFFIX = "-seal";
-/** Format version of the seal file. */
+/** Format version of `config.db-seal`, which is used to detect a rolled-back database. */
 const FORMAT = 1;
 
-/** The contents of the seal file. */
+/**
+ * A database's identity and progress, kept in a separate file (the seal file) to detect when the
+ * database has been lost or replaced by an older copy.
+ */
 export interface Seal {
   /** Random id of the database. A database that replaces a lost one has a new id. */
   readonly uuid: string;
@@ -39,8 +42,8 @@ export interface Seal {
 }
 
 /**
- * Reads the seal file of a database. Returns null if there is none, or an error text if it is
- * damaged.
+ * Reads the seal file, which is used to detect a rolled-back database. Returns null if there is
+ * none, or an error message if it is damaged.
  */
 export function readSeal(path: string): Seal | string | null {
   let text: string;
@@ -55,7 +58,7 @@ export function readSeal(path: string): Seal | string | null {
   const at = text.indexOf("\n");
   const body = text.slice(0, at);
   if (at < 0 || text.slice(at + 1).trim() !== crcOf(body)) return "the seal file fails its CRC-32";
-  // A text with a valid CRC-32 was written by pentad, so its fields need no checks.
+  // The valid CRC-32 shows that pentad wrote this JSON, so its fields need no validation.
   const { format, sealed, ...rest } = JSON.parse(body);
   if (format !== FORMAT) {
     return `the seal file has format ${String(format)}, but this version reads ${FORMAT}`;
@@ -66,7 +69,10 @@ export function readSeal(path: string): Seal | string | null {
   return { ...rest, sealed: { spec: decoded && { index, body: decoded }, settled, alone } };
 }
 
-/** Replaces the seal file; the new file is durable by the time this function returns. */
+/**
+ * Replaces the seal file, which is used to detect a rolled-back database. The new file is durable
+ * by the time this function returns.
+ */
 export function writeSeal(path: string, seal: Seal): void {
   const { sealed, ...rest } = seal;
   const spec = sealed?.spec ?? null;
@@ -81,8 +87,8 @@ export function writeSeal(path: string, seal: Seal): void {
 }
 
 /**
- * Values in a database that are compared with those in its seal file, to detect that the database
- * is an older copy.
+ * Values in a database that are also recorded in a separate file (the seal file). Comparing the two
+ * reveals whether the database has been replaced by an older copy.
  */
 export interface SealedState {
   readonly uuid: string;
@@ -94,8 +100,9 @@ export interface SealedState {
 }
 
 /**
- * Returns why a database does not match its seal file: it is a different database, or an older
- * copy. Returns null if it matches.
+ * Compares a database with `seal`, the separately stored record of its identity and progress.
+ * Returns null if they match, and otherwise the reason: it is a different database, or an older
+ * copy.
  */
 export function staleness(seal: Seal, found: SealedState): string | null {
   const { uuid, opens, term, vote, applied, last } = found;

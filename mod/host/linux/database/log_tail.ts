@@ -1,7 +1,8 @@
 /**
- * Writes the newest log entries to the tail file beside the database. The node's own thread starts
- * each write, which then waits for the disk on a background thread; such a thread wakes up much
- * faster than a Worker. `tail_format.ts` describes the file.
+ * Appends the newest Raft log entries to the tail file, a journal beside the database that avoids
+ * the cost of a database transaction for every commit. The node's own thread starts each write,
+ * which then waits for the disk on a background thread; such a thread wakes up much faster than a
+ * Worker. `tail_format.ts` describes the file.
  *
  * @module
  */
@@ -36,7 +37,7 @@ export class LogTail {
   #end = 0;
   /** Index of the last log entry. */
   #last: number;
-  /** Log entries that are in the tail file but not yet in the database. */
+  /** Log entries that are in the journal (`config.db-tail`) but not yet in the database. */
   #pending: StoredEntry[] = [];
 
   private constructor(file: number, epoch: number, last: number) {
@@ -46,8 +47,9 @@ export class LogTail {
   }
 
   /**
-   * Opens the tail file beside the database at `path`. Returns null on failure, in which case every
-   * commit must use a database transaction. `last` is the index of the last log entry.
+   * Opens the tail file, a journal of the newest log entries, for the database at `path`. Returns
+   * null on failure, in which case every commit must use a database transaction. `last` is the
+   * index of the last log entry.
    */
   static open(path: string, epoch: number, last: number): LogTail | null {
     const name = new TextEncoder().encode(`${path}${TAIL_SUFFIX}\0`);
@@ -56,9 +58,10 @@ export class LogTail {
   }
 
   /**
-   * Writes a batch to the tail file if all it does is append log entries. Returns null if the batch
-   * needs a database transaction instead. Otherwise resolves to true once the entries are durable,
-   * or to false if the write failed. Only one write may be in progress at a time.
+   * Writes a batch of changes to the journal (`config.db-tail`) if it only appends log entries.
+   * Returns null if the batch needs a database transaction instead. Otherwise resolves to true once
+   * the entries are durable, or to false if the write failed. Only one write may be in progress at
+   * a time.
    */
   append({ entries = [], ...rest }: DatabaseBatch): Promise<boolean> | null {
     if (entries[0]?.index !== this.#last + 1 || Object.keys(rest).length > 0) return null;
@@ -78,22 +81,24 @@ export class LogTail {
     return Number(await pwriteLater(this.#file, this.#buffer, BigInt(size), at)) === size;
   }
 
-  /** True if the tail file contains log entries that are not yet in the database. */
+  /** True if the journal (`config.db-tail`) has log entries that the database still lacks. */
   get isAhead(): boolean {
     return this.#pending.length > 0;
   }
 
   /**
-   * Returns the transaction that moves all remaining entries into the database and makes the tail
-   * file obsolete. It must be the last call before {@link close}.
+   * Returns the transaction that moves all remaining log entries from the journal
+   * (`config.db-tail`) into the database, making the journal obsolete. It must be the last call
+   * before {@link close}.
    */
   retire(): Transaction {
     return { batch: { entries: this.#pending }, epoch: this.#restart() };
   }
 
   /**
-   * Returns the transactions that write a batch to the database, together with the entries that
-   * exist only in the tail file. The caller must commit them before it calls `append` again.
+   * Returns the transactions that write a batch to the database, together with the log entries that
+   * exist only in the journal (`config.db-tail`). The caller must commit them before it calls
+   * `append` again.
    */
   transactions(batch: DatabaseBatch): Transaction[] {
     const { truncateFrom, entries = [], install } = batch;

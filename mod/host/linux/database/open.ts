@@ -68,8 +68,8 @@ export interface Opening {
 }
 
 /**
- * Thrown if the database is missing, or if its seal file shows it to be an older copy or a
- * different database.
+ * Thrown if the database is missing, or has been replaced by an older copy or by a different
+ * database.
  */
 class Lost extends Error {
   readonly kind: DamageKind;
@@ -79,7 +79,7 @@ class Lost extends Error {
   }
 }
 
-/** Opens or creates a database, reads it, and compares it with its seal file. */
+/** Opens or creates a database, reads it, and checks that it has not been rolled back. */
 export function openSealed(path: string, mustExist: boolean): Opening | DatabaseDamage {
   const found = readSeal(path);
   const seal = typeof found === "string" ? null : found;
@@ -130,8 +130,8 @@ function open(
   const { term, vote, applied } = meta;
   const known = origin.recovery?.known ?? true;
   const written = { uuid, term, vote, known, applied, closedAt: null, sealed };
-  // Create the seal file before the database records that it has been opened. Then, if a database
-  // that was opened before has no seal file, the file is known to have been lost.
+  // Create the seal file (used to detect rollbacks) before the database records that it has been
+  // opened. Then, if a previously opened database has no seal file, that file must have been lost.
   const proven = content.unproven === undefined;
   if (seal === null && proven) writeSeal(path, { ...written, opens: origin.opens });
   putOrigin(database, next);
@@ -160,8 +160,8 @@ export function renewFile(path: string, beginning: DatabaseBeginning): DatabaseD
     }
     const { uuid, opens } = origin;
     mustHold(folderOf(path), OPENING_BYTES);
-    // Write the new database's ID to the seal file first. From then on, the old database no longer
-    // matches that file and is never used again.
+    // First write the new database's ID to the seal file, which identifies the valid database. From
+    // then on, the old database no longer matches that file and is never used again.
     writeSeal(path, {
       ...{ uuid, opens, term, vote, known: recovery.known, applied: 0, closedAt: null, sealed },
     });
@@ -274,10 +274,10 @@ function kindOf(error: unknown, text: string): DamageKind {
 }
 
 /**
- * Returns the term and vote from the seal file or the database, whichever is newer. If the database
- * is an older copy, only the seal file counts. Without a readable seal file, there is no way to
- * tell whether the database is an older copy, so the node may have cast a vote that it has no
- * record of.
+ * Salvages the Raft term and vote from the database or from its seal file (a separate record of its
+ * progress), whichever is newer. If the database is an older copy, only the seal file counts.
+ * Without a readable seal file, there is no way to tell whether the database is an older copy, so
+ * the node may have cast a vote that it has no record of.
  */
 function rescuedFrom(
   { seal, meta, kind }: { seal: Seal | null; meta: Meta | null; kind: DamageKind },
@@ -314,7 +314,7 @@ function moveAside(path: string, aside: string): void {
   syncDirectory(folderOf(path));
 }
 
-/** True if the database file exists, or at least the seal file beside it (`config.db-seal`). */
+/** True if the database file exists, or if `config.db-seal` shows that it once did. */
 export function databaseExists(path: string): boolean {
   return isThere(path) || isThere(`${path}${SEAL_SUFFIX}`);
 }

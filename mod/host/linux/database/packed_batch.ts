@@ -23,7 +23,8 @@ export interface PackedParts {
 }
 
 /**
- * The packed entries and applied changes of a batch, which are quick to transfer to another thread.
+ * The log entries and applied changes of one database commit, packed for quick transfer to another
+ * thread.
  */
 export interface PackedBatch {
   /**

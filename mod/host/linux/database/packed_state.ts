@@ -23,7 +23,10 @@ export interface PackedRows {
   readonly data: Uint8Array<ArrayBuffer>;
 }
 
-/** Packed requests. `texts` has three strings for each request: `request`, `problem` and `why`. */
+/**
+ * The packed outcomes of recent client requests. `texts` has three strings for each request:
+ * `request`, `problem` and `why`.
+ */
 export interface PackedRequests {
   readonly indexes: Float64Array<ArrayBuffer>;
   readonly texts: PackedTexts;
@@ -73,7 +76,7 @@ export function* unpackRows({ numbers, names, data }: PackedRows): Iterable<Stor
   }
 }
 
-/** Packs the remembered requests of a replicated state, for transfer to another thread. */
+/** Packs the outcomes of recent client requests, for transfer to another thread. */
 export function packRequests(requests: readonly StoredRequest[]): PackedRequests {
   const texts: string[] = [];
   for (const { request, problem, why } of requests) texts.push(request, problem, why);
@@ -81,7 +84,7 @@ export function packRequests(requests: readonly StoredRequest[]): PackedRequests
   return { indexes, texts: packTexts(texts) };
 }
 
-/** Unpacks remembered requests, one at a time. */
+/** Unpacks the outcomes of recent client requests, one at a time. */
 export function* unpackRequests({ indexes, texts }: PackedRequests): Iterable<StoredRequest> {
   const all = unpackTexts(texts);
   const next = (): string => all.next().value ?? "";

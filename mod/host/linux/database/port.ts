@@ -1,6 +1,6 @@
 /**
- * The database port: runs SQLite in a Worker, and locks the state directory against a second
- * daemon.
+ * The Linux implementation of `DatabasePort`: runs SQLite in a Worker, and locks the state
+ * directory against a second daemon.
  *
  * @module
  */
@@ -133,8 +133,8 @@ class WorkerDatabase implements Database {
    */
   #behind: { readonly batch: DatabaseBatch; readonly done: CommitDone }[] | null = null;
   /**
-   * Number of database transactions in progress that change the log or invalidate the records in
-   * its tail file. Later log entries must wait for these transactions.
+   * Number of database transactions in progress that change the log or invalidate the journal of
+   * its newest entries (`config.db-tail`). Later log entries must wait for these transactions.
    */
   #ordered = 0;
   /**
@@ -167,8 +167,8 @@ class WorkerDatabase implements Database {
     const behind = this.#behind ?? [];
     this.#behind = null;
     if (!ok && this.#tail !== null) {
-      // The write to the tail file failed, so commit the entries to the database instead. If that
-      // fails too, the database reports what is wrong with the disk.
+      // Writing the log entries to the journal (`config.db-tail`) failed, so commit them to the
+      // database instead. If that fails too, the database reports what is wrong with the disk.
       this.#send(this.#tail.retire(), done);
       this.#dropTail();
     }
@@ -183,7 +183,7 @@ class WorkerDatabase implements Database {
 
   /**
    * Commits a batch to the database itself, along with all log entries that so far exist only in
-   * the tail file.
+   * the journal (`config.db-tail`).
    */
   #transact(batch: DatabaseBatch, done: CommitDone): void {
     const all = this.#tail?.transactions(batch) ?? [{ batch, epoch: null }];
@@ -232,8 +232,8 @@ class WorkerDatabase implements Database {
    */
   close(): void {
     if (this.#closed) return;
-    // Commit the log entries that exist only in the tail file, and the batches that are queued
-    // behind a write to that file.
+    // Commit the log entries that exist only in the journal (`config.db-tail`), and the batches
+    // that are queued behind a write to that file.
     if (this.#tail?.isAhead) this.#transact({}, () => {});
     for (const { batch, done } of this.#behind ?? []) this.#transact(batch, done);
     if (this.#behind === null) this.#dropTail();

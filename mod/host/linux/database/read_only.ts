@@ -101,8 +101,8 @@ export class DatabaseView {
   }
 
   /**
-   * The values that are compared with the seal file beside the database, to detect an older copy;
-   * null before schema version 3, which introduced that file.
+   * The values that are compared with `config.db-seal` to detect that the database has been
+   * replaced by an older copy; null before schema version 3, which introduced that file.
    */
   get sealedState(): SealedState | null {
     if (this.#form < FORM_ORIGIN) return null;

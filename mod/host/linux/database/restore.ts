@@ -9,7 +9,7 @@ import type { StoredSpec } from "../../ports.ts";
 import { bringToForm, putMeta, putOrigin } from "./schema.ts";
 import { Damage, entryCrc, freshOrigin, readMeta, readTree } from "./rows.ts";
 
-/** What the new cluster's database starts with, and what is removed from the copy. */
+/** What to add to and remove from a copy of an old database, to start a new cluster from it. */
 export interface Beginning {
   /** The new cluster's spec, encoded as in its log entry. */
   readonly spec: Uint8Array;
@@ -20,16 +20,16 @@ export interface Beginning {
 }
 
 /**
- * Turns the copy at `path` into the new cluster's database. Keeps the tree, the requests and the
- * history; removes the log, the vote, and the locks, whose nodes no longer exist; and starts a new
- * log after the applied index. The change is atomic.
+ * Turns the database copy at `path` into a new cluster's database. Keeps the file tree, the
+ * outcomes of recent requests and the history; removes the log, the vote, and the locks, whose
+ * nodes no longer exist; and starts a new log after the applied index. The change is atomic.
  */
 export function beginAnew(path: string, { spec, entries, drop }: Beginning): void {
   const database = new DatabaseSync(path);
   try {
     database.exec("PRAGMA synchronous = FULL");
-    // The copy becomes a database with its own identity: it gets a new ID, counts as never opened,
-    // and has no seal file yet.
+    // The restored database gets its own identity: it has a new ID, counts as never opened, and has
+    // no seal file (used to detect rollbacks) yet.
     const origin = freshOrigin();
     bringToForm(database, origin);
     const meta = readMeta(database);

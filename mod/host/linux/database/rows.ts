@@ -88,7 +88,7 @@ export interface Origin {
   readonly recovery: StoredRecovery | null;
 }
 
-/** Creates the origin of a new database, with a random identity. */
+/** Creates the row of the `origin` table for a new database, with a random id. */
 export function freshOrigin(recovery: StoredRecovery | null = null): Origin {
   return { uuid: toHex(crypto.getRandomValues(new Uint8Array(16))), opens: 0, recovery };
 }
@@ -176,7 +176,7 @@ export function readRequests(
   return requests;
 }
 
-/** Decodes a remembered request; throws {@link Damage} if it fails its CRC-32. */
+/** Decodes the stored outcome of a request; throws {@link Damage} if it fails its CRC-32. */
 export function requestFrom(row: Row): StoredRequest {
   const each: StoredRequest = {
     index: Number(row.idx),
@@ -250,7 +250,7 @@ export function locksCrc({ key, body }: StoredLocks): number {
   return crcOf([key], [], body);
 }
 
-/** The CRC-32 that is stored with a remembered request. */
+/** The CRC-32 that is stored with the outcome of a client request. */
 export function requestCrc({ index, request, problem, why }: StoredRequest): number {
   return crcOf([index], [request, problem, why]);
 }

@@ -36,7 +36,7 @@ import {
 export const FORM = 5;
 /**
  * The schema version while a daemon uses the database, and after a crash: the newest log entries
- * may be in the tail file beside the database.
+ * may exist only in a separate journal (`config.db-tail`).
  */
 export const FORM_TAIL = 6;
 /** The first schema version in which each database has a unique id. */

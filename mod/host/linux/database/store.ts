@@ -59,8 +59,8 @@ export type OpenedFile =
   | DatabaseDamage;
 
 /**
- * Number of transactions after which the seal file, which records the database's progress, is
- * rewritten.
+ * Number of transactions after which the seal file, which is used to detect a rolled-back database,
+ * is rewritten.
  */
 const SEAL_COMMITS = 256;
 
@@ -78,11 +78,11 @@ export class DatabaseFile {
   #sealed: SealedSpec | null;
   #unsealed = 0;
   /**
-   * True if the seal file is damaged, so that this database may be an older copy. The seal is not
-   * rewritten until the node has decided whether data was lost.
+   * True if the seal file, which is used to detect rollbacks, is damaged, so this database could be
+   * an older copy. That file is not rewritten until the node has decided whether data was lost.
    */
   #unproven: boolean;
-  /** True after a failed commit, when this object may differ from what is on the disk. */
+  /** True after a failed commit, when the state cached in memory may differ from that on disk. */
   #broken = false;
 
   private constructor(
@@ -153,7 +153,8 @@ export class DatabaseFile {
   /**
    * Commits one durable transaction. Throws if that fails; the file must not be used afterwards. If
    * the batch installs a snapshot, `installed` provides its rows and requests. `epoch` is the new
-   * epoch of the log's tail file (see `tail_format.ts`); null if it does not change.
+   * generation number of the journal that holds the newest log entries (`tail_format.ts`); null if
+   * it does not change.
    */
   commit(
     batch: DatabaseBatch,
@@ -182,24 +183,24 @@ export class DatabaseFile {
     this.#broken = false;
     if (sealed) this.#sealed = sealed;
     if (recovery !== undefined) this.#unproven = false;
-    // Write the seal file before any other node learns the new term, vote or cluster spec, so that
-    // an older copy of the database is recognised.
+    // Record the new term, vote or cluster spec in a second file (the seal file) before any other
+    // node learns of it, so that a rollback of the database can be detected.
     if (hardState || sealed || recovery !== undefined || install) this.#seal();
     else this.#unsealed++;
   }
 
   /**
-   * Allows the caller to write log entries to the tail file beside the database (`tail_format.ts`)
-   * until the database is closed. Returns the epoch that the tail file's records must carry; null
-   * if every commit must go directly to the database.
+   * Allows the caller to write log entries to a separate journal (`tail_format.ts`) until the
+   * database is closed. Returns the epoch (generation number) that the journal's records must
+   * carry; null if every commit must go directly to the database.
    */
   beginTail(): number | null {
     return beginTail(this.#database, this.#path);
   }
 
   /**
-   * Called after a commit has been acknowledged. Rewrites the seal file if enough transactions have
-   * been committed since it was last written.
+   * Called after a commit has been acknowledged. Rewrites the seal file (used to detect a
+   * rolled-back database) if enough transactions have been committed since it was last written.
    */
   tendSeal(): void {
     if (this.#unsealed >= SEAL_COMMITS) this.#seal();
@@ -238,8 +239,9 @@ export class DatabaseFile {
   }
 
   /**
-   * Closes the file, which must contain all log entries. Unless a commit has failed, the seal file
-   * then also records the end of the log, so that an older copy of the database is recognised.
+   * Closes the database, which must contain all log entries. Unless a commit has failed, the last
+   * log index is also recorded in a second file (the seal file), so that a rollback can be
+   * detected.
    */
   close(): void {
     if (this.#broken) return this.#database.close();

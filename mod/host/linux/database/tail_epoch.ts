@@ -31,15 +31,16 @@ import {
 } from "./tail_format.ts";
 
 /**
- * Prepares the tail file beside the database at `path`, and begins a new epoch. Returns the epoch;
- * null if pentad 0.1.0 was the last version to use this database, or if the file could not be
- * created, for example because the disk is full.
+ * Prepares the tail file (a journal of the newest log entries) for the database at `path`. Returns
+ * the new epoch, the generation number that valid records must carry; null if pentad 0.1.0 was the
+ * last version to use this database, or if the file could not be created, for example because the
+ * disk is full.
  */
 export function beginTail(database: DatabaseSync, path: string): number | null {
   if (pragma(database.prepare("PRAGMA application_id")) !== markOf(database)) return null;
   if (!allocate(`${path}${TAIL_SUFFIX}`)) return null;
-  // Pick a random epoch, because the tail file may still contain records from another database,
-  // which must not count as valid.
+  // Pick a random epoch (the number that marks valid records): the journal file may still contain
+  // records from another database, which must not count as valid.
   const [random = 0] = crypto.getRandomValues(new Uint32Array(1));
   const epoch = 1 + random % EPOCH_MAX;
   inTransaction(database, () => {
@@ -50,9 +51,9 @@ export function beginTail(database: DatabaseSync, path: string): number | null {
 }
 
 /**
- * Marks the tail file's records with this `epoch` as the valid ones. The epoch is stored in a
- * header field that SQLite itself does not use, and is committed atomically with the current
- * transaction.
+ * Sets the epoch: only records that carry this number are valid in the journal (`config.db-tail`).
+ * The epoch is stored in a header field that SQLite itself does not use, and is committed
+ * atomically with the current transaction.
  */
 export function putEpoch(database: DatabaseSync, epoch: number): void {
   database.exec(`PRAGMA application_id = ${epoch}`);
@@ -67,10 +68,10 @@ export function endTail(database: DatabaseSync): void {
 }
 
 /**
- * Returns the clean-shutdown mark, which is stored in the database header in place of the tail
- * file's epoch. The mark is derived from the log's last index. pentad 0.1.0 does not update it, so
- * a mismatch reveals that 0.1.0 has changed the log. While the log is empty it is 0, as in every
- * new database.
+ * Returns the clean-shutdown mark, which is stored in the database header (`application_id`) while
+ * the journal `config.db-tail` is not in use. The mark is derived from the log's last index. pentad
+ * 0.1.0 does not update it, so a mismatch reveals that 0.1.0 has changed the log. While the log is
+ * empty it is 0, as in every new database.
  */
 function markOf(database: DatabaseSync): number {
   const { base, term } = database.prepare("SELECT base, term FROM meta").get() ?? {};
@@ -84,8 +85,9 @@ function lastIndex(database: DatabaseSync): number {
 }
 
 /**
- * Moves the log entries that exist only in the tail file into the database at `path`, if its daemon
- * did not shut down cleanly. Throws {@link Damage} if some of them are missing.
+ * Moves the log entries that exist only in the journal (`config.db-tail`) into the database at
+ * `path`, if its daemon did not shut down cleanly. Throws {@link Damage} if some of them are
+ * missing.
  */
 export function takeTail(database: DatabaseSync, path: string): void {
   if (pragma(database.prepare("PRAGMA user_version")) !== FORM_TAIL) return;
@@ -93,8 +95,8 @@ export function takeTail(database: DatabaseSync, path: string): void {
   const bytes = bytesOf(`${path}${TAIL_SUFFIX}`);
   const found = readTail(bytes, epoch);
   if (typeof found === "string") throw new Damage(found);
-  // The tail file has records from the next epoch, so the transaction that began that epoch was
-  // committed. The database lacks this transaction, so it must be an older copy.
+  // If the journal has records from the next epoch (generation), the transaction that began that
+  // epoch was committed. The database lacks that transaction, so it must be an older copy.
   if (readTail(bytes, nextEpoch(epoch)).length > 0) {
     throw new Damage("the database is older than the file with its newest log entries");
   }
@@ -136,8 +138,8 @@ function bytesOf(path: string): Uint8Array {
 }
 
 /**
- * Writes zeros to the whole file, unless it already has its full size: syncing a file that has just
- * grown takes twice as long. Returns false if that fails.
+ * Preallocates the journal file by filling it with zeros, unless it already has its full size:
+ * syncing a file that has just grown takes twice as long. Returns false on failure.
  */
 function allocate(path: string): boolean {
   try {

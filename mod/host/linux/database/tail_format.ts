@@ -20,7 +20,7 @@ import type { StoredEntry } from "../../ports.ts";
 
 /** Suffix of the file with the newest log entries, which is beside the database. */
 export const TAIL_SUFFIX = "-tail";
-/** Size of the tail file. */
+/** Size of the tail file, the journal that holds the newest log entries. */
 export const TAIL_BYTES = 4 * 1024 * 1024;
 /**
  * Records begin at multiples of this size, which is the page size and the sector size of most
@@ -47,14 +47,14 @@ const CRC_AT = 16;
 /** Size of a log entry's header: index, term and body length. */
 const ENTRY_BYTES = 20;
 
-/** The position of a record: its epoch, and its number in that epoch. */
+/** Identifies a journal record by its epoch (the journal's generation) and sequence number. */
 export interface RecordPlace {
   readonly epoch: number;
-  /** Sequence number of the record within its epoch, starting at 0. */
+  /** Sequence number of the record; it restarts at 0 in each generation of the journal. */
   readonly number: number;
 }
 
-/** Returns the epoch that follows `epoch`. */
+/** Returns the journal's next generation number, wrapping around after {@link EPOCH_MAX}. */
 export function nextEpoch(epoch: number): number {
   return epoch % EPOCH_MAX + 1;
 }
@@ -89,8 +89,8 @@ export function writeRecord(
 }
 
 /**
- * Returns the log entries from the records with this epoch, in the order in which they were
- * written, or an error message if one of those records is damaged.
+ * Returns the log entries from the journal records with this epoch (generation number), in the
+ * order in which they were written, or an error message if one of those records is damaged.
  */
 export function readTail(bytes: Uint8Array, epoch: number): StoredEntry[] | string {
   const entries: StoredEntry[] = [];
@@ -116,7 +116,8 @@ interface TailRecord {
 }
 
 /**
- * Returns the record that begins at `at`; null if there is no complete record of this epoch there.
+ * Returns the journal record at offset `at`; null unless it is complete and carries the given epoch
+ * (generation number).
  */
 function recordAt(bytes: Uint8Array, at: number, epoch: number): TailRecord | null {
   if (at + HEADER_BYTES > bytes.length) return null;

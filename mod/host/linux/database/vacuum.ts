@@ -101,8 +101,8 @@ export class Vacuum {
       SPARE_RATIO * pragma(this.#all),
       this.#reserve.pagesToKeep,
     );
-    // Start vacuuming only when twice the spare number of pages is free: releasing pages that are
-    // soon needed again would waste two writes.
+    // Start vacuuming only when more than twice as many pages are free as are kept in reserve:
+    // releasing pages that are soon needed again would waste two writes.
     this.#begun = pragma(this.#free) > (this.#begun ? spare : 2 * spare);
     if (!this.#begun || this.#isHeldUp()) return false;
     // Read all rows of the result: SQLite releases one page for each row that is read.

@@ -85,8 +85,8 @@ class Check {
       yield* this.#state(meta);
       yield* this.#table("requests", "SELECT * FROM request ORDER BY idx", requestFrom);
     }
-    // Commit only if no damage was found: after a damaged page, SQLite may refuse even a COMMIT.
-    // Then closing the connection ends the read transaction.
+    // End the read transaction only if no damage was found: after a damaged page, SQLite may refuse
+    // even a COMMIT. In that case, the transaction ends when the connection is closed.
     if (this.#count === 0) this.#database.exec("COMMIT");
     yield* this.#history();
     return {

@@ -64,9 +64,9 @@ export function reserveWal(database: string): void {
 
 /**
  * Allocates all blocks of the write-ahead log's index (`-shm`) in advance. SQLite maps this file
- * into memory, and writes only one byte of each page when the file grows, so some blocks may not be
- * allocated yet. If the disk is full when such a block is written to, the kernel kills the process
- * (SIGBUS).
+ * into memory, and writes only one byte of each page when the file grows, so some blocks might not
+ * be allocated yet. If the disk is full when such a block is written to, the kernel kills the
+ * process (SIGBUS).
  *
  * The descriptor stays open: closing any descriptor of a file releases the POSIX locks that SQLite
  * holds on it in this process (fcntl(2)).

@@ -1,4 +1,4 @@
-/** Messages between the database port and its Worker. @module */
+/** Messages between the node's thread and the Worker that runs SQLite. @module */
 import type { VerifyReport } from "../../../base/cluster/verify_report.ts";
 import type { HistoryLimits } from "./history.ts";
 import type { PackedBatch } from "./packed_batch.ts";
@@ -14,7 +14,7 @@ import type {
 
 /** A request to the database's Worker. */
 export type DatabaseRequest =
-  /** If `beginning` is not null, a new database replaces the existing one. */
+  /** Opens the database or, if `beginning` is not null, replaces it with a new one. */
   | {
     readonly kind: "open";
     readonly path: string;

@@ -1,4 +1,9 @@
-/** Opens the disk that a disk process serves: a device, a file or a witness folder. @module */
+/**
+ * Opens a shared disk for the helper process that does its I/O. The disk can be a device, a file,
+ * or a directory that acts as the witness.
+ *
+ * @module
+ */
 import type { DiskFailure, DiskReport, ReservationCommand, ReservationState } from "../../ports.ts";
 import { type DevicePlace, placeOf } from "./device_paths.ts";
 import { FolderDisk, isWitnessFolder } from "../../witness/folder_disk.ts";
@@ -37,8 +42,8 @@ class DeviceDisk implements WorkerDisk {
   }
 
   /**
-   * Not supported: the targets that were tested accept at most one 512-byte block per COMPARE AND
-   * WRITE, which is too little for any caller.
+   * Always fails as unsupported: the SCSI targets that were tested accept at most one 512-byte
+   * block per COMPARE AND WRITE, which is too little for any caller.
    */
   compareAndWrite(): DiskFailure | null {
     return {
@@ -81,8 +86,9 @@ class DeviceDisk implements WorkerDisk {
 }
 
 /**
- * Opens a regular file, a block device, a SCSI generic device, or a witness folder. `nexus`
- * identifies this process to a file or folder that stands in for a disk.
+ * Opens a regular file, a block device, a SCSI generic device, or a directory that acts as the
+ * witness. When a file or directory emulates a disk, `nexus` identifies this process, as a SCSI I_T
+ * nexus would.
  */
 export function openWorkerDisk(name: string, nexus: string): WorkerDisk | DiskFailure {
   let path: string;
@@ -113,7 +119,10 @@ export function openWorkerDisk(name: string, nexus: string): WorkerDisk | DiskFa
   });
 }
 
-/** Opens a witness folder by the name that it has on every node, without resolving links. */
+/**
+ * Opens a directory that acts as the witness. Symbolic links in `path` are not resolved, so that
+ * the path is the same on every node.
+ */
 function openFolder(path: string, nexus: string): WorkerDisk | DiskFailure {
   const folder = Deno.env.get(MEMORY_VARIABLE);
   const memory = folder === undefined ? shortMemory() : fileMemory(folder, path);

@@ -12,7 +12,7 @@ export interface DevicePlace {
   readonly kind: "scsi" | "nvme";
   /** The device file for reading and writing blocks. */
   readonly data: string;
-  /** The device files for commands, at least one. Each is a separate path (an I_T nexus). */
+  /** The device files to send SCSI or NVMe commands to: one per path (I_T nexus), never none. */
   readonly paths: readonly string[];
 }
 
