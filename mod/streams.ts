@@ -77,8 +77,8 @@ export interface MemberHealth {
    */
   readonly silentMs: Millis;
   /**
-   * The earliest time at which the silence that `silentMs` measures may have ended: the peer may
-   * have returned since. `EPOCH` if unknown.
+   * The time up to which the peer is known to have been silent, that is, the end of the period that
+   * `silentMs` measures. The peer might have returned since. `EPOCH` if unknown.
    */
   readonly silentUntil: Instant;
   readonly vitals: Vitals | null;
@@ -224,8 +224,8 @@ export type ConfigFact =
   | { readonly fact: "config.description"; readonly index: number; readonly settled: boolean }
   | { readonly fact: "config.position"; readonly position: Position; readonly because: Reason }
   /**
-   * Published in log order, once for each index that changed the tree. At start it is published
-   * once with the whole tree.
+   * Published in log order, once for each log entry that changed the configuration file tree. At
+   * startup it is published once with the whole tree.
    */
   | {
     readonly fact: "config.applied";
@@ -253,8 +253,8 @@ export type ConfigFact =
   /** Answers `config.verify`; `report` is null if the database could not be verified. */
   | { readonly fact: "config.verified"; readonly tag: Tag; readonly report: VerifyReport | null }
   /**
-   * Published after `ha.shutdown`: this node no longer leads, or no other node can take over as
-   * leader.
+   * Published during a clean shutdown (`ha.shutdown`), once this node is no longer the leader or
+   * has found that no other node can take over.
    */
   | { readonly fact: "config.yielded" }
   /** Answers `config.force-single`. On success, `index` is that of the new cluster spec. */
@@ -416,9 +416,9 @@ export type StorageFact =
 export type JoinFact =
   | { readonly fact: "join.member"; readonly node: NodeId; readonly because: Reason }
   | { readonly fact: "join.ticket"; readonly tag: Tag; readonly ticket: string }
-  /** `keys` are the cluster's keys from now on; they are stored durably. */
+  /** The cluster's cryptographic keys to use from now on; they have been stored durably. */
   | { readonly fact: "join.keys"; readonly keys: KeyRing }
-  /** Answers `join.revoke` with the state of the revoked tickets. */
+  /** Answers `join.revoke` with the state of the join tickets that were revoked. */
   | { readonly fact: "join.revoked"; readonly tag: Tag; readonly tickets: readonly TicketState[] };
 
 // -------------------------------------------------------------------------------------- all cores
@@ -426,7 +426,7 @@ export type JoinFact =
 /** What any core publishes. */
 export type Fact = HeartbeatFact | ConfigFact | HaFact | StorageFact | JoinFact;
 
-/** A transaction whose outcome is reported with this tag. */
+/** A proposed transaction, and the tag with which its outcome will be reported. */
 export interface Proposal {
   readonly tag: Tag;
   readonly transaction: Transaction;
@@ -448,8 +448,8 @@ export type Request =
   | { readonly request: "config.force-single"; readonly tag: Tag; readonly ask: ForceOptions }
   /**
    * Replace the witness register if its version is `expect`. This node must be registered on the
-   * witness disk. If `held` is true, it must also hold the witness vote, which is required to cast
-   * that vote or to reduce the set of nodes needed for a commit.
+   * witness disk. If `held` is true, it must also have won the tie-break, which is required for a
+   * write that casts the witness's Raft vote or reduces the set of nodes needed for a commit.
    */
   | {
     readonly request: "storage.swap";
@@ -476,14 +476,17 @@ export type Request =
   | { readonly request: "storage.distress"; readonly words: Uint8Array }
   /** Shut down cleanly: stop our resources, release the manager lock, write the shutdown marker. */
   | { readonly request: "ha.shutdown"; readonly tag: Tag; readonly how?: ShutdownHow }
-  /** Create a one-time ticket; `secret` is 48 random bytes. Answered by a `join.ticket` fact. */
+  /**
+   * Create a one-time ticket for joining the cluster; `secret` is 48 random bytes. Answered by a
+   * `join.ticket` fact.
+   */
   | {
     readonly request: "join.invite";
     readonly tag: Tag;
     readonly secret: Uint8Array;
     readonly validMs: Millis;
   }
-  /** Revoke the tickets whose id starts with `id`. Answered by a `join.revoked` fact. */
+  /** Revoke the join tickets whose id starts with `id`. Answered by a `join.revoked` fact. */
   | { readonly request: "join.revoke"; readonly tag: Tag; readonly id: string }
   /** An administrator confirms that `node` is dead. */
   | {

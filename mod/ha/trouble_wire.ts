@@ -21,14 +21,14 @@ import {
 import { STREAMS } from "../streams.ts";
 
 /**
- * First byte of this frame. It differs from the first byte of the other frames between HA cores, so
- * that they can be told apart.
+ * First byte of the frame in which a node reports its problems. It differs from the first byte of
+ * the other frames between HA cores, so that they can be told apart.
  */
 const VERSION = 4;
 /** Maximum number of events in one message. */
 export const TROUBLE_MAX = 32;
 const ARGS_MAX = 8;
-/** Maximum length of an event's text, in characters and in bytes. */
+/** Maximum length of an event's text, in characters. */
 export const TROUBLE_TEXT_MAX = 500;
 
 export const TROUBLE = struct({
@@ -48,7 +48,7 @@ export const TROUBLE = struct({
       stream: choice([...STREAMS, "node"]),
       code: text(64),
       text: text(4 * TROUBLE_TEXT_MAX),
-      /** The named values that are substituted into the message template for the event's reason. */
+      /** The values for the placeholders in the message that explains the event. */
       args: list(struct({ name: text(32), value: text(400) }), ARGS_MAX),
     }),
     TROUBLE_MAX,

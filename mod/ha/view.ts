@@ -23,12 +23,15 @@ export interface HaView {
   readonly epoch: number;
   readonly guard: {
     readonly held: boolean;
-    /** True while HA is disarmed: resources keep running here without the lease. */
+    /**
+     * True if HA is disarmed, in which case this node's resources keep running even without a
+     * lease.
+     */
     readonly suspended: boolean;
     readonly until: Instant;
     /**
-     * Describes processes here that could not be killed; null if there are none. This node gets no
-     * new lease until they are gone.
+     * Describes processes on this node that could not be killed; null if there are none. This node
+     * gets no new lease until they are gone.
      */
     readonly left: string | null;
   };
@@ -55,7 +58,10 @@ export interface HaView {
    */
   readonly out: readonly { readonly node: NodeId; readonly name: string }[];
   readonly fenceDevices: readonly FenceDeviceView[];
-  /** Returns the sizes of nodes and resources; null if no node has reported its size. */
+  /**
+   * Returns the sizes (memory and CPU cores) of nodes and resources; null if no node has reported
+   * its size.
+   */
   readonly sizes: () => Sizes | null;
   /** The nodes that run on battery. */
   readonly batteries: ReadonlyMap<NodeId, Battery>;
@@ -65,7 +71,7 @@ export interface HaView {
 
 /**
  * Returns the resources that run on a node according to the manager's decisions, or may still be
- * running there. Resources in `error` do not count.
+ * running there. Resources in the `error` state are left out.
  */
 export function busyOn(
   { resources }: Pick<HaView, "resources">,
@@ -76,7 +82,7 @@ export function busyOn(
 
 const IDLE: ReadonlySet<string> = new Set(["stopped", "error"]);
 
-/** Builds the view from the parts of the HA core. */
+/** Builds a read-only view of the HA state from the components of the HA core. */
 export function viewOf({ files, guard, duty, arming, board, fencing, reports, sizes, members }: {
   readonly members: readonly PoweredMember[];
   readonly sizes: () => Sizes | null;

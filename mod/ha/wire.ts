@@ -39,8 +39,8 @@ export const REPORT = struct({
   /** Version of `ha/manager_status` that this node has applied. */
   status: u64,
   /**
-   * `begun`: the node is shutting down, and takes no more resources. `over`: nothing runs there any
-   * more.
+   * Progress of the node's shutdown. `begun`: it is shutting down and accepts no more resources.
+   * `over`: no resource runs on it any more.
    */
   departure: choice(["none", "over", "begun"]),
   /**
@@ -73,8 +73,8 @@ export function decodeReport(input: Uint8Array): Report | null {
 }
 
 /**
- * First byte of this message. It differs from the first byte of the other reports, so that they can
- * be told apart.
+ * First byte of a node's failure message. It differs from the first byte of the other messages
+ * between HA cores, so that they can be told apart.
  */
 const FAILURE_VERSION = 3;
 
@@ -108,7 +108,9 @@ type Told = { readonly state: LocalState; readonly why: string };
 export const STOPPED: Told = { state: "stopped", why: "" };
 const BY_ID = new WeakMap<Pick<Report, "services">, ReadonlyMap<string, Told>>();
 
-/** Returns what a report says about one resource; a resource that it does not name is stopped. */
+/**
+ * Returns what a report says about one resource; a resource that is not listed counts as stopped.
+ */
 export function stateIn(report: Pick<Report, "services">, id: ResourceId): Told {
   return toldIn(report, id) ?? STOPPED;
 }

@@ -43,10 +43,9 @@ export class HeartbeatContext {
   }
 
   /**
-   * When votes began to be counted under the cluster specs now in force: the start of this
-   * incarnation, or the last time that an old spec stopped applying. Silence before this instant
-   * does not count, because under the old spec a node could have kept its lease through a different
-   * set of voters.
+   * When the current cluster specs took effect: at the start of this incarnation, or when an old
+   * spec last stopped applying. A peer's silence before this time does not count toward proving it
+   * dead, because under the old spec it could have renewed its lease through different voters.
    */
   get countedSince(): Instant {
     return this.#countedSince;
@@ -79,7 +78,7 @@ export class HeartbeatContext {
 
   /**
    * True if a node that has committed the log up to index `committed` still counts votes under an
-   * earlier cluster spec.
+   * outdated cluster spec.
    */
   isBehind(committed: number): boolean {
     return this.#descriptions.isBehind(committed);

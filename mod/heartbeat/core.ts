@@ -97,10 +97,11 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   }
 
   /**
-   * Sends a heartbeat that falls due while this node is busy with a long processing step. It
-   * carries what was known before that step. Packets that have arrived since then are still waiting
-   * in the sockets, so nothing is concluded from their absence. Once the step has taken a whole
-   * lease, the node counts as hung and sends no more heartbeats, so that the others notice.
+   * Sends a heartbeat that falls due while this node is busy with a long processing step. The
+   * heartbeat carries the state from before that step. Packets that have arrived since then are
+   * still waiting in the sockets, so nothing is concluded from their absence. Once the step has
+   * lasted a whole lease period, the node counts as hung and sends no more heartbeats, so that the
+   * others notice.
    */
   meanwhile(began: Instant, now: Instant): HeartbeatEffect[] {
     const { isMember, timing: { leaseMs } } = this.#context;
@@ -130,7 +131,7 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     return all.sort((a, b) => b.ms - a.ms)[0] ?? null;
   }
 
-  /** Why the most recent packet was dropped; null if it was not. */
+  /** Why the most recent packet was dropped; null if it was accepted. */
   get verdict(): Refusal | null {
     return this.#gate.verdict;
   }
@@ -168,13 +169,13 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     const seq = ++this.#seq;
     // A peer can renew its lease only with an echo (our acknowledgement of its heartbeat) that is
     // marked `accepted`. A peer that has missed the last change of voters gets no such echo: it
-    // would count our vote under the old cluster spec, while the others judge its silence under the
-    // new one.
+    // would count our vote under the old cluster spec, whereas the others use the new spec to
+    // decide whether it is dead.
     const proves = (peer: Peer) => (
-      // A deaf peer (one that does not hear us) must not renew its lease through us, so our echo
-      // for it is not marked `accepted`. Once its last heartbeat is older than a lease, an echo
-      // cannot renew the lease anyway, so the mark is set again: it tells the other nodes which of
-      // the peer's incarnations we accepted last.
+      // A peer that does not hear us must not renew its lease through us, so clear the `accepted`
+      // flag in our echo for it. Once its last heartbeat is older than a lease period, the echo
+      // cannot renew the lease anyway. Then set the flag again, because it also tells the other
+      // nodes which incarnation of the peer we last recognized as current.
       !(peer.deaf && now - (peer.incarnations.current?.at ?? now) < leaseMs) &&
       !this.#context.isBehind(peer.beat?.index ?? 0)
     );
@@ -232,7 +233,7 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
     if (newest) {
       peer.storeBeat(beat);
       // `heldMs` is the time since the peer last received a heartbeat from us, so it reveals delays
-      // in the other direction.
+      // on the way from us to the peer.
       this.#recordLateness(peer, Math.max(gapMs, echo?.heldMs ?? 0));
       const there = wallSecondsIn(beat, peer.member.id);
       const here = this.#options.wall?.at(now);
@@ -240,8 +241,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
       peer.refuses = echo?.accepted === false;
       this.#context.hearCommitted(peer.member.id, beat.index);
       this.#onEcho(peer, header.link, echo, fresh ? sentAt : null);
-      // The peer received our heartbeat `heldMs` before it sent this one. Subtract 1 ms, because
-      // `heldMs` is rounded.
+      // The peer sent its heartbeat `heldMs` after receiving ours, which gives a lower bound for
+      // its send time. Subtract 1 ms, because `heldMs` is rounded.
       if (echo !== undefined && sentAt !== null) {
         peer.storeReports(beat, after(sentAt, Math.max(0, echo.heldMs - 1)), now);
       }
@@ -290,8 +291,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   }
 
   /**
-   * Records the signs of life that the peer itself received from other nodes, each at the time when
-   * the peer received it.
+   * Records the signs of life of other nodes that the peer `from` reports having received
+   * first-hand, each backdated to when the peer received it.
    */
   #gossip(from: Peer, beat: Beat): void {
     const { now, timing: { deadMs } } = this.#context;
@@ -299,8 +300,9 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
       const third = this.#roster.peers.get(node as NodeId);
       if (third === undefined || third === from || !sign || aliveMs === ALIVE_MS_MAX) continue;
       third.alive(after(now, -aliveMs));
-      // Heartbeats from a deaf node (one that sends but does not receive) do not reset `aliveMs`.
-      // They do reset `heldMs`, the time since its last heartbeat, which shows that it is alive.
+      // If a node can send but not receive, its heartbeats do not reset `aliveMs` (the reported age
+      // of its last sign of life). They still show that it is alive, so also use `heldMs` (the
+      // reported age of its last heartbeat).
       const known = third.boot !== null && boot === bootTag(third.boot);
       if (known && heldMs < deadMs) third.alive(after(now, -heldMs));
     }
@@ -389,7 +391,8 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   /**
    * Send time of our newest heartbeat that voters with half of the votes have received, so that
    * every possible majority includes one of them ({@link Proof.unmissedAt}). Returns `EPOCH`
-   * (never) while the lease needs a full majority, for example during a membership change.
+   * (never) if renewing the lease currently needs a full majority, for example during a membership
+   * change.
    */
   #unmissedAt(): Instant {
     const { specs: [spec, ...others], self } = this.#context;
@@ -403,9 +406,9 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   /**
    * True if all other voters are known to run a version later than 0.1.0. Only then can half of the
    * votes renew the lease, because a leader that runs 0.1.0 can commit a new voter without a
-   * majority of the current voters. The version of a voter that this incarnation has never heard
-   * from is unknown. That is safe while our log has no learner, because every new voter was a
-   * learner first.
+   * majority of the current voters. A voter that this incarnation has never heard from has an
+   * unknown version. It is tolerated if the cluster has no learner, because only a learner can
+   * become a new voter.
    */
   #speaksForAll(spec: ClusterSpec): boolean {
     const hasLearner = spec.members.some(({ role }) => role === "learner");

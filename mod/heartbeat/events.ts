@@ -58,8 +58,8 @@ export interface HeartbeatView {
     /** When any member last received a sign of life from the node. */
     readonly lastHeard: Instant;
     /**
-     * A second incarnation that is running alongside the accepted one, because two hosts use this
-     * node's identity; null if there is none.
+     * A second incarnation of the peer that is running alongside its current one, because two hosts
+     * use the same identity; null if there is none.
      */
     readonly twin: BootId | null;
     /** Seconds by which the node's wall clock is ahead of ours; null if unknown. */

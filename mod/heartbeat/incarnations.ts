@@ -15,8 +15,9 @@ import { EPOCH, type Instant, type Millis } from "../base/time.ts";
 import { ReplayWindow } from "./replay_window.ts";
 
 /**
- * Maximum number of replaced incarnations that are remembered. A replay from a forgotten one could
- * make it a candidate for acceptance again, which is harmless because a replay is never accepted.
+ * Maximum number of a peer's past incarnations that are remembered. A replayed packet from a
+ * forgotten one makes it look like a new incarnation, which is harmless: replays cannot pass the
+ * check that a new incarnation needs in order to be accepted.
  */
 export const RETIRED_MAX = 32;
 /**
@@ -28,8 +29,8 @@ export const RETIRED_MAX = 32;
 export const CANDIDATES_MAX = 16;
 
 /**
- * A second incarnation of a peer counts as another host with the same identity once it has sent
- * more heartbeats than this without a pause.
+ * If a second incarnation of a peer sends more than this many heartbeats without a pause, it is
+ * taken to be another host that uses the same identity.
  */
 const BEATS_MIN = 5;
 
@@ -55,14 +56,19 @@ export interface Incarnation {
 /** Tracks the incarnations of one peer. */
 export class Incarnations {
   readonly #retired = new Set<BootId>();
-  /** Incarnations that are not accepted, in the order in which they will be echoed. */
+  /**
+   * Incarnations of the peer that are not yet proven to be live rather than replayed, in the order
+   * in which our heartbeats will acknowledge them.
+   */
   readonly #candidates = new Map<BootId, Incarnation>();
   /** A gap of this length ends a run of uninterrupted heartbeats. */
   pauseMs: Millis = Infinity;
   #current: Incarnation | null = null;
   #adoptedAt: Instant = EPOCH;
 
-  /** The accepted incarnation, or null. */
+  /**
+   * The incarnation that this node has accepted as the peer's current one; null if there is none.
+   */
   get current(): Incarnation | null {
     return this.#current;
   }
@@ -118,7 +124,8 @@ export class Incarnations {
 
   /**
    * Returns the peer's incarnation to echo (acknowledge) in our next heartbeat; null if none is
-   * known. Incarnations that are not yet accepted are echoed only while the accepted one is silent.
+   * known. Incarnations that are not yet verified are echoed only if the peer's current one has
+   * gone silent.
    */
   toEcho(now: Instant, deadMs: Millis): Incarnation | null {
     const current = this.#current;

@@ -14,7 +14,7 @@ const RTT_GAIN = 1 / 8;
 export class Link {
   up = false;
   /**
-   * True if the last log message about this link's state said that it is down while other links
+   * True if the last log message about this link's state said that it is down although other links
    * work.
    */
   toldOut = false;

@@ -53,8 +53,8 @@ export class LossWindow {
   }
 
   /**
-   * Called when a heartbeat has arrived out of order: the newest one that arrived was sent `behind`
-   * heartbeats after it.
+   * Called when a heartbeat arrives out of order. Its sequence number is `behind` less than the
+   * highest one received so far.
    */
   addLate(behind: number): void {
     this.lost--;

@@ -47,7 +47,7 @@ export class Gate {
   >;
   #ring: KeyRing;
   #received = 0;
-  /** Why the most recent packet was dropped; null if it was not. */
+  /** Why the most recent packet was dropped; null if it was accepted. */
   verdict: Refusal | null = null;
 
   constructor(options: HeartbeatOptions) {
@@ -62,7 +62,7 @@ export class Gate {
     this.#keys.clear();
   }
 
-  /** Number of genuine heartbeats so far. */
+  /** Number of authenticated heartbeats received so far. */
   get received(): number {
     return this.#received;
   }

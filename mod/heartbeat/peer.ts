@@ -37,12 +37,13 @@ export const NEVER_HEARD = {
 /** What another member reports about a node. */
 export interface Told {
   /**
-   * When the member last received a sign of life from the node or, if it never did, when it began
-   * to watch for one. The actual time may be earlier, but not later.
+   * When the reporting member last received a sign of life from the node that it reports on or, if
+   * it never did, when it began to monitor that node. The actual time may be earlier, but not
+   * later.
    */
   readonly quietSince: Instant;
   /**
-   * The node's incarnation that the reporting member accepted last, as the shortened boot ID used
+   * The node's current incarnation according to the reporting member, as the shortened boot ID used
    * in heartbeats; null if unknown.
    */
   readonly incarnation: string | null;
@@ -52,22 +53,23 @@ export interface Told {
 export class Peer {
   readonly incarnations = new Incarnations();
   readonly lateness = new Lateness();
-  /** When this node began to watch for the peer. */
+  /** When this node began to monitor the peer. */
   readonly since: Instant;
   state: MemberState = "unknown";
   /** The times when contact with the peer was lost, newest last. */
   readonly lostAt: Instant[] = [];
   /**
-   * A second incarnation that sends heartbeats alongside the accepted one; null if there is none.
+   * A second incarnation of the peer that sends heartbeats alongside its current one; null if there
+   * is none.
    */
   twin: BootId | null = null;
   /**
-   * True once the peer's accepted incarnation has reported that it hears us. A peer that has just
-   * started needs some time for that.
+   * True once the peer's current incarnation has reported that it receives our heartbeats, which
+   * takes a moment after the peer starts.
    */
   greeted = false;
   /**
-   * True if the peer's newest heartbeat marks its acknowledgement of ours as not accepted. This
+   * True if the peer's newest heartbeat acknowledges ours with the `accepted` flag cleared. This
    * node then cannot renew its lease through that peer, either by heartbeats or by disk pulses.
    */
   refuses = false;
@@ -76,8 +78,8 @@ export class Peer {
   /** When we last read the peer's disk pulse. */
   lastPulse: Instant = EPOCH;
   /**
-   * The time, by our clock, as of which the peer's newest reports about other nodes are known to be
-   * accurate.
+   * The peer's newest reports about other nodes are known to have been accurate at this time, by
+   * our clock.
    */
   reportedAt: Instant = EPOCH;
   /** The peer's newest heartbeat. */
@@ -115,7 +117,7 @@ export class Peer {
     return this.#links;
   }
 
-  /** The accepted incarnation, or null. */
+  /** The boot ID of the peer's current incarnation; null if none has been verified yet. */
   get boot(): BootId | null {
     return this.incarnations.current?.boot ?? null;
   }
@@ -140,9 +142,9 @@ export class Peer {
   }
 
   /**
-   * Called when a heartbeat from the accepted incarnation has arrived. `sentAt` is when we sent the
-   * newest of our heartbeats that the peer had received at that point; null if that was long ago,
-   * or if it heard none.
+   * Called when a heartbeat from the peer's current incarnation has arrived. `sentAt` is when we
+   * sent the newest of our heartbeats that the peer had received at that point; null if that was
+   * long ago, or if it heard none.
    *
    * A heartbeat from a deaf peer (one that does not hear us) does not count as a first-hand sign of
    * life. In turn, this node stops confirming the peer's heartbeats, so the peer can keep its lease
@@ -176,7 +178,7 @@ export class Peer {
 
   /**
    * When this node itself last received a sign of life from the peer or, if it never did, when it
-   * began to watch for one.
+   * began to monitor the peer.
    */
   get missedSince(): Instant {
     return latest(this.#firstHand, this.since);
@@ -190,7 +192,7 @@ export class Peer {
     return this.beat !== null && descriptionIn(this.beat, this.#member.id) !== null;
   }
 
-  /** Stores the newest heartbeat from the accepted incarnation. */
+  /** Stores the newest heartbeat from the peer's current incarnation. */
   storeBeat(beat: Beat): void {
     this.beat = beat;
     this.vitals = vitalsOf(beat, this.#member.id);

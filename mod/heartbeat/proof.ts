@@ -28,7 +28,10 @@ import {
  */
 export const SENT_MAX = 256;
 
-/** A heartbeat of ours that a peer heard, and the newest spec in that peer's log at that time. */
+/**
+ * A heartbeat of ours that a peer heard, and the index of the newest cluster spec in that peer's
+ * log at that time.
+ */
 interface Heard {
   readonly sentAt: Instant;
   readonly description: number;
@@ -110,11 +113,12 @@ export class Proof {
   }
 
   /**
-   * Send time of our newest heartbeat that voters with half of an even total of votes are known to
-   * have received, so that every majority contains one of them. A voter counts only if the newest
-   * cluster spec in its log is the same as ours, at index `description`. This rules out a newer
-   * spec having been committed unnoticed: that takes a majority of the current voters, which would
-   * include one of those counted (DESIGN.md, "Half of the votes").
+   * Send time of our newest heartbeat that is known to have reached voters with at least half of
+   * the votes, so that every majority contains one of them. Applies only if the total number of
+   * votes is even. A voter counts only if the newest cluster spec in its log is the same as ours,
+   * at index `description`. This rules out a newer spec having been committed unnoticed: that takes
+   * a majority of the current voters, which would include one of those counted (DESIGN.md, "Half of
+   * the votes").
    */
   unmissedAt(spec: ClusterSpec, self: NodeId, description: number): Instant {
     if (expectedVotes(spec) % 2 === 1 || votesOf(spec, self) === 0) return EPOCH;

@@ -9,7 +9,7 @@ export function expectedVotes(spec: ClusterSpec): number {
   return votes + (witnessVotes(spec) ? 1 : 0);
 }
 
-/** A majority of the expected votes: floor(expected / 2) + 1. */
+/** The number of votes needed for a majority: floor(total / 2) + 1. */
 export function neededVotes(spec: ClusterSpec): number {
   return Math.floor(expectedVotes(spec) / 2) + 1;
 }
@@ -39,15 +39,15 @@ export function presentVotes(
   return votes;
 }
 
-/** A number of votes, valid up to an instant. */
+/** A number of votes, and the time up to which they count. */
 export interface DatedVotes {
   readonly votes: number;
   readonly at: Instant;
 }
 
 /**
- * Returns the latest instant at which at least `needed` votes are still valid; `EPOCH` if there are
- * too few.
+ * Each entry of `dated` holds votes that count up to a certain time. Returns the latest time at
+ * which at least `needed` votes still count; `EPOCH` if there are too few votes.
  */
 export function majorityInstant(dated: readonly DatedVotes[], needed: number): Instant {
   let votes = 0;

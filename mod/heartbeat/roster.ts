@@ -27,7 +27,10 @@ const LOSSES_MAX = 99;
 export class Roster {
   /** True while this node holds the witness vote. */
   witnessHeld = false;
-  /** When this node got the witness vote; `EPOCH` if no other node relied on that vote before. */
+  /**
+   * When this node got the witness vote; `EPOCH` if the other voter is known not to have held it
+   * just before.
+   */
   witnessSince: Instant = EPOCH;
   readonly #context: HeartbeatContext;
   readonly #proof: Proof;
@@ -76,9 +79,10 @@ export class Roster {
   }
 
   /**
-   * Called when the witness has received another write from this node, which extends the period for
-   * which the witness confirms the silence of other nodes. Reports silent peers again, so that a
-   * takeover that waits for a certain length of silence need not wait for our next heartbeat too.
+   * Called when this node, as holder of the witness vote, has written to the witness. The write
+   * proves that silent peers have not renewed their leases through the witness up to that time,
+   * which lengthens their proven silence. They are reported again right away, so that a takeover
+   * that is waiting for a long enough silence need not wait for our next heartbeat.
    */
   tellSilences(): void {
     const { now, timing: { deadMs, fenceWaitMs, beatMs } } = this.#context;
@@ -113,8 +117,8 @@ export class Roster {
   }
 
   /**
-   * Logs that one of several links is down, or works again. If the last working link fails, the log
-   * shows the peer's new state instead.
+   * Logs that one of several links to a peer is down, or works again. The failure of the last
+   * working link is not logged here, because it is logged as a change of the peer's state.
    */
   #sayLink({ member, links }: Peer, at: number, because: Reason): void {
     const link = links[at];
@@ -301,9 +305,9 @@ export class Roster {
   }
 
   /**
-   * True if the peer has had no incarnation after the one that we accepted last. A later
-   * incarnation that we never heard from could have run resources only with a majority, and at
-   * least one voter in that majority would report it to this node.
+   * True if the peer's last incarnation known to this node is also the last one that can have run
+   * resources. A later incarnation would have needed a majority to run any, and at least one voter
+   * in that majority would report it to this node.
    */
   #isLast({ member: { id }, boot }: Peer): boolean {
     if (boot === null) return false;
@@ -343,8 +347,9 @@ export class Roster {
     }
     const until = this.#proof.witnessAt;
     if (this.witnessHeld && witnessVotes(spec) && now - until < deadMs) {
-      // If we have never read the peer's disk pulse, it may have kept its lease through the witness
-      // until we got the witness vote, so its silence there counts only from that time.
+      // If we have never read the peer's disk pulse, it might have been renewing its lease through
+      // the witness until we won the witness vote. So the witness can confirm the peer's silence
+      // only from that time on.
       const since = lastPulse === EPOCH ? latest(missedSince, this.witnessSince) : missedSince;
       watches.push({ votes: 1, since, until });
     }

@@ -9,13 +9,13 @@ export interface Watch {
   readonly until: Instant;
 }
 
-/** An interval in which a majority received no sign of life. */
+/** An interval in which a majority of the voters received no sign of life from a node. */
 export interface Silence {
   readonly ms: Millis;
   readonly until: Instant;
 }
 
-/** The result if no majority reports a silence. */
+/** The result if there is no interval in which a majority heard nothing from the node. */
 export const NO_SILENCE: Silence = { ms: -Infinity, until: EPOCH };
 
 /**
@@ -26,8 +26,8 @@ export const NO_SILENCE: Silence = { ms: -Infinity, until: EPOCH };
 export function silenceOf(watches: readonly Watch[], needed: number): Silence {
   let longest = NO_SILENCE;
   for (const { until } of watches) {
-    // Among the voters that observed silence at least up to `until`, take first those that have
-    // observed it the longest.
+    // Among the voters that heard nothing from the node up to `until`, add up votes until there are
+    // enough, starting with the voter that has gone longest without hearing from it.
     const begun = watches.filter((watch) => watch.until >= until)
       .map(({ votes, since }) => ({ votes, at: -since as Instant }));
     const since = -majorityInstant(begun, needed);

@@ -25,7 +25,7 @@ export class UdpDriver {
     });
   }
 
-  /** Sends one datagram; does nothing if this node does not have the link. */
+  /** Sends one datagram; does nothing if this node has no socket for that link. */
   perform({ link, to, bytes }: Send): void {
     this.#sockets.at(link)?.send(to, bytes);
   }

@@ -25,17 +25,20 @@ import {
 import type { NodeId } from "../base/id.ts";
 import { neededVotes, presentVotes, votesOf } from "./quorum.ts";
 
-/** Maximum number of earlier specs that are kept; each results from an administrator's change. */
+/**
+ * Maximum number of superseded cluster specs that are kept. Each change by an administrator adds
+ * one.
+ */
 const BEFORE_MAX = 64;
 
 /** A spec that was in force earlier. */
 interface Before {
   readonly spec: ClusterSpec;
-  /** True if this spec gives the witness a vote, and another node may hold it. */
+  /** True if this spec gives the witness a vote, and another node might be holding that vote. */
   readonly witness: boolean;
 }
 
-/** The circumstances in which a newer spec takes effect. */
+/** The circumstances in which a new cluster spec replaces the old one. */
 export interface Turn {
   /** True if an administrator guarantees that no node uses the old spec any more. */
   readonly forced: boolean;
@@ -52,17 +55,20 @@ export class Descriptions {
    * index knows that spec.
    */
   #index = 0;
-  /** The earlier specs that still count, oldest first. */
+  /** Superseded cluster specs under which a majority is still required, oldest first. */
   #before: Before[] = [];
-  /** Log index of the newest known spec that changed the votes. */
+  /** Log index of the newest known cluster spec that changed who has a vote. */
   #changed = 0;
-  /** Specs in the log that this node does not know to be committed, though other nodes may. */
+  /**
+   * Cluster specs in the log that this node has not seen committed, but that other nodes might
+   * already be using.
+   */
   #open: readonly ClusterSpec[] = [];
   /** Nodes that are known to have committed the newest spec. */
   #know = new Set<NodeId>();
   /**
-   * False until the first committed cluster spec arrives. It completely replaces the spec that this
-   * incarnation started with.
+   * False until the first committed cluster spec arrives. That spec completely replaces the one
+   * that this incarnation started with.
    */
   #begun = false;
 
@@ -75,7 +81,10 @@ export class Descriptions {
     return this.#newest;
   }
 
-  /** The specs that each require a majority, the newest committed one first. */
+  /**
+   * The cluster specs under each of which a quorum needs a majority, the newest committed spec
+   * first.
+   */
   get inForce(): readonly ClusterSpec[] {
     return [this.#newest, ...this.#before.map(({ spec }) => spec), ...this.#open];
   }
@@ -101,8 +110,8 @@ export class Descriptions {
 
   /**
    * True if a node that has committed the log up to index `committed` still counts votes under an
-   * earlier cluster spec. An index of 0 is inconclusive: a node that is recovering a lost database
-   * reports 0, but uses the spec that it saved in a separate file (the seal file).
+   * outdated cluster spec. An index of 0 is inconclusive: a node that is recovering a lost database
+   * reports 0, but uses the spec that it saved in a separate file.
    */
   isBehind(committed: number): boolean {
     return committed > 0 && committed < this.#changed;
@@ -133,9 +142,9 @@ export class Descriptions {
   #settle(): void {
     this.#before = this.#before.filter(({ spec, witness }) => {
       const ignorant = voters(spec).filter(({ id }) => id !== this.#self && !this.#know.has(id));
-      // An old spec stops applying if only former members may still be using it. This is safe,
-      // because silence alone never counts as proof that the resources of a former member have
-      // stopped.
+      // An old cluster spec stops applying once only former members could still be using it. They
+      // might keep their leases under that spec, but this is safe: silence alone never counts as
+      // proof that a former member's resources have stopped.
       if (!ignorant.some(({ id }) => memberOf(this.#newest, id) !== undefined)) return false;
       const votes = ignorant.reduce((sum, each) => sum + each.votes, witness ? 1 : 0);
       return votes >= neededVotes(spec);

@@ -76,8 +76,8 @@ const ECHO = struct({
    */
   accepted: bool,
   /**
-   * True if the sender itself has received a sign of life from the acknowledged node: a heartbeat
-   * from an accepted incarnation, or a disk pulse.
+   * True if the sender itself has received a sign of life from the node that this echo refers to: a
+   * heartbeat from an accepted incarnation, or a disk pulse.
    */
   sign: bool,
   /**
@@ -97,7 +97,7 @@ const BEAT_FIELDS = {
   term: u64,
   index: u64,
   crc32: u32,
-  /** `load`, `memory` and `ioDelay` are in thousandths. */
+  /** The sender's `load`, `memory` usage and `ioDelay` are given in thousandths. */
   load: u16,
   memory: u16,
   ioDelay: u16,
@@ -186,7 +186,7 @@ export function bootTag(boot: BootId): string {
   return boot.slice(0, 8);
 }
 
-/** The packet key of one incarnation of a node. */
+/** Derives the key with which one incarnation of a node encrypts its heartbeats. */
 export function packetKey(clusterKey: Uint8Array, sender: NodeId, boot: BootId): Uint8Array {
   return deriveKey(clusterKey, `pentad heartbeat ${VERSION} ${sender} ${boot}`);
 }

@@ -43,7 +43,7 @@ export interface AddressPort {
  */
 export type AddressState = true | { readonly present: boolean | null; readonly why: string };
 
-/** The result of a probe. */
+/** The result of checking whether another host uses an IP address. */
 export type ProbeResult =
   | { readonly holder: string | null }
   | { readonly failure: string };

@@ -36,7 +36,7 @@ export interface StoredRequest {
 
 /**
  * The file locks on one inode, as stored in the database; an empty body means that there are none.
- * The entry with key 0 contains the lock session of each node.
+ * Key 0 is not an inode: its entry records the session under which each node takes its locks.
  */
 export interface StoredLocks {
   readonly key: number;
@@ -77,7 +77,7 @@ export interface LogBase {
   /** Index of the last entry that was compacted away; 0 if the log is complete. */
   readonly index: number;
   readonly term: number;
-  /** CRC chain of the log up to this entry. */
+  /** Cumulative CRC of all log entries up to and including this one. */
   readonly chain: number;
 }
 
@@ -105,8 +105,8 @@ export interface DatabaseInstall {
    */
   readonly keepLog: boolean;
   /**
-   * True if the state that this replica has applied so far was correct. Otherwise its transaction
-   * history is discarded along with that state.
+   * True to keep this replica's transaction history when a snapshot replaces its state. False if
+   * the old state was wrong, in which case the history is discarded with it.
    */
   readonly keepHistory: boolean;
 }
@@ -138,7 +138,10 @@ export interface DatabaseBatch {
     readonly removed: readonly number[];
     /** The locks that changed; missing if none did. */
     readonly locks?: readonly StoredLocks[];
-    /** The transactions to add to the history. The log entry of each is copied there as well. */
+    /**
+     * The transactions to add to the history. Each transaction's log entry is copied into the
+     * history as well.
+     */
     readonly history: readonly StoredHistory[];
     /**
      * Applied requests are remembered so that retries can be detected; those up to this log index
@@ -157,8 +160,8 @@ export interface DatabaseBatch {
    */
   readonly install?: DatabaseInstall;
   /**
-   * The cluster spec to store in the seal file beside the database, as durably as the rest of the
-   * batch.
+   * The cluster spec to store in a separate small file that survives a loss of the database (the
+   * seal file). It is written as durably as the rest of the batch.
    */
   readonly sealed?: SealedSpec;
   /** Set when this replica has lost data; null once the data has been restored. */
@@ -166,8 +169,8 @@ export interface DatabaseBatch {
 }
 
 /**
- * The newest committed cluster spec that a replica knows of, stored in the seal file beside its
- * database.
+ * The newest committed cluster spec that a replica knows of, stored in a separate small file (the
+ * seal file) so that it survives a loss of the database.
  */
 export interface SealedSpec {
   /** The log entry of the cluster spec; null if it is the one in the node's identity file. */
@@ -236,10 +239,10 @@ export interface DatabaseContent {
   readonly recovery: StoredRecovery | null;
   readonly sealed: SealedSpec | null;
   /**
-   * Set if the data is valid but may be out of date, and says why: the seal file beside the
-   * database, which would reveal that the database is an older copy, is damaged. This state lasts
-   * until a batch sets `recovery`, either to null (nothing was lost) or to a description of the
-   * loss.
+   * Set to an explanation if the data is valid but might be out of date. This happens when the
+   * separate file that would expose the database as an older copy (the seal file) is damaged. This
+   * state lasts until a batch sets `recovery`, either to null (nothing was lost) or to a
+   * description of the loss.
    */
   readonly unproven?: string;
 }
@@ -252,7 +255,10 @@ export interface HistoryRequest {
   readonly from: number;
   /** Maximum number of records; a page may have fewer. */
   readonly limit: number;
-  /** True to include the undo records, which take up most of the space; otherwise they are null. */
+  /**
+   * True to include the data needed to undo each transaction, which makes up most of the history's
+   * size; otherwise that field is null.
+   */
   readonly undo: boolean;
   /** Return the oldest first instead of the newest. */
   readonly oldestFirst?: boolean;
@@ -279,9 +285,9 @@ export interface DatabasePort {
    */
   open(done: DatabaseOpened): Database;
   /**
-   * Moves the existing files aside intact, under a new name, and opens an empty database that
-   * starts with `beginning`. A few lost databases are kept; if there is no room for another one,
-   * nothing is changed and the result reports that.
+   * Moves the files of an unusable database aside intact, under a new name, and opens an empty
+   * database that starts with `beginning`. Only a few such old databases are kept; if there is no
+   * room for another one, nothing is changed and the result reports that.
    */
   renew(beginning: DatabaseBeginning, done: DatabaseOpened): Database;
 }

@@ -13,8 +13,8 @@ export interface DiskPort {
 export interface OpenHow {
   /**
    * Applies only to a witness that is not a disk. True if the witness currently has no vote, in
-   * which case its state is accepted as it is. If false, a witness that was restored from an older
-   * copy is rejected, because another node may have won its vote since that copy was made.
+   * which case it is accepted whatever it contains. If false, a witness that was restored from an
+   * older copy is rejected, because another node may have won its vote since that copy was made.
    */
   readonly anew: boolean;
 }
@@ -30,8 +30,8 @@ export interface DiskFailure {
 
 /**
  * The reservation types of SPC-4 that are not obsolete. 1: Write Exclusive; 3: Exclusive Access. 5
- * and 6: the same for registrants only. 7 and 8: the same for all registrants, each of which holds
- * the reservation.
+ * and 6: their Registrants Only variants. 7 and 8: their All Registrants variants, in which every
+ * registrant holds the reservation.
  */
 export type ReservationType = 1 | 3 | 5 | 6 | 7 | 8;
 
@@ -88,9 +88,9 @@ export interface PreemptRequest {
   readonly type: ReservationType;
   /**
    * True (the default) sends PREEMPT AND ABORT: after success, the target executes no more commands
-   * from the victim. A target that lacks this command returns `unsupported`. False sends a plain
-   * PREEMPT, so any writes from the victim that the target has already queued may still reach the
-   * disk.
+   * from the victim. A target that does not support this command returns `unsupported`. False sends
+   * a plain PREEMPT, so any writes from the victim that the target has already queued may still
+   * reach the disk.
    */
   readonly abort?: boolean;
 }
@@ -113,7 +113,7 @@ export interface ReservationCapabilities {
 export interface Registration {
   readonly key: string;
   readonly allTargetPorts: boolean;
-  /** The type of the reservation if this nexus holds it; otherwise null. */
+  /** The type of the reservation if this registration holds it; otherwise null. */
   readonly holds: ReservationType | null;
   /** The target port, given as its RELATIVE TARGET PORT IDENTIFIER. */
   readonly targetPort: number;
@@ -132,14 +132,14 @@ export interface DiskReport {
   readonly model: string;
   /** The interface that is used for reservations. */
   readonly through: "SG_IO" | "NVMe" | "pr.h" | "file";
-  /** The paths to the disk, as devices; each is a separate nexus. */
+  /** The device of each path to the disk; the target sees each path as a separate I_T nexus. */
   readonly paths: readonly string[];
   readonly state: ReservationState;
   /** The reservation features of the target; null if it does not report them. */
   readonly capabilities: ReservationCapabilities | null;
-  /** The response to READ FULL STATUS; null if the target lacks the command. */
+  /** The response to READ FULL STATUS; null if the target does not support the command. */
   readonly registrations: readonly Registration[] | null;
-  /** MAXIMUM COMPARE AND WRITE LENGTH in blocks; 0 if the disk lacks the command. */
+  /** MAXIMUM COMPARE AND WRITE LENGTH in blocks; 0 if the disk does not support the command. */
   readonly compareBlocks: number;
   /** The target's raw responses; null for any query that it did not answer. */
   readonly raw: {
@@ -158,14 +158,15 @@ export interface Disk {
    */
   readonly kind: "scsi" | "nvme" | "file" | "witness";
   readonly sizeBytes: number;
-  /** For a witness: the interval between polls while no tie-break is pending. */
+  /** How often to poll a witness when no tie-break is pending. */
   readonly idleMs?: number;
   /** Reads from the disk. `offset` and `length` must be multiples of 4096. */
   read(offset: number, length: number, done: (result: Uint8Array | DiskFailure) => void): void;
   write(offset: number, bytes: Uint8Array, done: (failure: DiskFailure | null) => void): void;
   /**
    * COMPARE AND WRITE (SBC-4): replaces `expect` with `bytes` in a single command. Both have the
-   * same length. The method is absent, or fails with `unsupported`, if the disk lacks the command.
+   * same length. The method is absent, or fails with `unsupported`, if the disk does not support
+   * the command.
    */
   compareAndWrite?(
     ask: { readonly offset: number; readonly expect: Uint8Array; readonly bytes: Uint8Array },
@@ -174,8 +175,8 @@ export interface Disk {
   /**
    * Makes the kernel flush any writes from this host that are still queued, so that they cannot
    * reach the disk after this call. If this host is not registered, the target rejects them. Fails
-   * while a previous disk I/O process is still waiting for a write or a command to complete. The
-   * method is absent if the kernel never queues writes for this disk.
+   * if an earlier helper process for disk I/O is still waiting for a write or a command to
+   * complete. The method is absent if the kernel never queues writes for this disk.
    */
   drain?(done: (failure: DiskFailure | null) => void): void;
   /** Sends REGISTER AND IGNORE EXISTING KEY, with APTPL if the target supports it. */

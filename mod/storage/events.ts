@@ -48,7 +48,9 @@ export type DiskResult =
     readonly result: "opened";
     readonly kind: "scsi" | "nvme" | "file" | "witness";
     readonly sizeBytes: number;
-    /** How often to poll a witness that is not a disk, while both voters hear each other. */
+    /**
+     * How often to poll a witness that is not a disk, as long as the two voters hear each other.
+     */
     readonly idleMs?: number;
   }
   | { readonly result: "bytes"; readonly bytes: Uint8Array }
@@ -106,8 +108,8 @@ export interface StorageView {
     readonly state: "opening" | "ready" | "lost" | "unregistered";
     readonly detail: string;
     /**
-     * Uuids of the disks that decide the tie-break together, including this one; empty if it
-     * decides alone.
+     * Uuids of the disks that decide the tie-break together, including this one; empty if this disk
+     * is not part of such a group.
      */
     readonly group: readonly string[];
     /**

@@ -19,8 +19,8 @@ interface Fence {
   left: number;
   why: string;
   /**
-   * The path of a disk that removed the node's registration, but may still carry out writes that it
-   * had accepted before; null if there is none.
+   * The path of a disk that has removed the registration of the node being fenced, but might still
+   * carry out writes that it had accepted before; null if there is none.
    */
   unproven: string | null;
 }

@@ -15,14 +15,16 @@ import { isHeard, type MemberHealth } from "../streams.ts";
 import type { StorageContext } from "./context.ts";
 import { type Letter, MAIL_MAX, type PulseSlot } from "./layout/layout.ts";
 
-/** Writes and reads poison pills. */
+/**
+ * Writes and reads poison pills: orders on a shared disk that tell a node to stop all resources.
+ */
 export class Mailbox {
   readonly #context: StorageContext;
   /** The boot id of each member's last known incarnation. */
   readonly #lives = new Map<NodeId, BootId>();
   /**
-   * Poison pills that this daemon has already obeyed, each as its writer, the writer's boot id, and
-   * its number.
+   * Poison pills (orders to stop all resources) that this daemon has already obeyed, each
+   * identified by its sender, the sender's boot id, and its sequence number.
    */
   readonly #taken = new Set<string>();
   #pills = 0;
@@ -31,7 +33,9 @@ export class Mailbox {
     this.#context = context;
   }
 
-  /** Withdraws the poison pills for a node that is heard from again. */
+  /**
+   * Withdraws the poison pills (orders to stop all resources) for a node that is heard from again.
+   */
   onMember({ node, state, boot }: MemberHealth): void {
     if (boot !== null) this.#lives.set(node, boot);
     if (isHeard(state)) this.#keep((letter) => letter.to !== node);

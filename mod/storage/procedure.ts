@@ -9,7 +9,10 @@ import { after, earliest, type Instant, type Millis, NEVER } from "../base/time.
 import type { ReservationState } from "../host/ports.ts";
 import type { DiskCall, DiskResult } from "./events.ts";
 
-/** What a procedure may yield: a call on its own disk or on another one, or a pause. */
+/**
+ * What a procedure (a generator of disk calls) can yield: a call on its own disk or on another one,
+ * or a pause.
+ */
 export type ProcedureStep =
   | DiskCall
   | { readonly call: "pause"; readonly ms: Millis }
@@ -22,13 +25,13 @@ interface Running {
   readonly procedure: Procedure<void>;
 }
 
-/** Provides the current time, and performs the calls that procedures yield. */
+/** Provides the current time, and performs the disk calls that generator functions yield. */
 export interface CallSink {
   now(): Instant;
   call(disk: number, tag: number, call: DiskCall): void;
 }
 
-/** Runs procedures; each has at most one call outstanding. */
+/** Runs procedures (generators that yield disk calls); each has at most one call outstanding. */
 export class Procedures {
   readonly #sink: CallSink;
   readonly #calls = new Map<number, Running>();
@@ -53,14 +56,14 @@ export class Procedures {
     this.#take(running, running.procedure.next(result));
   }
 
-  /** Resumes every procedure whose pause is over. */
+  /** Resumes every paused sequence of disk calls whose delay has elapsed. */
   wake(): void {
     const due = this.#pauses.filter(({ at }) => at <= this.#sink.now());
     this.#pauses = this.#pauses.filter(({ at }) => at > this.#sink.now());
     for (const { running } of due) this.#take(running, running.procedure.next({ result: "done" }));
   }
 
-  /** When the first pause ends. */
+  /** The earliest time at which a paused sequence of disk calls is due to resume. */
   deadline(): Instant {
     return earliest(NEVER, ...this.#pauses.map(({ at }) => at));
   }

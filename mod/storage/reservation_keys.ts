@@ -9,13 +9,13 @@ import { assert } from "../base/assert.ts";
 import { type ClusterId, NODE_ID_MAX, type NodeId } from "../base/id.ts";
 import type { ReservationState } from "../host/ports.ts";
 
-/** Generations run from 1 to this number, then start again at 1. */
+/** The generation number in a reservation key runs from 1 to this value, then wraps around to 1. */
 export const GENERATION_MAX = 0xffff;
 /** Reservation type "Write Exclusive, Registrants Only" (SPC-4). */
 export const WRITE_EXCLUSIVE_REGISTRANTS = 5;
 /**
- * Reservation type "Write Exclusive, All Registrants": the same, but every registrant holds the
- * reservation.
+ * Reservation type "Write Exclusive, All Registrants": only registered hosts may write, and each of
+ * them holds the reservation.
  */
 export const WRITE_EXCLUSIVE_ALL_REGISTRANTS = 7;
 
@@ -44,7 +44,10 @@ export function parseKey(key: string): KeyParts | null {
   return { cluster: key.slice(0, 8), node: node as NodeId, generation };
 }
 
-/** Returns the next generation after `generation` that no key of `node` among `taken` uses. */
+/**
+ * Returns the generation number for a new reservation key of `node`: the first one after
+ * `generation` that none of the node's keys in `taken` uses.
+ */
 export function nextGeneration(
   generation: number,
   node: NodeId,
@@ -134,18 +137,21 @@ export function isLossOfAll(
   // (no APTPL). The counter wraps around at 32 bits.
   const risen = (now.generation - before.generation) >>> 0;
   if (risen >= 2 ** 31) return true;
-  // A preempting node's key stays registered. So if every other key of the earlier state is gone,
-  // the target lost all keys, and those present now were registered afterwards.
+  // A preempting node's key stays registered. So if all the other nodes' keys from the previous
+  // read are gone too, the target lost all keys, and those present now were registered afterwards.
   const others = before.keys.filter((key) => key !== own);
   return recent && others.length > 0 && !others.some((key) => now.keys.includes(key));
 }
 
-/** Summarises a state, so that a `scsi_res` line is logged only if the summary changed. */
+/**
+ * Summarises a disk's reservation state in a string, so that the state is logged only when it
+ * changes.
+ */
 export function reservationDigest(state: ReservationState): string {
   return `${[...state.keys].sort().join(",")} ${state.holder} ${state.type}`;
 }
 
-/** Formats a state for the log; `name` returns a node's display name. */
+/** Formats a disk's reservation state for the log; `name` returns a node's display name. */
 export function reservationText(
   { holder, keys, type }: ReservationState,
   name: (node: NodeId) => string,

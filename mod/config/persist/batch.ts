@@ -25,14 +25,14 @@ export function joinBatches(batches: readonly DatabaseBatch[]): DatabaseBatch {
 }
 
 /**
- * True for a batch that must be written alone: it installs a snapshot, which replaces everything
- * that other batches change.
+ * True if a batch of database changes must not be merged with others, because it installs a
+ * snapshot, which replaces everything that they change.
  */
 export function standsAlone(batch: DatabaseBatch): boolean {
   return batch.install !== undefined;
 }
 
-/** True for a batch that only adds entries to the end of the log. */
+/** True if a batch of database changes only appends entries to the Raft log. */
 export function isPlain(batch: DatabaseBatch): boolean {
   const { entries, ...rest } = batch;
   return entries !== undefined && Object.keys(rest).length === 0;
@@ -46,7 +46,10 @@ export function isDerived(batch: DatabaseBatch): boolean {
   return Object.keys(batch).every((part) => part === "applied" || part === "compact");
 }
 
-/** Total size in bytes of the files that a batch writes, including their previous contents. */
+/**
+ * Total size in bytes of the files that a database batch writes, including the previous contents
+ * that are kept for undo.
+ */
 export function appliedBytes({ applied }: DatabaseBatch): number {
   let bytes = 0;
   for (const { data } of applied?.rows ?? []) bytes += data.length;

@@ -31,9 +31,9 @@ import type { ConfigEffect, ConfigEvent } from "../events.ts";
  */
 export const LAZY_MS = 100;
 /**
- * Like {@link LAZY_MS}, for a database that writes log entries concurrently, outside its
- * transactions. There, derived data is the only reason for a transaction, and each one writes dozens
- * of pages.
+ * Maximum delay for writing derived data (data that can be rebuilt from the log) if the database
+ * writes log entries concurrently, outside its transactions. It is longer than {@link LAZY_MS}
+ * because only derived data then needs a transaction, and each transaction writes dozens of pages.
  */
 export const LAZY_BESIDE_MS = 500;
 /**
@@ -50,8 +50,8 @@ export const LATER_BYTES_MAX = 4 * 1024 * 1024;
 /** Maximum number of writes in one transaction. */
 export const GROUP_MAX = 1024;
 /**
- * Maximum number of frames that may wait for the disk; further ones are dropped, as they would be
- * on a full connection.
+ * Maximum number of outgoing frames that are held back until earlier writes are durable; further
+ * frames are dropped, as they would be on a full connection.
  */
 export const HELD_MAX = 8192;
 /**
@@ -79,7 +79,7 @@ export interface PersistDriverParts {
 interface HeldFrame {
   readonly to: NodeId;
   readonly bytes: Uint8Array;
-  /** Number of the write that must be durable before this frame is sent. */
+  /** Sequence number of the database write that must be durable before this frame is sent. */
   readonly behind: number;
 }
 
@@ -89,7 +89,7 @@ type HistoryDone = (page: HistoryPage | { readonly failure: string }) => void;
 interface Read {
   readonly ask: HistoryRequest;
   readonly done: HistoryDone;
-  /** Number of the write that must be durable before this read begins. */
+  /** Sequence number of the database write that must be durable before this read begins. */
   readonly behind: number;
 }
 
@@ -107,7 +107,7 @@ export class PersistDriver {
   #laterBytes = 0;
   #held: HeldFrame[] = [];
   #reads: Read[] = [];
-  /** Reads that the database is working on. */
+  /** Reads of the configuration history that are in progress in the database. */
   readonly #reading = new Set<Read>();
   /** Sequence number of the oldest write in the commit in progress; null if there is none. */
   #committing: number | null = null;
@@ -123,7 +123,7 @@ export class PersistDriver {
   #durable = -1;
   /** All writes up to this sequence number are durable, including deferred ones. */
   #whole = -1;
-  /** Number of the newest write. */
+  /** Sequence number of the newest database write. */
   #newest = -1;
   /** Sequence number of the newest write that must be durable before further frames are sent. */
   #barrier = -1;
@@ -179,8 +179,8 @@ export class PersistDriver {
   }
 
   /**
-   * Starts a verification. The database reads its state between two commits, without the writes
-   * that are still waiting.
+   * Starts an integrity check of the database. The check reads the state between two commits, so it
+   * does not see writes that are still queued.
    */
   #verify(): void {
     this.#parts.database.verify((report) => {
@@ -299,7 +299,10 @@ export class PersistDriver {
     if (!this.#stopped) this.#parts.feed({ kind: "persisted", upTo });
   }
 
-  /** Sends the frames that waited for the writes up to this number. */
+  /**
+   * Sends the frames that were held back until the writes up to sequence number `upTo` were
+   * durable.
+   */
   #release(upTo: number): void {
     const first = this.#held.findIndex(({ behind }) => behind > upTo);
     // The frames are in the order of the writes that they wait for.

@@ -13,17 +13,17 @@ import type { Log } from "./log.ts";
 /** Limits for the tail of the log (the applied entries that are kept), and for snapshots. */
 export interface ConfigLimits {
   /**
-   * Applied entries are kept until they take up as much memory as a snapshot would, or this many
-   * bytes, whichever is less.
+   * Memory budget, in bytes, for log entries that are kept after being applied. If a snapshot would
+   * be smaller than this, the snapshot's size is the budget instead.
    */
   readonly tailBytes: number;
   /** The log keeps at least this number of applied entries. */
   readonly tailEntries: number;
   /**
-   * Maximum size, in bytes, of the bodies of the applied entries that are kept. It takes precedence
-   * over `tailBytes` and `tailEntries`, and applies even if a member still needs the entries. While
-   * no member needs them, a lower limit of a few times the size of a snapshot may apply, to save
-   * disk space.
+   * Hard limit, in bytes, on the payload of the log entries that are kept after being applied. It
+   * takes precedence over `tailBytes` and `tailEntries`, and applies even if a member still needs
+   * the entries. If no member needs them, a lower limit of a few times the size of a snapshot
+   * may apply, to save disk space.
    */
   readonly tailBytesMax: number;
   /** Size of one chunk of a snapshot, in bytes. */
@@ -68,9 +68,8 @@ export interface CompactionInput {
   /** Index of the last applied entry; the entries after it are never dropped. */
   readonly applied: number;
   /**
-   * The entries after this index are kept for other members: a member that is receiving a snapshot
-   * and will continue from there, or a member that is still catching up. Null if no member needs
-   * any.
+   * Log entries after this index are kept because another member needs them: it is still catching
+   * up, or it is receiving a snapshot that ends at this index. Null if no member needs any.
    */
   readonly needed: number | null;
   /** The approximate size of a snapshot taken now. */

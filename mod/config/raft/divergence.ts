@@ -28,13 +28,13 @@ interface Difference {
 
 /** The checksums of a replica after one entry. */
 interface Hashes {
-  /** Rolling CRC of all changes to the tree. */
+  /** Rolling CRC of all changes to the replicated file tree. */
   readonly state: number;
-  /** Content hash of the tree and the locks. */
+  /** Content hash of the replicated file tree and its locks. */
   readonly content: number;
 }
 
-/** Detects peers whose log or tree differs from this node's. */
+/** Detects peers whose Raft log or file tree differs from this node's. */
 export class Twins {
   readonly #hashes = new Map<number, Hashes>();
 
@@ -45,7 +45,8 @@ export class Twins {
   }
 
   /**
-   * Called when a snapshot has replaced the tree at this index: forgets the hashes of the old tree.
+   * Called when a snapshot has replaced the file tree at log index `index`: forgets the hashes of
+   * the old tree.
    */
   restart(index: number, hashes: Hashes): void {
     this.#hashes.clear();
@@ -53,8 +54,8 @@ export class Twins {
   }
 
   /**
-   * Called when a peer has answered this leader's append: checks whether the peer's log and tree are
-   * the same as this node's.
+   * Called when a peer has answered this leader's append message: checks whether the peer's log and
+   * file tree are the same as this node's.
    */
   judge(raft: Raft, from: NodeId, message: MessageOf<"append-reply">): void {
     const progress = raft.progress.get(from);
@@ -108,8 +109,9 @@ export class Twins {
 }
 
 /**
- * True if this node's replica is the wrong one: there are at least three voters, and a majority
- * differs from it. Replicas that report themselves as wrong are not counted against it.
+ * True if this node's replica must be considered wrong, because there are at least three voters and
+ * a majority of them hold different data. Voters that report their own replica as wrong do not
+ * count toward that majority.
  */
 function isOdd(raft: Raft): boolean {
   const differs = (id: NodeId) => {

@@ -62,9 +62,9 @@ export function onDiffers(raft: Raft, from: NodeId, message: MessageOf<"differs"
 
 /**
  * Called when a second instance of a member has started, for example from a copied disk, or has
- * stopped. The two instances count as a single voter with a single log, and each can make promises
- * that the other does not know of. So messages from both are disregarded, including those received
- * earlier.
+ * stopped. The two instances count as a single voter with a single log, and each can cast votes or
+ * acknowledge entries without the other knowing. So while both are running, their messages are
+ * disregarded, including those received earlier.
  */
 export function onTwin(raft: Raft, node: NodeId, twin: boolean): void {
   if (twin) raft.twins.add(node);
@@ -107,8 +107,8 @@ export function doubt(raft: Raft, node: NodeId, index: number): void {
 }
 
 /**
- * True if a majority of the voters, this node included, holds what this node holds at an index. The
- * witness does not count, because it holds no data.
+ * True if a majority of the voters, this node included, are known to have the same data as this
+ * node at log index `index`. The witness does not count, because it holds no data.
  */
 function agreesWithUs(raft: Raft, index: number): boolean {
   const agrees = (id: NodeId) => {

@@ -21,20 +21,20 @@ import { askWitness, type Candidate } from "./witness.ts";
 import type { MessageOf } from "../wire/messages.ts";
 
 /**
- * After this many minimum election timeouts without a leader, a node that is shutting down
- * campaigns too.
+ * A node that is shutting down does not campaign unless there has been no leader for this many
+ * minimum election timeouts.
  */
 const LEAVING_ELECTIONS = 10;
 
 /**
- * True if this node may campaign. A node that is shutting down leaves campaigning to the others,
- * but not forever: they may be unable to win because only this node has the newest log entries. If
- * it wins, it hands over leadership immediately.
+ * True if this node is allowed to campaign. A node that is shutting down leaves campaigning to the
+ * others, but not forever: they might be unable to win because only this node has the newest log
+ * entries. If it wins, it hands over leadership immediately.
  *
- * A node may also campaign while its log contains its own removal, as long as the removal is not
- * known to be committed. If no other node has that entry, this node's longer log prevents it from
- * voting for any of them, so it may be the only node that can win (Ongaro's dissertation, 4.2.2).
- * It does not count its own vote, and leads until the removal is committed.
+ * A node is also allowed to campaign if its log contains its own removal, as long as the removal is
+ * not known to be committed. If no other node has that entry, this node's longer log prevents it
+ * from voting for any of them, so it might be the only node that can win (Ongaro's dissertation,
+ * 4.2.2). It does not count its own vote, and leads until the removal is committed.
  */
 export function mayStand(raft: Raft): boolean {
   const missing = raft.now - raft.heardLeaderAt > LEAVING_ELECTIONS * raft.timing.electionMinMs;
@@ -119,8 +119,8 @@ export function onVote(raft: Raft, from: NodeId, message: MessageOf<"vote">): vo
 /**
  * True if this node's own request for pre-votes takes precedence over that of another node. Two
  * nodes that ask at the same moment would split the votes and waste an election timeout, so the
- * lower node id goes first if their logs are equal. This holds for one heartbeat interval only,
- * because the node with the lower id may be unable to win.
+ * lower node id goes first if their logs are equal. The precedence lasts for only one heartbeat
+ * interval, because the node with the lower id may be unable to win.
  */
 function isAhead(raft: Raft, from: NodeId, { lastIndex, lastTerm }: MessageOf<"vote">): boolean {
   const { last, lastTerm: ownTerm } = raft.log;
@@ -135,8 +135,8 @@ function isAhead(raft: Raft, from: NodeId, { lastIndex, lastTerm }: MessageOf<"v
  * candidate lacks.
  */
 function mayVote(raft: Raft, candidate: NodeId, upToDate: boolean): boolean {
-  // A recovering replica does not compare logs, because its log may end with entries that the
-  // candidate lacks and that were never committed.
+  // A replica that is recovering from data loss does not compare logs, because its log might end
+  // with entries that the candidate lacks and that were never committed.
   if (raft.recovery !== null) return maySecond(raft, candidate);
   if (!raft.diverged) return upToDate;
   return isHeir(raft, candidate) || (upToDate && raft.electors.length <= 2);
@@ -175,7 +175,7 @@ export function onWitnessVote(raft: Raft): void {
 
 /**
  * Explains in one sentence why the witness would not vote for this node: another node may hold
- * committed entries that this node lacks (a *cascade*). Null if that is not the case.
+ * committed entries that this node lacks. Returns null if that is not the case.
  */
 export function cascade(raft: Raft): string | null {
   const { held, register } = raft.witness;
@@ -226,8 +226,8 @@ function wouldWin(raft: Raft): boolean {
 }
 
 /**
- * True if the witness would vote for this node: the node holds the witness vote, and the content of
- * the witness register allows it.
+ * True if the witness would vote for this node: the node has won the tie-break, and the witness
+ * register does not rule it out as a candidate.
  */
 export function wouldWitnessVote(raft: Raft): boolean {
   const { held, register } = raft.witness;
@@ -240,7 +240,8 @@ function askTheWitness(raft: Raft): void {
   if (!raft.hasWitness || !held || register === null) return;
   const verdict = askWitness(register, candidacy(raft, raft.term));
   if (!verdict.granted) {
-    // The witness register has a newer term than this node, so the next campaign must exceed it.
+    // The witness register has a newer term than this node, so adopt that term: the next campaign
+    // must use a higher one.
     if (verdict.why === "term") {
       raft.enterTerm(register.term);
       raft.persist({ hardState: raft.hardState() });

@@ -63,7 +63,7 @@ export class Force {
   readonly #against = new Set<NodeId>();
   /** Voters that are alive but cannot vote, because they lost their databases. */
   readonly #recovering = new Set<NodeId>();
-  /** Voters that are alive and have continued without this node. */
+  /** Voters that are alive and report that this node has been removed from their cluster. */
   readonly #without = new Set<NodeId>();
   #swaps = 0;
   #swapTag = "";
@@ -79,7 +79,8 @@ export class Force {
   }
 
   /**
-   * Called when an administrator tells this node to continue alone, or asks what that would cost.
+   * Called when an administrator tells this node to continue alone, without a majority, or asks for
+   * a report on the risks of doing so.
    */
   onRequest(ask: ForceSingleRequest): void {
     if (this.#phase !== "idle") {
@@ -234,7 +235,8 @@ export class Force {
   }
 
   /**
-   * Replaces the content of the witness register, so that only this node can win with the witness.
+   * Replaces the content of the witness register, so that the witness can elect no node but this
+   * one.
    */
   #swap(known: WitnessRegister | null): void {
     const raft = this.#raft;
@@ -249,7 +251,9 @@ export class Force {
     });
   }
 
-  /** Appends a cluster spec that names only this node to the log. This cannot be undone. */
+  /**
+   * Appends to the log a cluster spec in which this node is the only member. This cannot be undone.
+   */
   #write(): void {
     const raft = this.#raft;
     const ask = this.#ask;

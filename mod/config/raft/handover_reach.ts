@@ -15,13 +15,13 @@ import { startTransfer } from "./leader_transfer.ts";
 import type { Raft } from "./state.ts";
 
 /**
- * The wait before the next attempt to hand over doubles after each failed attempt, but at most this
- * many times.
+ * Limit of the exponential backoff between failed attempts to hand over leadership: the delay
+ * doubles at most this many times.
  */
 const DOUBLINGS_MAX = 6;
 
 /**
- * Hands over leadership while another voter reaches more members than this leader.
+ * Hands over leadership when another voter reaches more members than this leader.
  */
 export class Narrow {
   readonly #raft: Raft;
@@ -72,9 +72,9 @@ export class Narrow {
   }
 
   /**
-   * How long to wait before the next attempt to hand over. It is at least `deadMs`: nodes notice a
-   * dead member at different times, so another voter may appear to reach more members for up to
-   * that long.
+   * How long to wait before the next attempt to hand over leadership to a voter that reaches more
+   * members. It is at least `deadMs`: nodes notice a dead member at different times, so another
+   * voter may appear to reach more members for up to that long.
    */
   #waitMs(): Millis {
     return this.#raft.timing.deadMs * 2 ** Math.min(this.#tries, DOUBLINGS_MAX);

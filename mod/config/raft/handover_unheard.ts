@@ -16,12 +16,12 @@ import { Narrow } from "./handover_reach.ts";
 import type { Raft } from "./state.ts";
 
 /**
- * The wait before the next attempt to hand over doubles each time all other voters have been
+ * The delay between attempts to hand over leadership doubles each time all other voters have been
  * tried without success, but at most this many times.
  */
 const DOUBLINGS_MAX = 6;
 
-/** Hands over leadership while no majority hears from this leader. */
+/** Hands over leadership when this leader's heartbeats do not reach a majority. */
 export class Unheard {
   readonly #raft: Raft;
   readonly #narrow: Narrow;
@@ -32,15 +32,16 @@ export class Unheard {
   /** Send time of this node's newest heartbeat that a majority received. */
   #provenAt: Instant = EPOCH;
   /**
-   * When this node became leader or last tried to hand over; null if this node is not the leader.
+   * When this node became leader or last tried to hand over leadership; null if this node is not
+   * the leader.
    */
   #since: Instant | null = null;
   /**
-   * The voter to which this node last tried to hand over; this node itself before the first
-   * attempt.
+   * The voter to which this node last tried to hand over leadership; this node's own id before the
+   * first attempt.
    */
   #tried: number;
-  /** Number of attempts to hand over since a majority last heard from this node. */
+  /** Number of attempts to hand over leadership since a majority last heard from this node. */
   #tries = 0;
 
   constructor(raft: Raft) {
@@ -96,7 +97,8 @@ export class Unheard {
 
   #deadline(): Instant {
     const raft = this.#raft;
-    // A transfer is under way, perhaps to a node that an administrator chose: let it finish first.
+    // If a leadership transfer is under way, perhaps to a node that an administrator chose, let it
+    // finish first.
     if (!this.#alone || this.#since === null || raft.leadTransfer !== null) return NEVER;
     // In a pair without a witness neither node has a majority without the other, so a hand-over
     // would not help.

@@ -17,7 +17,8 @@ import type { Raft } from "./state.ts";
 import type { MessageOf } from "../wire/messages.ts";
 
 /**
- * Time limit of a transfer, in minimum election timeouts. It equals the longest election timeout.
+ * Time limit for a leadership transfer, in minimum election timeouts. It equals the longest
+ * election timeout.
  */
 const LIMIT_ELECTIONS = 2;
 
@@ -32,8 +33,8 @@ export function bestSuccessor(raft: Raft): NodeId | null {
 }
 
 /**
- * Returns the voter that could take over leadership and has the next higher node id after
- * `last`, or else the lowest id; null if no voter could take over.
+ * Among the voters that could take over leadership, returns the first one after `last` in node id
+ * order, wrapping around at the end; null if there is none.
  */
 export function nextSuccessor(raft: Raft, last: number): NodeId | null {
   const fit = raft.electors.filter((id) => id !== raft.self && unfit(raft, id) === null);
@@ -62,8 +63,8 @@ export function startTransfer(
 }
 
 /**
- * Called after each event: tells the target of a transfer to campaign once it holds the whole log,
- * and aborts a transfer that took too long.
+ * Called after each event: tells the target of a leadership transfer to campaign once it holds the
+ * whole log, and aborts a transfer that took too long.
  */
 export function tendTransfer(raft: Raft): void {
   const transfer = raft.leadTransfer;
@@ -90,7 +91,7 @@ export function tendTransfer(raft: Raft): void {
   const { last: lastIndex, lastTerm } = raft.log;
   if (match < lastIndex) return;
   const { toldAt } = transfer;
-  // Keep telling the target of the transfer to campaign until it does, because a message may be
+  // Keep telling the intended new leader to campaign until it does, because a message may be
   // lost.
   if (toldAt !== null && raft.now < after(toldAt, raft.timing.raftBeatMs)) return;
   transfer.toldAt = raft.now;

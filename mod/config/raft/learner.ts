@@ -12,7 +12,10 @@ import { reason } from "../../base/reason.ts";
 import type { CatchUp, Progress } from "./progress.ts";
 import type { Raft } from "./state.ts";
 
-/** After this many rounds in a row that took too long, a learner is reported as too slow. */
+/**
+ * A learner is reported as too slow once this many consecutive rounds of catching up with the
+ * leader's log have taken too long.
+ */
 export const ROUNDS_MAX = 10;
 
 /** Called on the leader after each event: updates the catch-up round of each learner. */
@@ -45,7 +48,7 @@ function next({ log, now, timing }: Raft, progress: Progress): CatchUp {
   return { round, ...begin, reached, ready: false, slow };
 }
 
-/** Why a learner may not vote yet; null if it may. */
+/** Why a learner is not ready to become a voter; null if it is ready. */
 export function lagOf(raft: Raft, { id, name }: Member): Problem | null {
   const progress = raft.progress.get(id);
   const behind = (why: string) => problem("config.learner-behind", why);

@@ -52,16 +52,16 @@ export class Leaving {
     const raft = this.#raft;
     if (!this.#yielding) return;
     if (raft.role !== "leader" || raft.now >= this.#until) {
-      // After a hand-over, wait until there is a new leader. Otherwise this node could stop before
-      // another one leads.
+      // If a leadership transfer is under way, do not let this node shut down until a new leader
+      // has been elected.
       if (raft.leader !== null || raft.leadTransfer === null) this.#end();
       return;
     }
     if (raft.leadTransfer !== null) return;
     if (bestSuccessor(raft) === null) return this.#end();
-    // Do not hand over until the witness register names both nodes, or the other node could not
-    // lead once this one has stopped. The register is updated as soon as that node has the whole
-    // log.
+    // Do not hand over leadership until the witness register lists both nodes as up to date;
+    // otherwise the other node could not lead once this one has stopped. The register is updated as
+    // soon as the other node has the whole log.
     if (raft.hasWitness && !raft.witness.shared) return;
     startTransfer(raft, null, (refused) => {
       if (refused !== null) this.#end();

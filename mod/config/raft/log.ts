@@ -53,7 +53,7 @@ export class Log {
     return this.#entries.at(-1)?.term ?? this.#base.term;
   }
 
-  /** Total size in bytes of the bodies in memory. */
+  /** Total size in bytes of the bodies of the log entries in memory. */
   get bytes(): number {
     return this.bytesBetween(this.#base.index, this.last);
   }
@@ -77,8 +77,8 @@ export class Log {
   }
 
   /**
-   * Total size in bytes of the bodies after index `after`, up to and including `upTo`. Dropped
-   * entries count as zero.
+   * Total size in bytes of the entry bodies after index `after`, up to and including `upTo`.
+   * Entries dropped by compaction count as zero.
    */
   bytesBetween(after: number, upTo: number): number {
     const [from, to] = [this.#endOf(after), this.#endOf(upTo)];
@@ -118,8 +118,9 @@ export class Log {
   }
 
   /**
-   * Continues the log after `base`, because this replica has copied the state of another replica up
-   * to that entry. The entries after `base` stay if `keep` is set, and are dropped otherwise.
+   * Makes the log begin after the entry `base`, because this replica has installed a snapshot that
+   * covers everything up to that entry. The entries after `base` stay if `keep` is set, and are
+   * dropped otherwise.
    */
   restart(base: LogBase, keep: boolean): void {
     if (keep) {
@@ -150,8 +151,9 @@ export class Log {
   }
 
   /**
-   * The first index of the term to which the entry at `index` belongs, but not below `floor`. The
-   * leader tries this index next if its log and this one do not match at `index`.
+   * The first index of the term to which the entry at `index` belongs, but not below `floor`. If
+   * the leader's log conflicts with this log at `index`, the leader retries from the returned
+   * index.
    */
   startOfTerm(index: number, floor: number): number {
     const term = this.termAt(index);

@@ -118,8 +118,8 @@ function carried(raft: Raft, spec: ClusterSpec): Problem | null {
 }
 
 /**
- * Why the voters that answer could not commit the change, as a message fragment; null if they
- * could.
+ * Why the currently responding voters could not commit a membership change, as a message fragment;
+ * null if they could.
  */
 function shortOf(
   raft: Raft,
@@ -181,9 +181,10 @@ export function readyLearner(raft: Raft): Member | null {
 }
 
 /**
- * Called after each event: once both nodes of a pair hold the whole log, the leader makes the
- * witness register name both. If the witness was removed while the leader was committing alone,
- * there is no register to write, and the leader only records that it no longer commits alone.
+ * Called after each event: once both nodes of a pair hold the whole log, the leader lists both as
+ * up to date in the witness register. If the witness was removed at a time when the leader was
+ * committing entries without the other node, there is no register to write, and the leader only
+ * records that it has stopped doing so.
  */
 export function tendWitness(raft: Raft): void {
   const { witness } = raft;
@@ -196,11 +197,11 @@ export function tendWitness(raft: Raft): void {
   if (!caughtUp) return;
   if (witness.register !== null && witness.register.term > raft.term) return deposed(raft);
   // From here on this leader commits nothing without the other node, whether or not the write to
-  // the register succeeds.
+  // the witness register succeeds.
   witness.solo = false;
   raft.alone = false;
-  // Record immediately that this node is no longer committing alone. Without that record, it could
-  // not vote for the other node after losing its database.
+  // Record immediately that this node no longer commits entries without its peer. Otherwise, if it
+  // lost its database, it would have to refuse to vote for the peer.
   if (!raft.hasWitness) return raft.persist({ hardState: raft.hardState() });
   const { term } = raft;
   const known = witness.register;
@@ -215,16 +216,16 @@ export function tendWitness(raft: Raft): void {
   const tag = `config:widen:${term}:${raft.specAt.index}`;
   witness.swap = { tag, register };
   witness.retryAt = after(raft.now, raft.timing.electionMinMs);
-  // If the content of the register is not known yet, expect version 0, which no disk has: the
-  // compare-and-swap then fails and returns the current content.
+  // If the content of the witness register is not known yet, expect version 0, which no disk has:
+  // the compare-and-swap then fails and returns the current content.
   const expect = known?.version ?? 0;
   raft.ask({ request: "storage.swap", tag, expect, held: false, register });
 }
 
 /**
  * Steps down, because the witness voted in a newer term: another node may lead, and may have
- * committed entries that this node lacks. If this leader wrote itself into the register now, the
- * witness could elect it without those entries.
+ * committed entries that this node lacks. If this leader now listed itself as up to date in the
+ * witness register, the witness could elect it even though it lacks those entries.
  */
 function deposed(raft: Raft): void {
   raft.enterTerm(raft.witness.register?.term ?? raft.term + 1);
@@ -233,7 +234,7 @@ function deposed(raft: Raft): void {
 
 /**
  * Called when a compare-and-swap on the witness register has completed, whether it requested the
- * witness's vote or was meant to make the register name both nodes.
+ * witness's vote or was meant to list both nodes of the pair as up to date.
  */
 export function onSwapped(
   raft: Raft,
@@ -282,7 +283,10 @@ export function isStranger(raft: Raft, from: NodeId, { kind }: Message): boolean
   return true;
 }
 
-/** When a leader next tries to write the register so that it names both nodes. */
+/**
+ * The time of the leader's next attempt to list both nodes of the pair as up to date in the witness
+ * register.
+ */
 export function witnessDeadline(raft: Raft): Instant {
   const { shared, swap, retryAt } = raft.witness;
   const waits = raft.role === "leader" && raft.hasWitness && !shared && swap === null;

@@ -10,18 +10,18 @@ import type { Instant } from "../../base/time.ts";
 import type { WitnessRegister } from "../../streams.ts";
 import type { Transfer } from "../snapshot/sender.ts";
 
-/** What a leader knows about a recovering member (`recovery.ts`). */
+/** What a leader knows about a member that is recovering from data loss (`recovery.ts`). */
 export interface Recovery {
   readonly nonce: number;
   readonly known: boolean;
   /**
-   * Number of a heartbeat round (Raft's ReadIndex) that began after the leader learned that the
-   * member is recovering.
+   * Number of a heartbeat round (Raft's ReadIndex) that began after the leader learned of the
+   * member's data loss. Answers to that round prove that the leader has not been replaced.
    */
   readonly round: number;
   /**
-   * True once enough members have answered round `round`, which proves that the leader was
-   * still the leader after it heard of the recovery.
+   * True once enough members have answered heartbeat round `round`, which proves that this node was
+   * still the leader after it learned that a member had lost data.
    */
   confirmed: boolean;
 }
@@ -47,14 +47,15 @@ export interface Progress {
   /** The newest ReadIndex round that this member has answered. */
   round: number;
   /**
-   * True if this member's log or tree differs from the leader's, so that its answers do not count.
+   * True if this member's log or file tree differs from the leader's, so that its answers do not
+   * count.
    */
   diverged: boolean;
   /** The log index at which this member was found to differ from the leader. */
   divergedAt: number;
   /**
-   * True if the leader itself found that this member's log or tree differs; false if only the
-   * member reports it.
+   * True if the leader itself found that this member's log or file tree differs from the leader's;
+   * false if only the member reports a difference.
    */
   differs: boolean;
   /**
@@ -63,7 +64,7 @@ export interface Progress {
    */
   confessed: boolean;
   /**
-   * The highest index at which this member's tree was compared with the leader's and was the same.
+   * The highest log index at which this member's file tree was found to match the leader's.
    */
   agreed: number;
   /** True if this member's log ends before the leader's begins, so that it needs a snapshot. */
@@ -96,7 +97,10 @@ export interface Doubt {
   readonly at: Instant;
 }
 
-/** A read barrier that is waiting for a majority to answer its heartbeat round. */
+/**
+ * A linearizable read (Raft's ReadIndex) that is waiting for a majority to confirm the leader by
+ * answering a round of heartbeats.
+ */
 export interface Barrier {
   readonly round: number;
   readonly index: number;
@@ -110,11 +114,13 @@ export interface WitnessState {
   /** The last known content of the witness register. */
   register: WitnessRegister | null;
   /**
-   * True if the witness elected this leader, which may commit alone, because the witness register
-   * names only this leader.
+   * True if this leader is allowed to commit entries without the other node of the pair: the
+   * witness elected it, and the witness register lists only this leader as up to date.
    */
   solo: boolean;
-  /** True if this leader knows that the witness register names both nodes of the pair. */
+  /**
+   * True if this leader knows that the witness register lists both nodes of the pair as up to date.
+   */
   shared: boolean;
   /**
    * The tag and new content of the compare-and-swap in progress on the witness register; null if
@@ -128,11 +134,11 @@ export interface WitnessState {
 /** How far a learner has caught up. */
 export interface CatchUp {
   readonly round: number;
-  /** The current round ends when the learner holds the log up to this index. */
+  /** The current catch-up round ends when the learner holds the log up to this index. */
   readonly target: number;
-  /** When the current round began. */
+  /** When the learner's current catch-up round began. */
   readonly since: Instant;
-  /** The log index that the learner had to reach, and did reach, in its last round. */
+  /** The target log index of the last catch-up round that the learner completed. */
   readonly reached: number;
   /** True if the learner finished its last catch-up round quickly enough to be given a vote. */
   readonly ready: boolean;
@@ -144,11 +150,11 @@ export interface CatchUp {
 export interface LeadTransfer {
   readonly to: NodeId;
   readonly until: Instant;
-  /** When the target was last told to campaign; null until it holds the whole log. */
+  /** When the intended new leader was last told to campaign; null until it holds the whole log. */
   toldAt: Instant | null;
   /**
-   * Called once, when the transfer has finished: with null if it succeeded, and otherwise with the
-   * reason.
+   * Called once, when the leadership transfer has finished: with null if it succeeded, and
+   * otherwise with the reason.
    */
   readonly answer: (refused: Problem | null) => void;
 }

@@ -23,8 +23,8 @@ export interface Electorate {
 }
 
 /**
- * Caches the electorate of each cluster spec, because every event needs it and a spec never
- * changes.
+ * Caches the voters and the majority size of each cluster spec, because every event needs them and
+ * a spec never changes.
  */
 const KNOWN = new WeakMap<ClusterSpec, Electorate>();
 
@@ -43,9 +43,9 @@ function count(spec: ClusterSpec): Electorate {
 
 /**
  * True if a change needs a majority of the old voters and a majority of the new ones, because a
- * majority of the new voters alone may share no node with a majority of the old ones, or with half
- * of them. Half counts too: with an even number of votes, half of them is enough for a node to keep
- * its resources running (`heartbeat/proof.ts`).
+ * majority of the new voters alone may share no node with a majority of the old ones, or with
+ * exactly half of the old ones. The second case matters because, with an even number of votes, half
+ * is enough for a node to keep its resources running (`heartbeat/proof.ts`).
  */
 export function needsBoth(before: ClusterSpec, next: ClusterSpec): boolean {
   const [old, young] = [electorateOf(before), electorateOf(next)];
@@ -57,8 +57,8 @@ export function needsBoth(before: ClusterSpec, next: ClusterSpec): boolean {
 }
 
 /**
- * True if the nodes that agree, together with the witness if it agrees, are a majority of each
- * electorate.
+ * True if the nodes that agree, together with the witness if it agrees, are a majority in each of
+ * the given sets of voters.
  */
 export function isMajority(
   electorates: readonly Electorate[],
@@ -71,8 +71,8 @@ export function isMajority(
 }
 
 /**
- * The highest value, for example a log index, that a majority of each electorate has reached.
- * `witness` is the value that counts for the witness.
+ * The highest value, for example a log index, that a majority has reached in each of the given sets
+ * of voters. `witness` is the value to assume for the witness.
  */
 export function reachedBy(
   electorates: readonly Electorate[],

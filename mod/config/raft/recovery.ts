@@ -55,16 +55,16 @@ export function judgeLoss(
   return { beginning: { term, vote, sealed, recovery: { nonce, known, why } } };
 }
 
-/** True if a recovering replica may vote for a candidate. */
+/** True if this replica, which is recovering from data loss, is allowed to vote for `candidate`. */
 export function maySecond(raft: Raft, candidate: NodeId): boolean {
   return raft.recovery?.known === true && isHeir(raft, candidate);
 }
 
 /**
- * True if a candidate may lead regardless of what this node's log holds. In a pair whose cluster
- * spec is committed, the other node holds all that was committed, except for what this node
- * committed alone. Without this node's vote the other could not lead, because the witness votes
- * only while one of the two is silent.
+ * True if this node can vote for `candidate` without comparing logs. In a pair whose cluster spec
+ * is committed, the other node has every committed entry, unless this node committed some without
+ * it. The other node needs this node's vote to become leader, because the witness votes only when
+ * one of the two is silent.
  */
 export function isHeir(raft: Raft, candidate: NodeId): boolean {
   return raft.isSettledPair && !raft.alone && raft.electors.includes(candidate);
@@ -91,8 +91,9 @@ export function announceRecovery(raft: Raft): void {
  */
 export function onUnproven(raft: Raft, why: string): void {
   const others = raft.electors.some((id) => id !== raft.self);
-  // Whether this node committed entries without its peer was recorded only in the damaged file
-  // beside the database. Assume that it did, so that it compares logs before voting for the peer.
+  // A file beside the database records whether this node committed entries without its peer, but
+  // that file is damaged. Assume that the node did, so that it compares logs before voting for the
+  // peer.
   raft.alone ||= others && raft.hasWitness;
   if (others) raft.recovery ??= { nonce: 1 + raft.prng.u32(), known: true, why };
   raft.say("database seal damaged", reason("config.unproven", { why }));
@@ -116,9 +117,9 @@ export function onRecoveryWord(
 function onLost(raft: Raft, from: NodeId, { term }: MessageOf<"lost">): void {
   if (term !== raft.term || from !== raft.leader || raft.recovery !== null) return;
   const why = "it lacks entries that it had acknowledged";
-  // The seal file, which keeps a separate copy of the term and vote, did not reveal the loss at
-  // startup. It must therefore be as outdated as the database, so treat the term and vote as lost
-  // too.
+  // The database is outdated, yet at startup it agreed with the file that keeps a separate copy of
+  // the term and vote. That file must therefore be outdated as well, so treat the term and vote as
+  // lost too.
   raft.recovery = { nonce: 1 + raft.prng.u32(), known: false, why };
   announceRecovery(raft);
   raft.persist({ recovery: raft.recovery });
@@ -182,7 +183,7 @@ export function tendRecovery(raft: Raft, node: NodeId, progress: Progress): void
 
 function isConfirmed(raft: Raft, node: NodeId, { round, known }: Recovery): boolean {
   // In a pair, this node needs no further proof that it is still the leader: the only possible
-  // rival is the recovering node, which is already following it.
+  // rival is the node that lost its data, which is already following it.
   if (raft.isSettledPair && (known || !raft.hasWitness)) return true;
   const answered = (id: NodeId) => {
     if (id === raft.self) return true;
@@ -192,8 +193,9 @@ function isConfirmed(raft: Raft, node: NodeId, { round, known }: Recovery): bool
   const { electors, electorates, witness } = raft;
   const witnessed = witness.solo && witness.held;
   if (!known && electors.includes(node)) {
-    // The witness may have elected the recovering node in a newer term that only the witness
-    // register records. So if there is a witness, this leader must hold the witness vote.
+    // The witness might have elected the node that lost its data, in a newer term that only the
+    // witness register records. To rule that out, this leader must hold the witness's vote, if
+    // there is a witness.
     const sure = !raft.hasWitness || witnessed;
     return sure && electors.every((id) => id === node || answered(id));
   }

@@ -64,8 +64,9 @@ export class Standing {
 
   /**
    * At startup, the newest cluster spec in the log is reported to the other cores even if it is
-   * uncommitted. If a new leader has since truncated it from the log, this reports the previous
-   * spec, which the other cores must have before they act on that leader's entries.
+   * uncommitted. If a new leader has since removed that spec from the log, this method reports the
+   * previous spec instead. The other cores need this correction before they act on the new leader's
+   * entries.
    */
   retractSpec(): void {
     if (this.#raft.committedSpec.index < this.#specIndex) this.tellSpec();
@@ -76,9 +77,9 @@ export class Standing {
     const raft = this.#raft;
     const { spec, index, forced, highest } = raft.committedSpec;
     if (index === this.#specIndex) return;
-    // At startup the log may hold cluster specs that are not known to be committed. Report all of
-    // the specs that may be in use first, so that the other cores never count votes by the newest
-    // one alone.
+    // At startup the log may hold cluster specs that are not known to be committed. First report
+    // every spec that might be in use, so that the other cores never compute a quorum from only the
+    // newest spec.
     if (this.#specIndex < 0) this.#tellOpen();
     this.#specIndex = index;
     raft.tell({ fact: "config.spec", spec, index, ...(forced && { forced }) });
@@ -103,7 +104,7 @@ export class Standing {
   }
 
   /**
-   * Reports the newest spec in the log if it has changed. This must happen before this node
+   * Reports the newest cluster spec in the log if it has changed. This must happen before this node
    * acknowledges the entry that contains it.
    */
   #tellDescription(): void {
@@ -206,7 +207,7 @@ export class Standing {
     if (raft.role === "leader") {
       return raft.commit >= raft.termStart && hasContact(raft) && canCommit(raft);
     }
-    // While this replica and another one differ, it is unknown whether this one is right.
+    // Accept no writes as long as this replica differs from another and either could be wrong.
     return raft.doubt === null && raft.leader !== null &&
       raft.now - raft.heardLeaderAt < 2 * raft.timing.electionMinMs;
   }

@@ -35,8 +35,8 @@ export const WINDOW_BYTES = 2 * 1024 * 1024;
  */
 export const APPENDS_MAX = 2;
 /**
- * How long the leader waits for a write that can carry a new commit index to the members, before it
- * sends the index alone.
+ * How long the leader waits to piggyback a new commit index on the next write before it sends the
+ * index to the members in a separate message.
  */
 export const SPREAD_MS = 2;
 /**
@@ -61,7 +61,7 @@ export function tickLeader(raft: Raft): void {
 
 function sendBeat(raft: Raft): void {
   raft.beatAt = after(raft.now, raft.timing.raftBeatMs);
-  // Start a new heartbeat round if read barriers are waiting for one; one round serves them all.
+  // Start a new heartbeat round if linearizable reads are waiting for one; it serves them all.
   if (raft.barriers.some(({ round }) => round > raft.round)) raft.round++;
   tendParting(raft);
   for (const [node, progress] of raft.progress) {
@@ -95,7 +95,8 @@ export function hasContact(raft: Raft): boolean {
   const answers = (id: NodeId) => {
     if (id === raft.self) return true;
     const { ackedAt, recovery } = raft.progress.get(id) ?? {};
-    // A member whose answers do not count cannot help to commit anything.
+    // Ignore a member that has lost its term and vote, or that has two instances running: its
+    // answers cannot help to commit anything.
     const counts = recovery?.known !== false && !raft.twins.has(id);
     return ackedAt !== undefined && counts && raft.now - ackedAt < limit;
   };
@@ -103,8 +104,8 @@ export function hasContact(raft: Raft): boolean {
 }
 
 /**
- * True if there is a majority whose acknowledgements count. Only a difference between replicas can
- * prevent that (`divergence_verdict.ts`).
+ * True if the leader can commit entries. False only if the voters whose replicas have not diverged
+ * from the leader's fall short of a majority (`divergence_verdict.ts`).
  */
 export function canCommit(raft: Raft): boolean {
   if (raft.doubt === null) return true;
@@ -120,8 +121,9 @@ export function replicateAll(raft: Raft): void {
 }
 
 /**
- * True if more entries may be sent to a member now. A member whose replica differs gets none:
- * otherwise each of its answers would trigger the next append, in an endless loop.
+ * True if more entries may be sent to a member now. A member whose replica differs from the
+ * leader's gets none: otherwise each of its answers would trigger the next append, in an endless
+ * loop.
  */
 function hasRoom(raft: Raft, progress: Progress): boolean {
   const { next, match, floor, transfer, diverged, appends } = progress;
@@ -173,7 +175,8 @@ function sendAppend(raft: Raft, to: NodeId, progress: Progress): void {
   // The log no longer holds what this member needs next. Its answer to an append that starts at the
   // oldest remaining entry shows whether the member can continue from there.
   if (progress.next <= base.index) beginAt(progress, base.index + 1);
-  // While a snapshot is being sent, appends are only heartbeats: index 0 matches every log.
+  // During a snapshot transfer, append messages serve only as heartbeats. They give 0 as the
+  // previous index, which passes the consistency check against any log.
   const prevIndex = progress.transfer === null ? progress.next - 1 : 0;
   const prevTerm = prevIndex === 0 ? 0 : raft.log.termAt(prevIndex) ?? 0;
   const entries = hasRoom(raft, progress) ? raft.log.from(progress.next) : [];
@@ -205,8 +208,8 @@ export function hearLeader(raft: Raft, from: NodeId, term: number): HardState {
   if (raft.role !== "follower") raft.becomeFollower(from, because);
   if (raft.leader !== from) raft.say(`leader=${raft.name(from)}, term=${term}`, because);
   raft.leader = from;
-  // Any later leader holds everything that this node committed, so this node is no longer the only
-  // one with those entries.
+  // A newer leader holds every entry that this node committed without its peer, so this node no
+  // longer has the only copy.
   raft.alone = false;
   raft.heardLeaderAt = raft.now;
   raft.resetElection();
@@ -380,17 +383,21 @@ function committable(raft: Raft): number {
     const progress = raft.progress.get(id);
     return progress === undefined || isBlind(raft, id, progress) ? 0 : progress.match;
   };
-  // If the witness register names only this node, the witness agrees to whatever this node holds.
+  // If the witness register lists only this node as up to date, count the witness as having
+  // acknowledged every entry that is durable here.
   return reachedBy(raft.electorates, durable, raft.witness.solo ? raft.durable : 0);
 }
 
-/** Maximum number of read barriers that may wait at a leader; further ones are refused. */
+/**
+ * Maximum number of linearizable reads (Raft's ReadIndex) that may wait at a leader; further ones
+ * are refused.
+ */
 export const BARRIERS_MAX = 4096;
 
 /**
- * Queues a read barrier at the leader. It is answered once a majority has answered a heartbeat
- * round that began after the barrier arrived. All barriers that arrive during one round share the
- * next round.
+ * Queues a read barrier (a linearizable read, Raft's ReadIndex) at the leader. It is answered once
+ * a majority has answered a heartbeat round that began after the barrier arrived. All barriers that
+ * arrive during one round share the next round.
  */
 export function addBarrier(raft: Raft, answer: Barrier["answer"]): void {
   if (raft.barriers.length >= BARRIERS_MAX) return answer(false, 0);
@@ -403,8 +410,8 @@ export function addBarrier(raft: Raft, answer: Barrier["answer"]): void {
 }
 
 /**
- * Answers the barriers whose round has been confirmed by a majority and whose index has been
- * applied.
+ * Answers each waiting linearizable read (Raft's ReadIndex) once a majority has answered its
+ * heartbeat round and the log has been applied up to its index.
  */
 export function answerBarriers(raft: Raft, applied: number): void {
   if (raft.role !== "leader" || raft.barriers.length === 0) return;
@@ -413,7 +420,8 @@ export function answerBarriers(raft: Raft, applied: number): void {
     const progress = raft.progress.get(id);
     return progress === undefined || isBlind(raft, id, progress) ? 0 : progress.round;
   };
-  // If the witness register names only this node, no other node can have committed anything.
+  // If the witness register lists only this node as up to date, no other node can have committed
+  // anything, so count the witness as confirming this leader.
   const witness = raft.witness.solo ? raft.round : 0;
   const confirmed = reachedBy(raft.electorates, roundOf, witness);
   const ready = raft.barriers.filter((each) => each.round <= confirmed && each.index <= applied);

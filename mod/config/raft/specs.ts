@@ -41,7 +41,10 @@ export class Specs {
    * index are committed.
    */
   #inherited: number;
-  /** The spec from before a data loss: in force until the log has caught up with it. */
+  /**
+   * The cluster spec that this node had before it lost its data. It stays in force until the log
+   * has been restored up to that spec.
+   */
   #lost: LostSpec | null = null;
 
   constructor(first: SpecAt, inherited: number) {
@@ -75,9 +78,9 @@ export class Specs {
   }
 
   /**
-   * The newest committed spec. Entries that were in the log at startup are treated as committed,
-   * because they may have been committed without this node knowing it, and counting votes by an
-   * outdated spec could then yield a false majority.
+   * The newest committed cluster spec. Entries that were in the log at startup are treated as
+   * committed: they might have been committed without this node's knowledge, and counting votes
+   * under an outdated spec could then yield a false majority.
    */
   committed(commit: number): SpecAt {
     return this.#newer(this.before(Math.max(commit, this.#inherited)));
@@ -103,8 +106,8 @@ export class Specs {
   }
 
   /**
-   * Log index of the newest spec that changed votes; if the log holds none, index of the oldest
-   * spec.
+   * Log index of the newest cluster spec that changed who has a vote; if the log holds none, index
+   * of the oldest spec.
    */
   get votesIndex(): number {
     const isTurn = ({ spec }: SpecAt, at: number) => {
@@ -115,9 +118,9 @@ export class Specs {
   }
 
   /**
-   * Returns the specs in the log that other nodes may use while this node uses only {@link
-   * committed}. The list is empty unless majorities of two of these specs may share no node, which
-   * is possible while several votes change, or while several changes are under way.
+   * Returns the cluster specs in the log that other nodes might be using instead of
+   * {@link committed}. The list is empty unless two of these specs could have disjoint majorities,
+   * which is possible when one change affects several votes, or when several changes are under way.
    */
   open(commit: number): readonly ClusterSpec[] {
     const told = this.committed(commit);
@@ -193,8 +196,8 @@ export class Specs {
   }
 
   /**
-   * Called when the log restarts after `base`. `spec` is the cluster spec in force there; if null,
-   * it is one that this node already knows.
+   * Called when a snapshot has replaced the log up to index `base`. `spec` is the cluster spec in
+   * force at that index; pass null to use the one that this node already has for it.
    */
   restart(base: number, spec: SpecAt | null, rest: { keepLog: boolean; last: number }): void {
     const kept = this.#all.filter((each) => rest.keepLog && each.index > base);

@@ -50,12 +50,16 @@ export class Raft {
   role: Role = "follower";
   leader: NodeId | null = null;
   commit: number;
-  /** Index of the last entry that was applied to the tree; set by the config core. */
+  /** Index of the last log entry that was applied to the file tree; set by the config core. */
   applied: number;
-  /** Rolling CRC of all changes to the tree, up to `applied`; set by the config core. */
+  /**
+   * Rolling CRC of all changes to the file tree, up to the last applied log entry; set by the
+   * config core.
+   */
   stateCrc = 0;
   /**
-   * Content hash of the tree and the locks after the last applied entry; set by the config core.
+   * Content hash of the replicated file tree and its locks after the last applied entry; set by the
+   * config core.
    */
   content = 0;
   /** This node's log is durable up to this index. */
@@ -82,7 +86,7 @@ export class Raft {
   continuedIn: number | null = null;
   /**
    * True if this node became leader by the witness's vote, and does not know yet whether the other
-   * node holds what this node committed alone.
+   * node of the pair has received the entries that were committed without it.
    */
   alone: boolean;
   /** Set if this node lost data, until it has all of it back. */
@@ -119,7 +123,8 @@ export class Raft {
    */
   leaving = false;
   /**
-   * Members that have two instances running: neither instance knows what the other has promised.
+   * Members that have two instances running: neither instance knows how the other has voted or what
+   * it has acknowledged.
    */
   readonly twins = new Set<NodeId>();
   /**
@@ -231,8 +236,8 @@ export class Raft {
   }
 
   /**
-   * The electorates in which a majority is currently required: normally one, but two while several
-   * votes change at once.
+   * The sets of voters in which a majority is currently required: normally one, but two (Raft's
+   * joint consensus) during a change of several votes at once.
    */
   get electorates(): readonly Electorate[] {
     return this.#specs.inForce(this.commit).map(electorateOf);
@@ -289,9 +294,9 @@ export class Raft {
   }
 
   /**
-   * Continues from the state of another replica, which the caller writes to the database. The
-   * entries after `base` stay if this log matches at `base`; otherwise none of them was committed,
-   * and they are dropped.
+   * Resets the Raft state to a snapshot from another replica, which the caller writes to the
+   * database. `base` is the last entry that the snapshot covers. The entries after it stay if this
+   * log matches at `base`; otherwise none of them was committed, and they are dropped.
    */
   restart(base: LogBase, spec: SpecAt | null): { readonly keepLog: boolean } {
     const { log } = this;
@@ -343,7 +348,8 @@ export class Raft {
   }
 
   /**
-   * Called when the database reports that all writes up to and including this number are durable.
+   * Called when the database reports that all writes up to and including sequence number `upTo` are
+   * durable.
    */
   persisted(upTo: number): void {
     const open = this.#pending.findIndex((each) => each.number > upTo);
@@ -423,7 +429,10 @@ export class Raft {
     if (this.role === "leader") this.noteParting();
   }
 
-  /** Makes a leader track removed members for a while longer, to tell them about their removal. */
+  /**
+   * Makes the leader keep contacting the members that were just removed, for a limited time, so
+   * that they learn of their removal.
+   */
   noteParting(): void {
     const until = after(this.now, PARTING_ELECTIONS * this.timing.electionMinMs);
     for (const node of this.#specs.removedLast) {

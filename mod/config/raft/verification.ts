@@ -28,19 +28,22 @@ import type { Replica } from "../state/state_machine.ts";
 import { storedSpecOf } from "./specs.ts";
 
 /**
- * The first verification begins this long after startup, so that the node can join its peers first.
+ * The first integrity check of the database begins this long after startup, so that the node can
+ * join its peers first.
  */
 export const VERIFY_FIRST_MS = 30_000;
-/** Time from the end of one verification to the beginning of the next. */
+/** Time from the end of one integrity check of the database to the beginning of the next. */
 export const VERIFY_EACH_MS = 60 * 60 * 1000;
 /** More new log entries than this in a second count as a burst of writes. */
 const RUSH_ENTRIES = 200;
 const RUSH_MS = 1000;
-/** Maximum time that a scheduled verification waits for a burst of writes to end. */
+/**
+ * Maximum time that a scheduled integrity check of the database waits for a burst of writes to end.
+ */
 export const VERIFY_PATIENCE_MS = 10 * 60 * 1000;
 /**
- * Maximum number of callers that may wait for a verification at the same time; further ones get no
- * result.
+ * Maximum number of callers that may wait for an integrity check of the database at the same time;
+ * further ones get no result.
  */
 const ASKERS_MAX = 64;
 
@@ -49,7 +52,9 @@ export class Verification {
   readonly #raft: Raft;
   readonly #replica: Replica;
   #dueAt: Instant;
-  /** From this time on, a verification that is due starts even during a burst of writes. */
+  /**
+   * From this time on, a database integrity check that is due starts even during a burst of writes.
+   */
   #lateAt: Instant;
   /**
    * The latest measurement of the write rate: its time, the last log index at that time, and the
@@ -62,7 +67,7 @@ export class Verification {
   #damage: string | null = null;
   /** True if damaged data on disk was rewritten from memory, and the repair is not verified yet. */
   #mended = false;
-  /** True if the data in memory fails its own content hash. */
+  /** True if the data in memory no longer matches its recorded content hash. */
   #unsound = false;
   /**
    * True if the difference between this replica and another one has already been noticed. Only a
@@ -79,14 +84,14 @@ export class Verification {
     this.#lateAt = after(this.#dueAt, VERIFY_PATIENCE_MS);
   }
 
-  /** The result of the last verification; null until the first one has finished. */
+  /** The result of the last database integrity check; null until the first one has finished. */
   get last(): Verified | null {
     return this.#last;
   }
 
   /**
-   * Called when a caller wants a verification now. If one is already running, the caller gets its
-   * result.
+   * Handles a request for an immediate integrity check of the database. If one is already running,
+   * the caller gets its result.
    */
   onRequest(tag: Tag): void {
     if (this.#askers.length < ASKERS_MAX) this.#askers.push(tag);

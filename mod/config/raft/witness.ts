@@ -29,7 +29,10 @@ export interface Candidate {
  */
 export type WitnessVerdict =
   | { readonly granted: true; readonly register: WitnessRegister }
-  /** `cascade`: another node may hold committed entries that the candidate lacks. */
+  /**
+   * The vote is refused. The reason `cascade` means that another node might hold committed entries
+   * that the candidate lacks.
+   */
   | { readonly granted: false; readonly why: "cascade" | "term" | "voted" | "log" };
 
 /** Decides whether the witness votes for this candidate. */

@@ -17,7 +17,10 @@ import type { NodeId } from "../../base/id.ts";
 import { type Problem, problem } from "../../base/problem/problem.ts";
 import type { Raft } from "./state.ts";
 
-/** Why the witness must not be changed in this way now; null if it may be. */
+/**
+ * Why the change of witness in the cluster spec `next` must be refused for now; null if it is
+ * allowed.
+ */
 export function witnessFault(raft: Raft, next: ClusterSpec): Problem | null {
   const { spec, index } = raft.specAt;
   const [before, after] = [spec, next].map((each) =>
@@ -40,8 +43,8 @@ export function witnessFault(raft: Raft, next: ClusterSpec): Problem | null {
 }
 
 /**
- * True if all cores of another node use the cluster spec at this log index, and cannot return to an
- * older one.
+ * True if all cores of another node have adopted the cluster spec at log index `index`, and cannot
+ * revert to an older spec.
  */
 function goesBy(raft: Raft, node: NodeId, index: number): boolean {
   const progress = raft.progress.get(node);

@@ -33,17 +33,20 @@ export interface SnapshotContent {
   readonly locks: readonly StoredLocks[];
 }
 
-/** Maximum number of inodes with locks: the members of a cluster together cannot lock more. */
+/**
+ * Maximum number of locked inodes in a snapshot: the most that all members of a cluster can lock
+ * between them.
+ */
 const LOCKED_INODES_MAX = 64 * LOCKS_PER_NODE_MAX;
 
 /**
- * Maximum number of rows in a snapshot: room for a full tree and for the list of removed members,
- * which `force-single` writes even if the tree is full.
+ * Maximum number of files and directories in a snapshot: the limit for the file tree, plus room for
+ * the list of removed members, which `force-single` writes even if the tree is full.
  */
 const ENTRIES_MAX = INODES_MAX + 2;
 /**
- * Maximum size of all files in a snapshot, in bytes: room for a full tree and the list of removed
- * members.
+ * Maximum size of all files in a snapshot, in bytes: the limit for the file tree, plus room for the
+ * file that lists removed members.
  */
 const BYTES_MAX = TREE_BYTES_MAX + FILE_BYTES_MAX;
 
@@ -74,8 +77,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Consumes the chunk that is needed next. Returns what is wrong with it, as a message fragment,
-   * or null.
+   * Consumes the next chunk of the snapshot. Returns a short description of what is wrong with it;
+   * null if it is valid.
    */
   take({ at, last, crc, whole, body }: Chunk): string | null {
     if (at !== this.#next) return `chunk ${at} arrived instead of chunk ${this.#next}`;
@@ -180,7 +183,8 @@ function rowFault(
   { ino, name, type, version, writer, size }: RowPart,
   index: number,
 ): string | null {
-  // Inode numbers are derived from the log index of the entry that created them.
+  // Inode numbers are derived from the log index of the entry that created the inode, so the
+  // snapshot's last index gives an upper bound.
   if (ino <= ROOT_INO || ino > (index + 1) * OPERATIONS_MAX) return "its number is invalid";
   if (pathFault(name) !== null || name.includes("/")) return "its name is invalid";
   if (version < 1 || version > index) return "its version is invalid";
@@ -190,8 +194,9 @@ function rowFault(
 }
 
 /**
- * Checks whether rows form a tree. Each row is checked when it arrives, so that after hundreds of
- * thousands of rows only the directories are left to check.
+ * Checks whether database rows (one per file or directory) form a valid file tree. Each row is
+ * checked when it arrives, so that after hundreds of thousands of rows only the directories are
+ * left to check.
  */
 class TreeCheck {
   readonly #inodes = new Set<number>();
@@ -200,8 +205,8 @@ class TreeCheck {
   readonly #directories = new Map<number, number>();
 
   /**
-   * Returns why this row cannot be in the same tree as the rows before it, as a message fragment,
-   * or null.
+   * Adds a file or directory to the check. Returns a short description of its conflict with one
+   * that was added earlier; null if there is no conflict.
    */
   add({ ino, parent, name, kind }: StoredRow): string | null {
     if (this.#inodes.has(ino)) return `inode ${ino} appears twice`;
@@ -213,7 +218,10 @@ class TreeCheck {
     return null;
   }
 
-  /** Returns why the rows do not form a tree, as a message fragment; null if they do. */
+  /**
+   * Returns why the files and directories added so far do not form a valid tree, as a message
+   * fragment; null if they do.
+   */
   finish(): string | null {
     for (const parent of this.#names.keys()) {
       if (parent !== ROOT_INO && !this.#directories.has(parent)) {
@@ -232,7 +240,10 @@ class TreeCheck {
   }
 }
 
-/** Returns why rows do not form a tree, as a message fragment; null if they do. */
+/**
+ * Returns why these database rows (one per file or directory) do not form a valid tree, as a
+ * message fragment; null if they do.
+ */
 export function treeFault(rows: readonly StoredRow[]): string | null {
   const check = new TreeCheck();
   for (const row of rows) {

@@ -1,8 +1,8 @@
 /**
- * A replica's state as a sequence of chunks, for another replica that the log cannot bring up to
- * date. A snapshot is a list of the rows and copies nothing, because rows are never modified. A
- * chunk is encoded when it is sent, so the event loop is never blocked for long, however large the
- * tree is.
+ * Encodes a replica's state as a sequence of chunks, for another replica that cannot catch up from
+ * the log. A snapshot only references the rows of the file tree (one per file or directory) instead
+ * of copying them, because rows are immutable. A chunk is encoded when it is sent, so the event
+ * loop is never blocked for long, however large the tree is.
  *
  * @module
  */
@@ -11,9 +11,9 @@ import type { LogBase, StoredRow, StoredSpec } from "../../host/ports.ts";
 import type { ReplicaState } from "../state/state_machine.ts";
 import { encodeParts, type Part } from "../wire/messages.ts";
 
-/** Everything that another replica needs to continue from this state. */
+/** A replica's state at one log index, with everything that another replica needs to install it. */
 export interface Snapshot extends ReplicaState {
-  /** The last log entry whose effect the state includes. */
+  /** The last log entry whose effect the snapshot includes. */
   readonly base: LogBase;
   /**
    * The cluster spec in force when the snapshot was taken; null for the initial spec, which is not
@@ -120,7 +120,7 @@ function sizeOf(part: Part): number {
 
 /**
  * Returns an upper bound for the UTF-8 size of a text: a UTF-16 code unit takes at most three
- * bytes. An exact count would take as long as writing the text.
+ * bytes. An exact count would take as long as encoding the text.
  */
 function textBytesMax(text: string): number {
   return 3 * text.length;

@@ -15,7 +15,7 @@ const COMMON = {
   O_CLOEXEC: 0o2000000,
   // unistd.h
   SEEK_END: 2,
-  // asm-generic/unistd.h; x86-64 has the same numbers from 424 on.
+  // asm-generic/unistd.h; system call numbers from 424 up are the same on x86-64.
   SYS_pidfd_send_signal: 424,
   SYS_pidfd_open: 434,
   // linux/time.h

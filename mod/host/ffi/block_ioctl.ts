@@ -87,7 +87,7 @@ type Library = Deno.DynamicLibrary<typeof SYMBOLS>["symbols"];
 
 let loaded: Library | null = null;
 
-/** A disk that is open for commands. */
+/** An open disk device to which SCSI and reservation commands can be sent. */
 export class CommandFile {
   readonly path: string;
   readonly #libc: Library;

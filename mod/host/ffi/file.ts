@@ -20,7 +20,7 @@ export const EINVAL = 22;
 export const ENOTTY = 25;
 export const ENOSPC = 28;
 export const EROFS = 30;
-/** How the block layer reports a RESERVATION CONFLICT. */
+/** The errno with which the Linux block layer reports a SCSI RESERVATION CONFLICT. */
 export const EBADE = 52;
 export const EOPNOTSUPP = 95;
 export const EDQUOT = 122;

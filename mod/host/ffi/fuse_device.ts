@@ -96,7 +96,7 @@ export async function unmount(target: string, flags: number): Promise<boolean> {
 /**
  * Sets or clears the immutable attribute of a directory (`i` in chattr(1)). While it is set, not
  * even root can create or remove anything there. Returns false on failure: many file systems have
- * no such attribute, and a container may not be allowed to change it.
+ * no such attribute, and a container might lack the permission to change it.
  */
 export async function setImmutable(directory: string, on: boolean): Promise<boolean> {
   const { openAside, ioctl, close } = library();
@@ -104,7 +104,7 @@ export async function setImmutable(directory: string, on: boolean): Promise<bool
   const fd = await aside(path, openAside(path, O_CLOEXEC | O_NONBLOCK, 0));
   if (fd < 0) return false;
   try {
-    // The kernel reads and writes an int, although the request's number is defined with a long.
+    // The kernel reads and writes an int, although the ioctl is declared as taking a long.
     const flags = new Uint32Array(2);
     const bytes = new Uint8Array(flags.buffer);
     const call = (request: number) => aside(bytes, ioctl(fd, BigInt(request), bytes));
@@ -119,7 +119,9 @@ export async function setImmutable(directory: string, on: boolean): Promise<bool
   }
 }
 
-/** The result of reading the device: a request, nothing yet, try again, or an errno. */
+/**
+ * The result of reading /dev/fuse: a request, no request yet, a read to be retried, or an errno.
+ */
 export type ReadResult =
   | { readonly got: "request"; readonly bytes: Uint8Array }
   | { readonly got: "nothing" | "retry" }
@@ -135,8 +137,8 @@ export class FuseDevice {
   readonly #bell: number;
   readonly #buffer: Uint8Array<ArrayBuffer>;
   /**
-   * struct pollfd { int fd; short events; short revents; }, for the device and for the eventfd that
-   * wakes `wait`
+   * Two `struct pollfd { int fd; short events; short revents; }` entries: one for /dev/fuse, and
+   * one for the eventfd that wakes `wait`.
    */
   readonly #polled = new Int32Array(4);
   readonly #polledBytes = new Uint8Array(this.#polled.buffer);
@@ -203,7 +205,7 @@ export class FuseDevice {
     await aside(this.#polledBytes, this.#libc.poll(this.#polledBytes, 2n, -1));
   }
 
-  /** Wakes the current `wait`, and makes every later call return immediately. */
+  /** Wakes a pending `wait`, and makes every later `wait` return immediately. */
   ring(): void {
     this.#libc.write(this.#bell, new Uint8Array([1, 0, 0, 0, 0, 0, 0, 0]), 8n);
   }

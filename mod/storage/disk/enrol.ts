@@ -58,7 +58,7 @@ export type Enrolment =
   }
   /** Another node removed the key of this daemon. */
   | { readonly end: "ejected"; readonly state: ReservationState }
-  /** This node has no key on the disk, and may not register one yet. */
+  /** This node has no reservation key on the disk, and is not yet allowed to register one. */
   | { readonly end: "waits"; readonly absence: Absence; readonly state: ReservationState }
   | { readonly end: "failed"; readonly why: string };
 
@@ -107,11 +107,14 @@ export interface Registration {
   readonly key: string;
   readonly state: ReservationState;
   /**
-   * True if the key predates every resource running here: it was registered while none was running,
-   * or replaced the key of an earlier incarnation that no other node had removed.
+   * True if this node has been registered on the disk since before any of its running resources
+   * started: the key was registered when none was running, or it replaced an earlier incarnation's
+   * key that was still on the disk.
    */
   readonly antedates: boolean;
-  /** True if this daemon's key was still registered, and the new one replaced it. */
+  /**
+   * True if this daemon's previous reservation key was still on the disk when it registered again.
+   */
   readonly kept: boolean;
   /** True if the target had lost all registrations. */
   readonly forgot: boolean;
@@ -131,13 +134,17 @@ export interface EnrolOptions {
    */
   readonly gone: Absence | null;
   /**
-   * Returns when this node's key was removed, and whether the witness disks kept it. Called right
-   * before registering, to decide whether this node may register again.
+   * Returns the time at which this node's reservation key was removed, and whether the key has
+   * stayed registered on a majority of the witness disks. Called right before registering, to
+   * decide whether this node may register again.
    */
   readonly loss: () => Pick<Loss, "lostAt" | "kept">;
   /** The last reservation state that contained this daemon's previous key (`old`). */
   readonly before: ReservationState | null;
-  /** The new reservation key gets the next unused generation number after this value. */
+  /**
+   * A reservation key contains a generation number; the new key gets the first unused number after
+   * this one.
+   */
   readonly generation: number;
   readonly uuid: string;
   /** Called as soon as the registration is confirmed; later steps on the disk may still fail. */
@@ -207,8 +214,8 @@ function* stay(
 interface Entry {
   readonly before: ReservationState;
   /**
-   * Keys of this node that an earlier session or process registered, so that the current one cannot
-   * replace them.
+   * This node's reservation keys that were registered by an earlier SCSI session or process, and
+   * that the current one therefore cannot replace.
    */
   readonly ours: readonly string[];
   readonly gone: Absence | "there" | null;
@@ -227,9 +234,9 @@ function* enter(
   const key = freshKey(context, ask, before);
   const { idle } = context.standing;
   if (gone !== null && gone !== "there") {
-    // Once we are registered again, the target accepts writes that the kernel sends late. They
-    // could overwrite what other nodes have written since, so wait for these writes to finish now,
-    // while the target still refuses them.
+    // Once we are registered again, the target would accept old writes that are still queued in the
+    // kernel. They could overwrite what other nodes have written since, so flush them now, while
+    // the target still refuses them.
     const drained = yield { call: "drain" };
     if (drained.result !== "done") return failed(failureText(drained));
   }
@@ -238,14 +245,14 @@ function* enter(
   const state = yield* readReservations();
   if (!isState(state)) return failed(failureText(state));
   if (!state.keys.includes(key)) return failed("the disk did not keep this node's registration");
-  // Check again that this node is allowed to register, because the target may have carried out the
-  // command long after the first check.
+  // Check again that this node is allowed to register, because the target might have carried out
+  // the REGISTER command long after the first check.
   if (gone !== null && gone !== "there") {
     const may = context.mayRegister({ ...ask.loss(), absence: gone });
     if (!may) return yield* waits(context, { absence: gone, state });
   }
-  // Registering the new key cannot have replaced our earlier keys (`ours`), because they belong to
-  // another session. So if they are gone now, another node may have removed them.
+  // Registering the new key cannot have replaced this node's earlier keys (`ours`), because they
+  // belong to another SCSI session. So if they are gone now, another node may have removed them.
   const vanished = ours.length > 0 && !ours.some((each) => state.keys.includes(each));
   if (vanished && !context.standing.idle) {
     yield { call: "unregister", key };
@@ -270,7 +277,7 @@ function freshKey(
 
 /**
  * Completes the registration as `key`: removes this node's other keys, makes sure that the disk is
- * reserved, and checks for PREEMPT AND ABORT.
+ * reserved, and checks whether the target supports PREEMPT AND ABORT.
  */
 function* settle(
   context: StorageContext,
@@ -298,10 +305,10 @@ function* waits(
 }
 
 /**
- * Removes keys of this node that appear on the disk while it is not allowed to register; only a
- * delayed command can have registered them. A key that holds the reservation is not removed:
- * another node that preempted us would have taken the reservation over, and without a reservation
- * every host could write.
+ * Removes keys of this node that appear on the disk although the node is not allowed to register;
+ * only a delayed command can have registered them. A key that holds the reservation stays. It
+ * cannot have been preempted, since a preempting node takes over the reservation, and removing it
+ * would leave the disk unreserved, so that any host could write.
  */
 export function* removeLateKeys(
   context: StorageContext,
@@ -347,8 +354,8 @@ function* absenceOf(
   const slot = yield { call: "read", offset, length: BLOCK_BYTES };
   if (slot.result !== "bytes") return null;
   const found = decodePulse(slot.bytes, { node: context.self, uuid });
-  // This node is new to the disk only if its pulse slot is blank. Any content, even if damaged, may
-  // have been written by an earlier incarnation that was registered here.
+  // This node is new to the disk only if the block for its pulse is blank. Any content, even if
+  // damaged, may have been written by an earlier incarnation that was registered here.
   if (found.found === "blank") return "new";
   return isForgotten(first) ? "forgotten" : "ejected";
 }

@@ -37,8 +37,8 @@ export function* clearFormerSlots(spec: ClusterSpec): Procedure<void> {
       const at = slotOffset(node) - offset;
       return !isBlank(read.bytes.subarray(at, at + BLOCK_BYTES));
     };
-    // Adjacent slots are cleared by one write, because every write to such a witness rewrites its
-    // entire contents.
+    // Clear adjacent pulse slots with a single write, because every write to a witness that is not
+    // a disk rewrites its entire contents.
     const runs: { readonly first: NodeId; count: number }[] = [];
     for (const node of nodes.filter(isUsed)) {
       const last = runs.at(-1);

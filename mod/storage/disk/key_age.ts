@@ -5,12 +5,14 @@ import type { StorageContext } from "../context.ts";
 /** Records the start of our key's uninterrupted registration on a disk. */
 export class Kept {
   #at: Instant = NEVER;
-  /** True if the key was registered before any resource now running here was started. */
+  /**
+   * True if this node's reservation key was registered before any of its running resources started.
+   */
   #antedates = false;
 
   /**
-   * True if the key has been registered since `at`; if `at` is null, since before any resource now
-   * running here was started.
+   * True if this node's reservation key has been registered without interruption since `at`; if
+   * `at` is null, since before any resource now running here was started.
    */
   since(at: Instant | null): boolean {
     return at === null ? this.#antedates : this.#at <= at;
@@ -18,9 +20,10 @@ export class Kept {
 
   /**
    * Called when this daemon registered a key on a disk where it had none; `seenAt` is when its
-   * previous key was last seen there. Also records whether the key predates all resources running
-   * here. If the target had merely lost its registrations, the new key inherits that property from
-   * the previous key, provided that no other node can have declared this node dead since `seenAt`.
+   * previous key was last seen there. Also records whether the registration is older than all
+   * resources running here. If the target had merely lost its registrations, the new key counts as
+   * older if the previous key did, provided that no other node can have declared this node dead
+   * since `seenAt`.
    */
   begin(
     end: { readonly antedates: boolean; readonly forgot: boolean },

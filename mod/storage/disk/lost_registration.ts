@@ -4,10 +4,16 @@
  * @module
  */
 
-/** Number of consecutive reads that must put our registration in doubt before it counts as gone. */
+/**
+ * Number of consecutive checks that must find this node's reservation key missing from a disk, or
+ * its writes refused, before its registration counts as lost.
+ */
 export const DOUBTS_MAX = 2;
 
-/** The result of a read that put our registration in doubt. */
+/**
+ * The result of a check that found this node's reservation key missing from a disk, or its writes
+ * refused.
+ */
 export interface Miss {
   /** True if the target lost all registrations. */
   readonly forgotten: boolean;
@@ -15,36 +21,36 @@ export interface Miss {
   readonly refused: boolean;
 }
 
-/** Counts consecutive reads that put our registration in doubt. */
+/** Counts consecutive checks that suggest that this node is no longer registered on a disk. */
 export class Doubt {
   #looks = 0;
   #forgotten = false;
   #refused = false;
 
-  /** True if the last read found our registration intact. */
+  /** True if the last check found this node's registration on the disk intact. */
   get none(): boolean {
     return this.#looks === 0;
   }
 
   /**
-   * True if one of the reads that put our registration in doubt showed that the target lost all
-   * registrations.
+   * True if one of the consecutive failed checks of our registration showed that the target had
+   * lost all registrations.
    */
   get forgotten(): boolean {
     return this.#forgotten;
   }
 
   /**
-   * True if the target refused our last write. While our registration is in doubt, this node does
-   * not write, so this value stays unchanged.
+   * True if the target refused our last write. As long as this node suspects that it is no longer
+   * registered, it does not write, so the value stays unchanged.
    */
   get refused(): boolean {
     return this.#refused;
   }
 
   /**
-   * Counts one more read that put our registration in doubt; returns true if the registration now
-   * counts as gone.
+   * Counts one more failed check of this node's registration on the disk; returns true if the
+   * registration now counts as lost.
    */
   add({ forgotten, refused }: Miss): boolean {
     this.#forgotten ||= forgotten;

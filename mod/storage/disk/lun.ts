@@ -59,7 +59,10 @@ export interface LunListener {
    * were trying to remove the registration of that node.
    */
   onEjected(lun: Lun, raced: boolean): void;
-  /** True if the witness disks show that no other node took over this node's resources. */
+  /**
+   * True if the witness disks show that no other node has taken over this node's resources since it
+   * lost its reservation key at `lostAt`.
+   */
   isKept(lostAt: Instant): boolean;
   /** Called for each valid pulse slot of another node that is read from the disk. */
   onSlot(slot: PulseSlot): void;
@@ -77,8 +80,8 @@ export class Lun {
   readonly index: number;
   readonly path: string;
   /**
-   * True if this is the location of a witness that is not a disk. It comes from the cluster
-   * configuration, not from a node's settings.
+   * True if this object stands for a witness that is not a disk, whose location comes from the
+   * cluster configuration rather than from this node's settings.
    */
   readonly isHome: boolean;
   readonly pulse: DiskPulse;
@@ -103,12 +106,15 @@ export class Lun {
   readonly #test: SelfTest;
   readonly #doubt = new Doubt();
   #busy = false;
-  /** Why our key is missing, while this node may not register a new one. */
+  /**
+   * Why this node's reservation key is missing from the disk. Set only for as long as the node is
+   * not allowed to register a new one.
+   */
   #absence: Absence | null = null;
   /** When another node removed this daemon's key. */
   #lostAt: Instant = EPOCH;
   readonly #kept = new Kept();
-  /** When the core was last told that our key was removed. */
+  /** When the storage core was last told that this node's reservation key had been removed. */
   #mournedAt: Instant = EPOCH;
   #due: Instant = EPOCH;
   /** When the last pulse cycle started. */
@@ -116,7 +122,7 @@ export class Lun {
   #retired = false;
   #openedAt: Instant = EPOCH;
   #answeredAt: Instant = EPOCH;
-  /** This node's shutdown marker, as it is known to be on the disk. */
+  /** The shutdown marker that this node is known to have written to the disk. */
   #words: LastWords = "none";
 
   constructor(
@@ -197,13 +203,17 @@ export class Lun {
 
   /**
    * True if no other node can have won a tie-break against us: this witness has no vote, or we are
-   * one of two voters and a majority of the witness disks kept our key.
+   * one of two voters and our reservation key has stayed registered on a majority of the witness
+   * disks.
    */
   #isKept(): boolean {
     return (this.isWitness && !this.#hasVote) || this.#listener.isKept(this.#lostAt);
   }
 
-  /** Why our key is missing, while this node may not register a new one; else null. */
+  /**
+   * If this node has no reservation key on the disk and is not yet allowed to register one, the
+   * reason why the key is missing; otherwise null.
+   */
   get absence(): Absence | null {
     return this.#absence;
   }
@@ -250,7 +260,7 @@ export class Lun {
     );
   }
 
-  /** The reservation, as last read. */
+  /** The disk's reservation state, as last read. */
   get reservation(): ReservationState | null {
     return this.#reservation;
   }
@@ -259,14 +269,14 @@ export class Lun {
     return this.#words;
   }
 
-  /** Our key while this node is believed to be registered, else null. */
+  /** This node's reservation key if it is believed to be registered on the disk; otherwise null. */
   get liveKey(): string | null {
     return this.#state === "ready" && this.#doubt.none ? this.#key : null;
   }
 
   /**
-   * True if the last pulse of `node` on this witness shows that it reached the witness, but did not
-   * hold the vote.
+   * True if the last pulse of `node` on this witness shows that `node` could reach the witness, but
+   * did not hold the witness vote.
    */
   wasIdle(node: NodeId): boolean {
     const seen = this.pulse.seen().get(node);
@@ -355,8 +365,8 @@ export class Lun {
   }
 
   /**
-   * Marks the disk as unregistered: this node reads the disk, but does not write to it until
-   * `reregistration.ts` allows a registration.
+   * Records that this node is not registered on the disk. It keeps reading the disk, but does not
+   * write to it until `reregistration.ts` allows it to register again.
    */
   #wait(absence: Absence): void {
     const { detail, because } = absenceReason(absence, this.path);
@@ -517,8 +527,8 @@ export class Lun {
   }
 
   /**
-   * Called when our key is registered, but not for the path that carries our writes. Reopening the
-   * disk registers every path that exists now.
+   * Called when our key is registered, but not for the I/O path (I_T nexus) that carries our
+   * writes. Reopening the disk registers every path that exists now.
    */
   #reopen(): void {
     this.#fail("the disk rejects this node's writes even though its key is registered");

@@ -27,11 +27,13 @@ import {
 
 /** The result of a preemption. */
 export type Ejection =
-  /** `aborted`: the victim's pending commands were aborted too. */
+  /**
+   * The other node's key was removed. `aborted` is true if its pending commands were aborted too.
+   */
   | { readonly end: "ejected"; readonly aborted: boolean }
   /** The victim's key is gone already, or ours is; the next read tells which. */
   | { readonly end: "conflict" }
-  /** `pending`: the target may still carry the command out. */
+  /** The preemption failed. `pending` is true if the target might still carry it out later. */
   | { readonly end: "failed"; readonly why: string; readonly pending: boolean };
 
 /**
@@ -42,7 +44,10 @@ export type Ejection =
 export class PendingAborts {
   readonly #context: StorageContext;
   readonly #isWitness: () => boolean;
-  /** When this node gave up on each command, by the victim's key. */
+  /**
+   * When this node gave up waiting for each unanswered PREEMPT AND ABORT, indexed by the
+   * reservation key that the command was to remove.
+   */
   readonly #since = new Map<string, Instant>();
 
   /**
@@ -72,10 +77,10 @@ export class PendingAborts {
 }
 
 /**
- * The reservation types to preempt with, in turn, until the victim's key is gone. When asked to
- * preempt the holder of the reservation, the Linux NVMe target only changes the reservation's
- * type and removes no registration. Once all registrants hold the reservation, the next PREEMPT
- * removes the victim.
+ * The reservation types for successive PREEMPT commands, tried until the victim's key is gone. More
+ * than one is needed because, when asked to preempt the holder of the reservation, the Linux NVMe
+ * target only changes the reservation's type and removes no registration. Once all registrants hold
+ * the reservation, the next PREEMPT removes the victim.
  */
 const TYPES = [
   WRITE_EXCLUSIVE_REGISTRANTS,

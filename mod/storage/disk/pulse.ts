@@ -37,7 +37,7 @@ export interface PulseContent {
 /** A peer's pulse, as last read. */
 export interface Seen {
   readonly slot: PulseSlot;
-  /** When this pulse number was first read. */
+  /** When this node first read the peer's current pulse. */
   readonly since: Instant;
   /** True if the slot has changed at least once since this node began to read it. */
   readonly moved: boolean;
@@ -144,12 +144,15 @@ export class DiskPulse {
   }
 }
 
-/** True if a pulse shows only that its writer reaches the witness, not that it holds the vote. */
+/**
+ * True if a pulse is only a presence: it shows that the node that wrote it can reach the witness,
+ * not that the node holds the witness vote.
+ */
 export function isPresence({ words, cause }: PulseSlot): boolean {
   return words === "none" && cause === PRESENCE;
 }
 
-/** A range of the disk that holds the slots of some nodes. */
+/** A contiguous range of the disk that holds the pulses of some nodes, one block each. */
 export interface SlotRange {
   readonly offset: number;
   length: number;

@@ -39,14 +39,17 @@ export interface Loss {
    */
   readonly inTieBreak: boolean;
   /**
-   * True if this node is one of two voters, and a majority of the witness disks kept our key without
-   * a break, or has held it since before anything that runs here was started: no other node won
-   * against us.
+   * True if no other node can have won a tie-break against this one: this node is one of two
+   * voters, and on a majority of the witness disks its reservation key has stayed registered
+   * throughout, or at least since before any of its running resources started.
    */
   readonly kept: boolean;
 }
 
-/** Decides whether this node may register again. */
+/**
+ * Decides whether this node is allowed to register again on a disk from which its reservation key
+ * has disappeared.
+ */
 export class Standing {
   /**
    * True if this node was confirmed to have no resource processes, and the lease has not expired
@@ -60,7 +63,9 @@ export class Standing {
    * processes.
    */
   #ran = false;
-  /** The time up to which no other node can have declared this one dead. */
+  /**
+   * The latest time at which this node is known not to have been declared dead by any other node.
+   */
   #soundAt: Instant = EPOCH;
   /**
    * True if no other node can have declared this one dead since the last moment at which nothing
@@ -73,8 +78,9 @@ export class Standing {
    */
   #soundSince: Instant = NEVER;
   /**
-   * When this node last held the witness vote. A majority that heard a heartbeat sent before then
-   * may have consisted only of this node and the witness, so it proves nothing about the peer.
+   * When this node last held the witness vote. Before then, this node and the witness formed a
+   * majority by themselves, so an earlier heartbeat that a majority heard did not necessarily reach
+   * the peer.
    */
   #votedUntil: Instant = EPOCH;
 
@@ -148,15 +154,17 @@ export class Standing {
   }
 
   /**
-   * Called while this node holds the witness vote. `sole` is true if the witness register also says
-   * that only this node may commit.
+   * Records that this node still holds the witness vote. `sole` is true if the witness register
+   * also says that only this node may commit.
    */
   onVote(now: Instant, sole: boolean): void {
     this.#votedUntil = latest(this.#votedUntil, now);
     if (sole) this.#soundAt = latest(this.#soundAt, now);
   }
 
-  /** True if this node may register a key that is missing from a disk. */
+  /**
+   * True if this node is allowed to register on a disk from which its reservation key is missing.
+   */
   mayRegister(loss: Loss, now: Instant, timing: Timing): boolean {
     const { absence, lostAt, inTieBreak, kept } = loss;
     // A node that lost its key in a tie-break must report that its resources have stopped before it
@@ -187,8 +195,8 @@ export class Standing {
 }
 
 /**
- * Describes why our key is missing from a disk: `detail` is a clause, and `because` the reason for
- * what this node does next.
+ * Describes why this node's reservation key is missing from a disk. `detail` is a short text for
+ * display, and `because` is the reason to log for what this node does next.
  */
 export function absenceReason(absence: Absence, disk: string): { detail: string; because: Reason } {
   switch (absence) {

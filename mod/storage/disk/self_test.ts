@@ -47,7 +47,10 @@ interface LastTest {
   readonly former: boolean;
 }
 
-/** Checks whether a disk that others hold refuses our writes while we are not registered. */
+/**
+ * Checks whether a disk that other nodes have reserved refuses writes from this node, which is not
+ * registered yet.
+ */
 export function* testRefusal(state: ReservationState): Procedure<TestStep | null> {
   if (!isReserved(state)) return null;
   const result = yield { call: "try-write" };
@@ -75,7 +78,7 @@ export class SelfTest {
     return this.#last;
   }
 
-  /** True if the disk was seen to accept writes that it must refuse. */
+  /** True if a test showed that the reserved disk accepts writes from an unregistered host. */
   get isOpen(): boolean {
     return this.#refusal.seen === "no";
   }
@@ -106,8 +109,8 @@ export class SelfTest {
   }
 
   /**
-   * Tests a disk on which `key` is registered. Returns whether the target supports ABORT, or null
-   * if the test could not tell.
+   * Tests a disk on which `key` is registered. Returns whether the target supports PREEMPT AND
+   * ABORT, or null if the test could not tell.
    */
   *run(context: StorageContext, key: string): Procedure<boolean | null> {
     this.#due = after(context.now(), TEST_RETRY_BEATS * context.timing.beatMs);
@@ -177,8 +180,8 @@ function reasonOf(disk: string, test: DiskTest): Reason {
 }
 
 /**
- * A disk stays unproven until it has been seen to refuse a write from an unregistered host, or to
- * accept one.
+ * Decides from the test results whether a disk can fence a node. The verdict stays `unproven` at
+ * least until the disk has been seen to refuse or accept a write from an unregistered host.
  */
 function verdictOf([refusal, abort]: readonly TestStep[]): DiskTest["verdict"] {
   if (refusal?.seen === "no") return "cannot-fence";

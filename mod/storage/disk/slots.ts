@@ -13,7 +13,10 @@ export interface SlotReader {
   readonly onSlot: (slot: PulseSlot) => void;
 }
 
-/** Processes `bytes`, which were read at `range`. Damaged or misplaced slots are skipped. */
+/**
+ * Processes the other nodes' pulses in `bytes`, which were read from `range` of the disk. Blocks
+ * that are damaged or belong elsewhere are skipped.
+ */
 export function readSlots(
   context: StorageContext,
   { uuid, pulse, onSlot }: SlotReader,

@@ -43,7 +43,7 @@ export type Decoded<T> =
   | { readonly found: "ok"; readonly value: T }
   | {
     readonly found: "blank" | "foreign" | "damaged" | "misdirected";
-    /** The reason as a clause, for messages. */
+    /** Why the block could not be decoded, as a fragment for use in messages. */
     readonly why: string;
   };
 
@@ -57,7 +57,7 @@ export interface Place {
   readonly uuid: string | null;
 }
 
-/** The layouts that a block may have, by kind. */
+/** The schema for the content of each kind of block that is acceptable when decoding. */
 export type Layouts<T> = { readonly [K in BlockKind]?: Schema<T> };
 
 /** True if every byte is zero. */

@@ -21,7 +21,10 @@ import {
   REGISTER_BLOCK,
 } from "./layout.ts";
 
-/** Bytes that {@link inspect} needs from the start of the disk: all that pentad overwrites. */
+/**
+ * Number of bytes that {@link inspect} needs from the start of the disk: the whole area that
+ * formatting overwrites.
+ */
 export const HEAD_BYTES = AREA_BYTES;
 /**
  * Bytes that {@link inspect} needs from the end of the disk: an old RAID superblock can be 128 KiB
@@ -141,8 +144,8 @@ export interface FormatInput {
   /** When the disk is formatted, in seconds since 1970. */
   readonly wallSeconds: number;
   /**
-   * Uuids of the disks that decide the tie-break together, including this one; empty if it
-   * decides alone.
+   * Uuids of the disks that decide the tie-break together, including this one; empty if this disk
+   * is not part of such a group.
    */
   readonly group?: readonly string[];
 }

@@ -5,7 +5,7 @@
  * block 0           label             owner of the disk, and the disks that decide together with it
  * block 1           witness register  the vote of the disk (streams.ts, WitnessRegister)
  * block 2 to 15     distress          the latest problem of nodes whose lease ran short
- * block 16 + n      pulse slot        written only by node n: its pulse, and its letters to others
+ * block 16 + n      pulse slot        written only by node n: its pulse, and its poison pills
  * ```
  *
  * @module
@@ -31,10 +31,16 @@ import { BLOCK_BYTES, closeBlock, type Decoded, openBlock } from "./block.ts";
 
 export const LABEL_BLOCK = 0;
 export const REGISTER_BLOCK = 1;
-/** First block for distress messages. Versions that do not support them never use these blocks. */
+/**
+ * First block for distress messages, in which a node whose lease is about to expire reports its
+ * problems. Versions of pentad without this feature never use these blocks.
+ */
 export const DISTRESS_BLOCK = 2;
 export const SLOT_BLOCK = 16;
-/** Maximum length of the text in a distress message. */
+/**
+ * Maximum size in bytes of the problem report that a node writes to the disk when its lease is
+ * about to expire.
+ */
 export const DISTRESS_BYTES_MAX = 3900;
 /** Highest node id with a pulse slot. */
 export const DISK_NODE_MAX = 1023;
@@ -58,8 +64,8 @@ export interface Label {
   /** When the disk was formatted, in seconds since 1970; for display only. */
   readonly formattedAt: number;
   /**
-   * The disks that were formatted to decide the tie-break together, this one included; empty if it
-   * decides alone.
+   * The disks that were formatted to decide the tie-break together, this one included; empty if
+   * this disk is not part of such a group.
    */
   readonly group: readonly string[];
 }
@@ -107,8 +113,8 @@ export interface PulseSlot {
 }
 
 /**
- * The last words of a node whose lease is about to expire, describing what went wrong there. They
- * are informational only, and do not affect the cluster's behaviour.
+ * A distress message: a node whose lease is about to expire describes what went wrong. It is
+ * informational only, and does not affect the cluster's behaviour.
  */
 export interface Distress {
   readonly boot: BootId;
@@ -235,7 +241,10 @@ export function decodeRegister(block: Uint8Array, uuid: string): Decoded<Witness
   return stored.found === "ok" ? { found: "ok", value: stored.value.register } : stored;
 }
 
-/** Decodes the witness register of the disk `uuid`, with the ballot under which it was written. */
+/**
+ * Decodes the witness register of the disk `uuid`, together with its ballot (the value that orders
+ * writes across several disks).
+ */
 export function decodeStored(block: Uint8Array, uuid: string): Decoded<StoredRegister> {
   const opened = openBlock({ number: 0, uuid }, REGISTERS, block);
   if (opened.found !== "ok") return opened;
@@ -266,19 +275,26 @@ export function decodePulse(
 }
 
 /**
- * Byte offset of a node's distress message. Nodes whose ids differ by a multiple of the number of these
- * blocks share a block, and the newest message wins.
+ * Byte offset of the block to which a node writes its problem report when its lease is about to
+ * expire. The block is chosen by node id modulo the number of such blocks, so nodes can share one;
+ * the newest report then overwrites the older one.
  */
 export function distressOffset(node: number): number {
   return (DISTRESS_BLOCK + node % (SLOT_BLOCK - DISTRESS_BLOCK)) * BLOCK_BYTES;
 }
 
-/** Encodes the distress message of `node` as a block of the disk `uuid`. */
+/**
+ * Encodes the problem report that `node` leaves when its lease is about to expire, as a block of
+ * the disk `uuid`.
+ */
 export function encodeDistress(node: NodeId, uuid: string, value: Distress): Uint8Array {
   return closeBlock({ number: node, uuid }, "distress", { schema: DISTRESS, value });
 }
 
-/** Decodes the distress message of `node` on the disk `uuid`. */
+/**
+ * Decodes the problem report that `node` left on the disk `uuid` when its lease was about to
+ * expire.
+ */
 export function decodeDistress(block: Uint8Array, node: NodeId, uuid: string): Decoded<Distress> {
   const opened = openBlock({ number: node, uuid }, { distress: DISTRESS }, block);
   if (opened.found !== "ok") return opened;

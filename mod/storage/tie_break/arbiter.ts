@@ -36,7 +36,10 @@ import {
   WRITE_EXCLUSIVE_REGISTRANTS,
 } from "../reservation_keys.ts";
 
-/** How many times a claim preempts the other nodes and then reads the registrations again. */
+/**
+ * Maximum number of rounds in an attempt to claim a witness disk. Each round preempts the other
+ * nodes and then reads the registrations again.
+ */
 export const CLAIM_ROUNDS = 3;
 
 /** The inputs of a tie-break, as both nodes knew them before they lost contact. */
@@ -69,7 +72,7 @@ export function judge({ self, peer, ours, theirs, held }: Scales): Verdict {
   return { first: self < peer ? self : peer, why: "tie" };
 }
 
-/** Formats the verdict as a sentence. */
+/** Returns a sentence that says which node would win the tie-break, and why. */
 export function verdictText(
   scales: Scales,
   names: { readonly self: string; readonly peer: string },
@@ -88,8 +91,8 @@ export function verdictText(
 }
 
 /**
- * Returns the warning that is appended to the predicted tie-break result if a target lacks PREEMPT
- * AND ABORT.
+ * Returns the warning that is appended to the predicted tie-break result if a SCSI target does not
+ * support PREEMPT AND ABORT.
  */
 export function slowText(path: string, ms: Millis): string {
   return `, but running services stop first: ${path} has no PREEMPT AND ABORT, and the vote counts only ` +
@@ -107,7 +110,10 @@ export function partner({ spec, self }: StorageContext): NodeId | null {
   return voters(spec).find(({ id }) => id !== self)?.id ?? null;
 }
 
-/** Returns when this node may claim the vote if the peer has been silent since `since`. */
+/**
+ * Returns the earliest time at which this node may claim the witness vote if the peer has been
+ * silent since `since`.
+ */
 export function claimAt(scales: Scales, since: Instant, headStartMs: Millis): Instant {
   return judge(scales).first === scales.self ? since : after(since, headStartMs);
 }
@@ -117,7 +123,7 @@ export type ClaimEnd =
   | {
     readonly end: "held";
     readonly state: ReservationState;
-    /** True if another registration had to be removed. */
+    /** True if claiming the disk required removing another registration from it. */
     readonly ejected: boolean;
   }
   /** Our own key was missing in two consecutive reads: the other side won. */
@@ -134,8 +140,8 @@ export interface ClaimOptions {
   /** The path of the disk, for messages. */
   readonly path: string;
   /**
-   * Returns false once the claim is no longer needed; called after each wait, and before a node is
-   * ejected.
+   * Returns false once this node no longer needs to claim the disk; called after each wait, and
+   * before another node's key is preempted.
    */
   readonly wanted: () => boolean;
 }
@@ -166,7 +172,8 @@ export function* claim(context: StorageContext, ask: ClaimOptions): Procedure<Cl
       return failed(`the key 0x${strangers[0]} does not belong to a member`);
     }
     const victims = [...former, ...[...others.values()].flat()];
-    // A node that is heard from again must not lose its registration on yet another disk.
+    // Abandon the claim if the other node is heard from again: it must not be removed from any more
+    // disks.
     if ((waited !== null || victims.length > 0) && !ask.wanted()) {
       return failed("the other node has been heard from again");
     }

@@ -21,7 +21,7 @@ import type { Panel } from "./witness_disks.ts";
 import { on, type Procedure } from "../procedure.ts";
 import { newest, readSeat, type Seat, type SeatRegister } from "./register.ts";
 
-/** A disk that this node has won. */
+/** A witness disk that this node has claimed successfully in a tie-break. */
 export interface Won {
   readonly seat: Seat;
   readonly state: ReservationState;
@@ -40,14 +40,14 @@ export type RaceEnd =
     readonly ballot: Ballot | null;
     readonly ejected: boolean;
   }
-  /** Another node claimed the disk of `seat` first. */
+  /** Another node was first to claim the witness disk `seat`. */
   | { readonly end: "ejected"; readonly seat: Seat; readonly state: ReservationState }
   | { readonly end: "failed"; readonly why: string };
 
 /**
- * Claims the vote. `seats` are the witness disks that answer, in claim order. `epochs` returns the
- * epoch for a new ballot: a number that is higher than its argument, and that this daemon has not
- * used before. `wanted` returns false once the other node is heard from again.
+ * Claims the witness vote. `seats` are the witness disks that answer, in claim order. `epochs`
+ * returns the epoch for a new ballot: a number that is higher than its argument, and that this
+ * daemon has not used before. `wanted` returns false once the other node is heard from again.
  */
 export function* race(
   context: StorageContext,
@@ -106,7 +106,7 @@ function* readAll(seats: readonly Seat[]): Procedure<SeatRegister[]> {
   return read;
 }
 
-/** Explains, as a clause, why no majority is possible. */
+/** Returns a message fragment saying that too few witness disks respond to form a majority. */
 export function shortText(count: number, { order, needed }: Panel): string {
   return `${count} of ${order.length} witness disks respond, but ${needed} are needed`;
 }

@@ -64,7 +64,7 @@ export interface SwapRequest {
 /** The disks on which a compare-and-swap of the witness register is performed. */
 export interface SwapPlace {
   readonly seats: readonly Seat[];
-  /** The number of disks to which the register must be written. */
+  /** The number of disks to which the witness register must be written. */
   readonly needed: number;
   readonly isHeld: () => boolean;
   /**
@@ -109,7 +109,10 @@ function* readBlock(): Procedure<Uint8Array | string> {
   return result.result === "bytes" ? result.bytes : failureText(result);
 }
 
-/** Returns the newest valid register; null if there is none. */
+/**
+ * Returns the newest valid copy of the witness register among those read from the disks; null if
+ * there is none.
+ */
 export function newest(read: readonly SeatRegister[]): StoredRegister | null {
   const sound = read.flatMap(({ found }) => found.found === "ok" ? [found.value] : []);
   return sound.sort(compareStored).at(-1) ?? null;
@@ -125,8 +128,9 @@ function compareBallots(a: Ballot, b: Ballot): number {
 }
 
 /**
- * Overwrites the witness register, whose current content is `there`, while this node is registered,
- * and verifies the write. Returns null on success, else why the write does not count.
+ * Overwrites the witness register on one disk, provided that this node is still registered on it,
+ * and verifies the write. `there` is the register's current content. Returns null on success, or
+ * else the reason for the failure.
  */
 export function* writeSeat(
   { seat, bytes: there }: SeatRegister,
@@ -145,9 +149,9 @@ function* writeBlock(
   if (!stands()) return "this node's registration has changed";
   let written = yield { call: "compare-and-write", offset: OFFSET, expect: there, bytes };
   if (isUnsupported(written)) {
-    // An earlier write of ours that got no answer may still be in flight, and would replace this
-    // one. That could give the right to commit to a node that lacks the changes committed since, so
-    // wait for it first.
+    // First wait for any unanswered earlier write of ours. If it landed after this one, it would
+    // restore an outdated witness register, which could let a node commit even though it lacks the
+    // changes committed since.
     const drained = yield { call: "drain" };
     if (drained.result !== "done") return failureText(drained);
     if (!stands()) return "this node's registration has changed";

@@ -41,10 +41,13 @@ export class Witness {
   #claiming = false;
   readonly #clearing = new Set<Lun>();
   /**
-   * Disks from which the loser of this tie-break was removed, whether or not they carry the vote.
+   * Disks from which the tie-break loser's registration has been removed, whether or not they are
+   * witness disks.
    */
   readonly #cleared = new Set<Lun>();
-  /** True once this node is shutting down: it must not take the vote from the node that stays. */
+  /**
+   * True once this node is shutting down: it must not take the witness vote from the other node.
+   */
   #retired = false;
   #notBefore: Instant = EPOCH;
   #oursKnown = 0;
@@ -52,8 +55,8 @@ export class Witness {
   #said = "";
 
   /**
-   * The callback `lose` is called when this node has lost the tie-break on a disk, unless the
-   * disk's own monitoring reports the loss.
+   * The callback `lose` is called when this node has lost the tie-break on a disk, unless that
+   * disk's `Lun` object reports the loss itself.
    */
   constructor(
     parts: { readonly context: StorageContext; readonly procedures: Procedures },
@@ -72,8 +75,8 @@ export class Witness {
   }
 
   /**
-   * True while this node claims the vote, or is about to: other disk calls must not delay the
-   * claim.
+   * True if this node is claiming the witness vote, or is about to: other disk calls must not delay
+   * the claim.
    */
   get isRacing(): boolean {
     const { timing: { beatMs } } = this.#context;
@@ -103,9 +106,9 @@ export class Witness {
   }
 
   /**
-   * True if a majority of the witness disks has held our key since `lostAt`, or since before
-   * anything that runs here was started, so that no other node can have taken over this node's
-   * resources. That follows only if a takeover needs the witness vote, as it does between two
+   * True if no other node can have taken over this node's resources, because our reservation key
+   * has been on a majority of the witness disks since `lostAt`, or since before any running
+   * resource started. Always false unless a takeover needs the witness vote, as it does between two
    * voters.
    */
   isKept(lostAt: Instant): boolean {
@@ -182,8 +185,8 @@ export class Witness {
   }
 
   /**
-   * Called when commits require both nodes again. This node keeps the vote until it hears the peer,
-   * because it would otherwise claim the vote again immediately.
+   * Called when Raft commits require both nodes of the pair again. This node keeps the witness vote
+   * until it hears from the peer, because it would otherwise reclaim the vote immediately.
    */
   onShared(): void {
     const peer = opponent(this.#context);
@@ -191,8 +194,8 @@ export class Witness {
   }
 
   /**
-   * Called when a pulse was written to this disk while this node was registered. Once a majority of
-   * the disks has such a pulse, the witness counts as having heard from this node.
+   * Called when a pulse was written to this disk while this node was registered. Once that has
+   * happened on a majority of the witness disks, the witness counts as having heard from this node.
    */
   onPulsed(lun: Lun, issuedAt: Instant): void {
     const { uuid } = lun;
@@ -214,7 +217,10 @@ export class Witness {
     if (lun.uuid !== null) this.#drop((uuid) => uuid !== lun.uuid, because);
   }
 
-  /** Called on a clean shutdown: this node keeps a vote that it holds, but claims none. */
+  /**
+   * Called on a clean shutdown: this node keeps the witness vote if it holds it, but no longer
+   * claims it.
+   */
   retire(): void {
     this.#retired = true;
   }
@@ -231,8 +237,8 @@ export class Witness {
   }
 
   /**
-   * Claims the vote when that is due. While this node holds it, removes the loser from the other
-   * disks.
+   * Claims the witness vote when a claim is due. If this node already holds the vote, removes the
+   * tie-break loser's registration from the remaining disks.
    */
   tick(): void {
     if (this.#held) {
@@ -253,7 +259,7 @@ export class Witness {
     this.#procedures.start(first.index, this.#claim(panel, seats));
   }
 
-  /** When the next claim is due. */
+  /** When this node should next try to claim the witness vote. */
   deadline(): Instant {
     const scales = this.#scales();
     const idle = this.#retired || this.#claiming;
@@ -305,7 +311,7 @@ export class Witness {
       `${live.length} answer`;
   }
 
-  /** The witness disks that this node has, in claim order. */
+  /** The witness disks that are attached to this node, in the order in which they are claimed. */
   #seated({ order }: Panel): Lun[] {
     return order.flatMap((uuid) => this.#luns.find((lun) => lun.uuid === uuid) ?? []);
   }
@@ -325,8 +331,8 @@ export class Witness {
   }
 
   /**
-   * Forgets the won disks for which `stays` returns false; releases the vote if those that remain
-   * are not a majority.
+   * Of the witness disks that this node has won, forgets those for which `stays` returns false.
+   * Releases the witness vote if those that remain are not a majority.
    */
   #drop(
     stays: (uuid: string) => boolean,

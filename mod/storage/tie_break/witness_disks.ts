@@ -14,7 +14,10 @@ export interface Panel {
   readonly needed: number;
 }
 
-/** A disk's UUID and, from its label, the UUIDs of the disks that decide together with it. */
+/**
+ * A disk's UUID and, from its label, the UUIDs of the disks that decide the tie-break together with
+ * it.
+ */
 export interface KnownLabel {
   readonly uuid: string;
   readonly group: readonly string[];

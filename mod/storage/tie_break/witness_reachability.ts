@@ -22,7 +22,7 @@ export const BACK_MS: Millis = 30_000;
  * A voter that has not been seen at the witness for this many polls counts as unable to reach it.
  */
 const LOOKS_MAX = 3;
-/** Number of heartbeat intervals between two requests for the same change. */
+/** Number of heartbeat intervals before a request to add or remove the witness is repeated. */
 const AGAIN_BEATS = 10;
 
 /**
@@ -33,7 +33,7 @@ export class Attendance {
   readonly #context: StorageContext;
   /** The start of the current unbroken period of network contact between the two voters. */
   #togetherSince: Instant = NEVER;
-  /** When both voters last reached the witness, or when it moved. */
+  /** When both voters last reached the witness, or when its location last changed. */
   #reachedAt: Instant = EPOCH;
   /** The start of the current unbroken period in which both voters have reached the witness. */
   #reachedSince: Instant = NEVER;
@@ -46,7 +46,10 @@ export class Attendance {
     this.#context = context;
   }
 
-  /** Called when the witness has moved: forgets what was observed at the previous location. */
+  /**
+   * Called when the location of the witness has changed: forgets what was observed at the previous
+   * location.
+   */
   reset(): void {
     this.#reachedAt = this.#context.now();
     this.#reachedSince = NEVER;
@@ -54,8 +57,9 @@ export class Attendance {
   }
 
   /**
-   * Checks the witness of a two-node cluster whose other voter is `partner`, and requests a change
-   * if needed. `luns` are all disks of this node, plus the non-disk witness if one is configured.
+   * Checks the witness of a two-node cluster whose other voter is `partner`, and requests that the
+   * witness be added to or removed from the cluster spec if needed. `luns` are all disks of this
+   * node, plus the non-disk witness if one is configured.
    */
   tick(luns: readonly Lun[], partner: NodeId | null): void {
     const now = this.#context.now();
