@@ -94,8 +94,7 @@ function print(data: Uint8Array): void {
   try {
     writeAll(Deno.stdout, data);
   } catch (error) {
-    // A program such as `head` in `pentad events | head` has closed the pipe, so the output is no
-    // longer being read.
+    // Exit quietly if the reader has closed the pipe, as in `pentad events | head`.
     if (error instanceof Deno.errors.BrokenPipe) Deno.exit(0);
     const why = error instanceof Error ? error.message : String(error);
     throw new ProblemError("cli.output", `standard output: ${why}`, { cause: error });

@@ -1,4 +1,8 @@
-/** Reads NAME=VALUE words, from arguments and, for secrets, from standard input. @module */
+/**
+ * Reads NAME=VALUE parameters from the command line, and secret ones from standard input.
+ *
+ * @module
+ */
 import { decodeText } from "../base/codec/bytes.ts";
 import { ProblemError } from "../base/problem/problem.ts";
 import type { Cli } from "./cli.ts";

@@ -1,7 +1,7 @@
 /**
  * A fast path for `pentad status` with only the common options. Users and monitoring tools run it
- * more often than all other commands, so it does not wait for the command tree, which takes as long
- * to load as everything else that `status` does.
+ * more often than all other commands, so it skips loading the full command-line parser, which would
+ * double its run time.
  *
  * @module
  */

@@ -18,7 +18,8 @@ import { FORMATS } from "./output/print.ts";
 const WAIT_SECONDS_MAX = 86_400;
 
 /**
- * Builds the command tree: all commands or, if `words` is given, only the command that it names.
+ * Builds the command tree: all commands or, if the command line `words` is given, only the command
+ * being run.
  */
 export async function buildProgram(
   cli: Cli,
@@ -48,7 +49,7 @@ export async function buildProgram(
     cli.globals = program.opts();
   });
   settle(program, cli);
-  // The first word that is neither an option of the program nor its value names the command.
+  // The command name is the first argument that is not a global option or an option's value.
   const [name] = words === undefined ? [] : program.parseOptions([...words]).operands;
   for (const command of await loadCommands(cli, () => buildProgram(cli), name)) {
     settle(command, cli);
@@ -103,7 +104,8 @@ function settle(command: CommandUnknownOpts, cli: Cli): void {
 }
 
 /**
- * Converts an error message from the Commander library to a clause, with at most one suggestion.
+ * Rewrites an error message from the Commander library as a single line, with at most one "did you
+ * mean" suggestion.
  */
 export function sentence(message: string): string {
   const clause = message.replace(/^error: /, "").replace(/\s*\n\s*/g, " ")

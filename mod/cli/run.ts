@@ -54,8 +54,8 @@ function codeOf(result: unknown): number {
 }
 
 /**
- * Matches Deno's error message if the program runs from source without the configuration that names
- * its packages.
+ * Matches Deno's error message if the program runs from source without the import map (`deno.json`)
+ * that lists its dependencies.
  */
 const NO_PACKAGES = /^Import "[^"]+" not a dependency|not in import map/;
 

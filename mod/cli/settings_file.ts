@@ -16,7 +16,9 @@ export function settingsOption() {
   return new Option("--settings <file>", "the settings file").default("/etc/pentad/settings.json");
 }
 
-/** Reads and validates the file. Throws a ProblemError that says what is wrong, and where. */
+/**
+ * Reads and validates the settings file. Throws a ProblemError that says what is wrong, and where.
+ */
 export async function readSettingsFile(io: Io, path: string): Promise<Settings> {
   // Load the schema library only here, so that other commands do not pay for it.
   const { parseSettings } = await import("../base/settings.ts");

@@ -1,6 +1,6 @@
 /**
- * What the parts of the HA core share during a step: the time, the cluster spec and the list of
- * effects.
+ * The state that the parts of the HA core share while processing an event: the time, the cluster
+ * spec, and the effects (I/O requests) produced so far.
  *
  * @module
  */
@@ -74,7 +74,7 @@ export class HaContext {
     return this.#timing;
   }
 
-  /** Returns a new tag for an effect; tags are unique within this incarnation. */
+  /** Returns a new tag, which matches an I/O request to its result; unique in this incarnation. */
   tag(): number {
     return ++this.#tags;
   }
@@ -99,7 +99,7 @@ export class HaContext {
     this.#effects.push({ kind: "say", saying: { stream: "ha", text, routine: false, because } });
   }
 
-  /** Ends the step and returns its effects. */
+  /** Returns and clears the effects (I/O requests) collected while processing the current event. */
   take(): HaEffect[] {
     const effects = this.#effects;
     this.#effects = [];

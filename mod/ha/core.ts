@@ -42,17 +42,18 @@ import { type HaView, viewOf } from "./view.ts";
 import { encodeFailure, type Report } from "./wire.ts";
 
 /**
- * With up to this many resources, the state of every resource is reviewed after each event, which
- * takes less than a millisecond.
+ * With up to this many resources, every resource's actual state is compared with its wanted state
+ * after each event, which takes less than a millisecond.
  */
 const REVIEWED_AT_ONCE_MAX = 256;
 /**
- * With more than {@link REVIEWED_AT_ONCE_MAX} resources, the pause between two reviews of their
- * state is at least this long for each resource.
+ * With more than {@link REVIEWED_AT_ONCE_MAX} resources, the minimum pause between two
+ * reconciliation passes over all resources is this value times the number of resources.
  */
 const REST_MS_PER_RESOURCE: Millis = 0.02;
 /**
- * A review of all resources that takes longer than this is followed by a pause of the same length.
+ * If a reconciliation pass over all resources takes longer than this, the next pass is delayed by
+ * as long as that one took.
  */
 const LONG_REVIEW_MS: Millis = 10;
 
@@ -83,7 +84,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   readonly #usages: Usages;
   readonly #recent = (node: NodeId) => this.#valid(this.#reports.recent(node));
   /**
-   * Computed lazily: few readers of the view need resource sizes, and computing thousands is slow.
+   * The memory and CPU needs of each resource. Computed lazily, because few callers need them, and
+   * computing them for thousands of resources is slow.
    */
   readonly #sizes = () => this.#known ??= currentSizes(this.#files, this.#knowledge);
   #known: Sizes | null = null;
@@ -104,8 +106,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #reviewAt: Instant;
   #reviewedAt: Instant = EPOCH;
   /**
-   * True if a review of all resources was postponed although events have arrived since the last
-   * one.
+   * True if events have arrived since the last reconciliation pass over all resources, but the next
+   * pass was postponed.
    */
   #isReviewDue = false;
   #view: HaView | null = null;
@@ -132,8 +134,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #handedOver = false;
   #dc = "";
   /**
-   * The manager node and its epoch as last logged, to avoid logging them twice. The values that are
-   * loaded at startup count as already logged.
+   * The manager node and its epoch (the version of the manager lock) as last logged, to avoid
+   * logging them twice. The values that are loaded at startup count as already logged.
    */
   #dcSaid = "";
   #dcWords: { readonly text: string; readonly because: Reason } | null = null;
@@ -217,14 +219,14 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     return this.#context.take();
   }
 
-  /** True if there are so many resources that reviewing all of them is slow. */
+  /** True if there are so many resources that a reconciliation pass over all of them is slow. */
   get isLarge(): boolean {
     return reviewRestMs(this.#files) > 0;
   }
 
   /**
-   * Called when the step that began at `began` has ended. After a long review of all resources, the
-   * next review waits for as long as that one took.
+   * Called after processing an event, which started at `began`. If that included a slow
+   * reconciliation pass over all resources, the next pass is delayed by as long as this one took.
    */
   settled(began: Instant, now: Instant): void {
     const tookMs = now - began;
@@ -284,9 +286,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   /**
-   * Returns the final frames to send to the other members after this node has failed and its cores
-   * have stopped. The first frame gives the cause of the failure, for display. If no resource runs
-   * here any more (`isEmpty`), a second frame reports that.
+   * Returns the final messages to send to the other members after this node has failed and its
+   * cores have stopped. The first gives the cause of the failure, for display. If no resource runs
+   * here any more (`isEmpty`), a second message reports that.
    */
   lastWords(code: ProblemCode, isEmpty: boolean): readonly Uint8Array[] {
     const failure = encodeFailure({ boot: this.#context.boot, code });
@@ -554,7 +556,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#killTag = null;
     if (failure !== null) {
       // Killing the resources failed, and is retried periodically. Until it succeeds, the watchdog
-      // gets no keepalive, and this node may run nothing.
+      // gets no keepalive, and this node must not run any resources.
       if (!isTold(this.#lease.failed(failure))) return;
       return this.#context.say(
         `some killed resources are still running: ${failure}`,
@@ -599,8 +601,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     const self = status.nodes.get(this.#context.self);
     const hold = mode === "disarmed";
     const fresh = this.#isFresh && !hold;
-    // A node without a watchdog starts nothing until the manager has recorded that it has none: the
-    // manager would otherwise take a long silence as proof that its resources have stopped.
+    // A node without a watchdog starts nothing until the manager has recorded that fact. Otherwise
+    // the manager would take a long silence as proof that the node's resources have stopped.
     const armed = this.#arming.armed || (this.#arming.known && self?.armed === false);
     // A node that was removed by force may still run any resource, so nothing starts here until its
     // death is confirmed.

@@ -1,4 +1,4 @@
-/** The events that enter the HA core and the effects that leave it. @module */
+/** The HA core's inputs (events) and outputs (effects, which request I/O). @module */
 import type { BootId, NodeId, ResourceId } from "../base/id.ts";
 import type { ClusterSpec } from "../base/cluster/cluster.ts";
 import type { Instant, Millis } from "../base/time.ts";
@@ -21,8 +21,8 @@ export type HaEvent =
   | { readonly kind: "frame"; readonly from: NodeId; readonly bytes: Uint8Array }
   | ({ readonly kind: "sampled" } & HostSample)
   /**
-   * An action on a resource has finished. If it failed, `scope` indicates where a retry could
-   * succeed.
+   * An action on a resource has finished. If it failed, `scope` indicates on which nodes, if any, a
+   * retry could succeed.
    */
   | {
     readonly kind: "done";
@@ -45,7 +45,7 @@ export type HaEvent =
      */
     readonly sums?: ReadonlyMap<ResourceId, string>;
   }
-  /** A resource's main process has exited without being stopped. */
+  /** A resource's main process has exited unexpectedly. */
   | { readonly kind: "exited"; readonly id: ResourceId; readonly how: string }
   /**
    * The attempt to open the watchdog has finished. If there is no watchdog, `identity` is null and

@@ -26,8 +26,8 @@ import { decodeHello, encodeAnswer, type Hello, JOIN_VERSION } from "./wire.ts";
 /** Maximum number of joins in progress. */
 const PENDING_MAX = 16;
 /**
- * Length of a ticket's ID, which is the first part of the random bytes that a ticket is generated
- * from.
+ * Length of a join ticket's ID in bytes; the ID is taken from the start of the ticket's random
+ * bytes.
  */
 const ID_BYTES = 16;
 
@@ -83,7 +83,7 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
       case "session-frame":
         return this.#onHello(event.session, event.ticket, event.bytes);
       case "session-closed":
-        // Forget only the closed session: the change that makes the host a member may still be in
+        // Keep the pending join when its session closes: the membership change may still be in
         // progress, and the host can ask for its outcome in a new session.
         for (const [tag, pending] of this.#pending) {
           if (pending.session === event.session) {
@@ -99,8 +99,8 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
   }
 
   /**
-   * The session key of an open ticket, for the handshake with the joining host; null if no open
-   * ticket has this ID.
+   * Returns the session key for the handshake with a host that joins with this ticket; null if the
+   * ticket is unknown or no longer valid.
    */
   keyOf(ticket: string, now: Instant): Uint8Array | null {
     return this.#tickets.keyOf(ticket, now);
@@ -141,8 +141,8 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
    */
   #end(start: string): JoinEffect[] {
     const effects: JoinEffect[] = [];
-    // A ticket may have expired since its host asked to join, so search the pending joins rather
-    // than the list of valid tickets.
+    // Find the joins to cancel among the pending ones, not through the list of valid tickets: a
+    // ticket may have expired since its host asked to join.
     for (const [waiting, { ticket, session, hello }] of this.#pending) {
       if (!ticket.startsWith(start)) continue;
       this.#pending.delete(waiting);

@@ -22,8 +22,7 @@ export type JoinEvent =
   }
   | { readonly kind: "session-closed"; readonly session: number }
   /**
-   * The keys from the last `store-keys` are now stored durably, or (`ok` is false) could not be
-   * stored.
+   * The result of a `store-keys` request; `ok` is true if the cluster keys were stored durably.
    */
   | { readonly kind: "keys-stored"; readonly ok: boolean };
 

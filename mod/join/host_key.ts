@@ -19,7 +19,7 @@ const BLOB_CHARACTERS_MAX = 4096;
 /** Maximum number of names and addresses of one host. */
 export const HOST_NAMES_MAX = 32;
 
-/** Accepted key types, in the order in which they are shown to users. */
+/** Accepted SSH key types, in the order in which they are shown to users. */
 export const KEY_TYPES = [
   "ssh-ed25519",
   "ecdsa-sha2-nistp256",
@@ -27,23 +27,23 @@ export const KEY_TYPES = [
   "ecdsa-sha2-nistp521",
   "ssh-rsa",
 ] as const;
-/** One of the accepted key types. */
+/** One of the accepted SSH key types. */
 export type KeyType = typeof KEY_TYPES[number];
 
-/** A public key, as known_hosts and authorized_keys files contain it. */
+/** An SSH public key, as it appears in known_hosts and authorized_keys. */
 export interface PublicKey {
   readonly type: KeyType;
-  /** The key as RFC 4253 section 6.6 encodes it, in base64. */
+  /** The key in SSH wire format (RFC 4253 section 6.6), base64-encoded. */
   readonly blob: string;
 }
 
-/** Parses the two fields of a public key; null if they are not a valid key. */
+/** Parses an SSH public key from its type and base64 data; null if it is invalid. */
 export function publicKey(type: string | undefined, blob: string | undefined): PublicKey | null {
   const known = KEY_TYPES.find((each) => each === type);
   if (known === undefined || blob === undefined) return null;
   const bytes = blob.length > BLOB_CHARACTERS_MAX ? null : fromBase64(blob);
   if (bytes === null || bytes.length < 4 + known.length) return null;
-  // The blob repeats the key type: a line in which the two differ is invalid.
+  // The encoded key begins with its own type name, which must match the declared key type.
   const length = new DataView(bytes.buffer).getUint32(0);
   const named = new TextDecoder().decode(bytes.subarray(4, 4 + length));
   return length === known.length && named === known ? { type: known, blob } : null;
@@ -60,13 +60,13 @@ export function readHostKeys(text: string): readonly PublicKey[] {
   return [...found.values()].sort((a, b) => KEY_TYPES.indexOf(a.type) - KEY_TYPES.indexOf(b.type));
 }
 
-/** `SHA256:` and the unpadded base64 of the blob's hash, as OpenSSH prints it. */
+/** Returns a key's fingerprint as OpenSSH prints it: `SHA256:` and the hash in unpadded base64. */
 export function fingerprintOf({ blob }: PublicKey): string {
   const hash = sha256(fromBase64(blob) ?? new Uint8Array(0));
   return `SHA256:${btoa(String.fromCharCode(...hash)).replaceAll("=", "")}`;
 }
 
-/** The known_hosts line for one key of the host that has these names. */
+/** Formats a known_hosts line from a host's names and one of its keys. */
 export function knownHostsLine(names: readonly string[], { type, blob }: PublicKey): string {
   return `${names.join(",")} ${type} ${blob}`;
 }
@@ -80,8 +80,8 @@ export function isKnownKey(text: string, name: string, { type, blob }: PublicKey
 }
 
 /**
- * Returns a known_hosts file in which these names have exactly these keys. Lines for other hosts,
- * hashed names and comments are kept. Null if nothing would change.
+ * Returns the known_hosts file `text` with the keys of the host `names` replaced by `keys`. Lines
+ * for other hosts, hashed names and comments are kept. Null if nothing would change.
  */
 export function withHost(
   text: string,
@@ -108,7 +108,7 @@ export function withNames(text: string, node: string, names: readonly string[]):
   return sameLines(text, next.join("\n")) ? null : `${next.join("\n")}\n`;
 }
 
-/** Removes these names from all lines; a line that also has other names keeps those. */
+/** Removes the given host names from a known_hosts file, dropping lines that have no name left. */
 function withoutNames(text: string, names: readonly string[]): string[] {
   const gone = new Set(names);
   return linesOf(text).flatMap((line) => {

@@ -1,10 +1,11 @@
 /**
  * Progress of a renewal of the cluster key, as stored in a file of the replicated tree. Each node
- * acknowledges every stage in its own file next to that one. Pure.
+ * acknowledges every stage in a file of its own in the same directory. Pure.
  *
- * `offer`: the next key is in the file; every node stores it and also accepts packets sealed with
- * it. `use`: every node has the next key, and now seals with it. `done`: every node seals with it,
- * and forgets the old one. Until `done`, the file holds the next key, encrypted with the old one.
+ * `offer`: the next key is in the file; every node stores it and also accepts packets encrypted
+ * with it. `use`: every node has the next key, and now encrypts with it. `done`: every node
+ * encrypts with it, and forgets the old one. Until `done`, the file holds the next key, encrypted
+ * with the old one.
  *
  * @module
  */
@@ -14,7 +15,7 @@ import { type KeyRing, keysOf } from "../base/cluster/key_ring.ts";
 import { deriveKey, KEY_BYTES, NONCE_BYTES, open, seal, TAG_BYTES } from "../base/codec/seal.ts";
 
 /**
- * The file that holds the key note, which records the renewal's progress. Only root can read it,
+ * The file that records the progress of a cluster key renewal. Only root can read it,
  * like everything below `priv`.
  */
 export const KEY_FILE = "priv/cluster-key";
@@ -27,15 +28,17 @@ const SEALED_DIGITS = 2 * (NONCE_BYTES + KEY_BYTES + TAG_BYTES);
 const ID_BYTES = 8;
 const FORM = 1;
 
-/** The stage that a renewal has reached. */
+/** The stage that a renewal of the cluster key has reached. */
 export type KeyStage = "offer" | "use" | "done";
 
-/** Content of the key file. */
+/** The content of `priv/cluster-key`, which records the progress of a cluster key renewal. */
 export interface KeyNote {
   readonly stage: KeyStage;
-  /** The {@link keyId} of the key that the note offers, or that is in use. */
+  /**
+   * The {@link keyId} of the cluster key that is being introduced or, after the renewal, is in use.
+   */
   readonly id: string;
-  /** Nonce and encrypted key in hex; empty in the `done` stage. */
+  /** The nonce and the encrypted new cluster key in hex; empty once the renewal is `done`. */
   readonly sealed: string;
 }
 
@@ -44,7 +47,7 @@ export function ackFile(node: number): string {
   return `${KEY_FILE}.${node}`;
 }
 
-/** The content of a node's acknowledgement. */
+/** Returns the text with which a node acknowledges a stage of a key renewal. */
 export function ackText({ id, stage }: KeyNote): string {
   return `${id} ${stage}\n`;
 }
@@ -54,7 +57,7 @@ export function keyId(key: Uint8Array): string {
   return toHex(deriveKey(key, "pentad key id").subarray(0, ID_BYTES));
 }
 
-/** Parses the key file; null if it is missing or invalid. */
+/** Parses the key renewal file, `priv/cluster-key`; null if it is missing or invalid. */
 export function readNote(data: Uint8Array | null): KeyNote | null {
   if (data === null || data.length > NOTE_BYTES_MAX) return null;
   try {
@@ -72,7 +75,7 @@ export function readNote(data: Uint8Array | null): KeyNote | null {
   }
 }
 
-/** Formats the content of the key file. */
+/** Serializes the content of the key renewal file, `priv/cluster-key`. */
 export function printNote(note: KeyNote): Uint8Array {
   return encodeText(`${JSON.stringify({ form: FORM, ...note })}\n`);
 }
@@ -115,7 +118,10 @@ export function waitingFor(
   return spec.members.filter(({ id }) => said(id) !== ackText(note)).map(({ name }) => name);
 }
 
-/** Decrypts the key in a note; null if `under` is not the key that it was encrypted with. */
+/**
+ * Decrypts the new cluster key in a `KeyNote`; null if `under` is not the key that it was encrypted
+ * with.
+ */
 function openNote({ id, sealed }: KeyNote, under: Uint8Array): Uint8Array | null {
   const bytes = fromHex(sealed);
   if (bytes === null || bytes.length < NONCE_BYTES) return null;
@@ -134,7 +140,7 @@ export function ringFor(note: KeyNote, ring: KeyRing): KeyRing | null {
   const { id, stage } = note;
   const [first, second = null] = keysOf(ring);
   if (first === undefined) return null;
-  // This node already uses the new key.
+  // If this node already uses the new key, just drop the old one when the renewal is done.
   if (keyId(first) === id) return stage === "done" ? { clusterKey: first } : ring;
   const isNext = second !== null && keyId(second) === id;
   const [old, next] = isNext ? [first, second] : opened(note, ring);

@@ -33,8 +33,8 @@ interface Ticket {
    */
   usedBy: string | null;
   /**
-   * True if the ticket can no longer be used to open a session; it is kept only so that it can be
-   * listed until it expires.
+   * True if the ticket can no longer be used to open a session; it is kept until it expires only so
+   * that it still appears in the list of tickets.
    */
   isSpent: boolean;
 }
@@ -62,7 +62,7 @@ export class OpenTickets {
     this.#tickets.set(id, { key, expires, usedBy: null, isSpent: false });
   }
 
-  /** The session key of a ticket that still opens a session; null if there is none. */
+  /** Returns a ticket's session key; null if the ticket is unknown, used up or expired. */
   keyOf(id: string, now: Instant): Uint8Array | null {
     const ticket = this.#tickets.get(id);
     return ticket !== undefined && !ticket.isSpent && ticket.expires > now ? ticket.key : null;
@@ -91,18 +91,18 @@ export class OpenTickets {
       : null;
   }
 
-  /** True if `host` uses the ticket. */
+  /** True if the ticket `id` has been claimed by `host`. */
   isUsedBy(id: string, host: Machine): boolean {
     return this.#tickets.get(id)?.usedBy === hostText(host);
   }
 
-  /** True if a host other than `host` uses the ticket. */
+  /** True if the ticket `id` has been claimed by a host other than `host`. */
   isUsedByOther(id: string, host: Machine): boolean {
     const usedBy = this.#tickets.get(id)?.usedBy ?? null;
     return usedBy !== null && usedBy !== hostText(host);
   }
 
-  /** Ties the ticket to a host. */
+  /** Claims the ticket `id` for `host`, so that no other host can join with it. */
   use(id: string, host: Machine): void {
     const ticket = this.#tickets.get(id);
     if (ticket !== undefined) ticket.usedBy = hostText(host);

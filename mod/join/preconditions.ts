@@ -12,7 +12,7 @@ import { firstOf } from "../base/text/first_of.ts";
  * with a larger one, their logs and the expiry times of tickets would not match.
  */
 export const CLOCK_DIFFERENCE_MS_MAX = 30_000;
-/** Maximum number of VMIDs named in one finding; the others are only counted. */
+/** Maximum number of conflicting VMIDs that an error message lists; the others are only counted. */
 const NAMED_MAX = 10;
 
 /** How a host or a member describes itself, from `pentad join describe`. */
@@ -51,8 +51,8 @@ export interface Finding {
 }
 
 /**
- * True if the cluster of `member` lists `machine` as a member. A removed host may not know that it
- * was removed.
+ * True if the member list reported by `member` includes the host `machine`. The host's own report
+ * is not enough: it might not know that it has been removed.
  */
 export function hasMember(member: Description, machine: Description): boolean {
   return member.nodes.some(({ name }) => name === machine.node);
@@ -91,15 +91,15 @@ export function findings(here: Description, there: Description, tookMs: number):
     const s = Math.round(apart / 1000);
     refuse(`the clocks differ by ${s} s; synchronize them first (chrony, systemd-timesyncd)`);
   }
-  // Look for conflicts only if the host is not a member yet: otherwise it would conflict with its
-  // own entry.
+  // Check for conflicts with the cluster only if the joining host is not a member yet: otherwise it
+  // would conflict with its own entry in the member list.
   if (here.cluster === null) found.push(...conflicts(here, there));
   return found;
 }
 
 /**
  * The problems that prevent the cluster of `there` from removing this host. If this host is not a
- * member, a member with its name is a different host, whose keys must be kept.
+ * member, a member with its name is a different host, whose SSH keys must not be removed.
  */
 export function undoFindings(here: Description, there: Description): Finding[] {
   if (here.cluster === null) return taken(here, there);

@@ -18,7 +18,7 @@ import { ackFile, ackText, KEY_FILE, keyId, type KeyNote, readNote, ringFor } fr
 /** Delay before a failed step is retried. */
 const RETRY_MS = 1000;
 
-/** What identifies this node in its transactions. */
+/** The node identity and clock that are used to label this node's configuration transactions. */
 export interface Signer {
   readonly self: NodeId;
   readonly boot: BootId;
@@ -34,9 +34,12 @@ export class Renewal {
   #note: KeyNote | null = null;
   #said: { readonly text: string; readonly version: number } = { text: "", version: 0 };
   #applied = 0;
-  /** The keys that are being stored; null if none are. */
+  /** The cluster keys that are currently being written to disk; null if none are. */
   #storing: KeyRing | null = null;
-  /** The tag of the proposal with this node's acknowledgement; null if none is in progress. */
+  /**
+   * Request tag of the pending transaction in which this node acknowledges a stage of the key
+   * renewal; null if there is none.
+   */
   #tag: Tag | null = null;
   #tries = 0;
   #retryAt: Instant = NEVER;
@@ -104,8 +107,8 @@ export class Renewal {
   }
 
   /**
-   * Handles the outcome of this node's acknowledgement; false if the outcome belongs to another
-   * proposal.
+   * Handles the outcome of the transaction in which this node acknowledged a stage of the key
+   * renewal. Returns false if `tag` belongs to another transaction.
    */
   onOutcome(tag: Tag, outcome: Outcome, now: Instant): boolean {
     if (tag !== this.#tag) return false;

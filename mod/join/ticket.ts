@@ -39,13 +39,13 @@ export interface Ticket {
   readonly peers: readonly string[];
 }
 
-/** The ticket as a single word that can be copied and pasted. */
+/** Encodes a join ticket as a single word that can be copied and pasted. */
 export function printTicket(ticket: Ticket): string {
   return printWord(PREFIX, encode(TICKET, { form: TICKET_FORM, ...ticket }));
 }
 
 /**
- * The ticket in pasted text; null if the text is not a ticket, is cut off, or has another format.
+ * Parses a pasted join ticket; null if the text is not a ticket, is cut off, or has another format.
  */
 export function parseTicket(input: string): Ticket | null {
   const bytes = parseWord(PREFIX, input);

@@ -60,7 +60,7 @@ export function decodeAnswer(input: Uint8Array): Answer | null {
   const answer = decode(ANSWER, input);
   if (answer === null) return null;
   if (answer.kind === "refused") {
-    // `in` would also find inherited properties such as "toString", which are not problem codes.
+    // Avoid the `in` operator, which would accept an inherited name like "toString" as a code.
     const known = Object.hasOwn(PROBLEMS, answer.code);
     const code = known ? answer.code as ProblemCode : "join.refused";
     return { kind: "refused", problem: { code, why: answer.why } };

@@ -108,7 +108,7 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
   readonly join: JoinCore;
   readonly #options: NodeOptions;
   #events = 0;
-  /** The core whose step is running, or ran last. */
+  /** The core that is currently processing an event, or that processed the last one. */
   #stepping: StreamName | null = null;
 
   constructor(options: NodeOptions, now: Instant) {
@@ -138,7 +138,7 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
     });
   }
 
-  /** Takes the first step, which starts every core. Must be called once, before any other step. */
+  /** Starts every core. Must be called once, before the first call to `step`. */
   start(now: Instant): NodeEffect[] {
     const tick = (stream: StreamName): StreamEvent => ({ stream, event: { kind: "tick" } });
     // The config core starts first, and the other cores receive everything that it announces before
@@ -164,7 +164,7 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
     );
   }
 
-  /** Sends a heartbeat that falls due during the long step that began at `began`. */
+  /** Sends a heartbeat that falls due during a slow call to `step`, which began at `began`. */
   meanwhile(began: Instant, now: Instant): NodeEffect[] {
     // Send nothing if no time has passed since the step began: the step has then caused no delay,
     // and the heartbeat can wait for the next timer event.
@@ -182,7 +182,10 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
     });
   }
 
-  /** Called when the effects of the step that began at `began` have been carried out, at `now`. */
+  /**
+   * Called once the I/O requested by a call to `step` has been carried out. `began` is the time of
+   * that call.
+   */
   settled(began: Instant, now: Instant): void {
     this.ha.settled(began, now);
   }

@@ -105,8 +105,8 @@ function described(source: StatusSource): (shown: Shown) => ResourceStatus {
       ...sizeOf(sizes, rest.id),
     };
     if (!quorate && node === self && lapsed && COMES.has(resource.state)) {
-      // Show `unknown` instead of `fence`, which would say that the resource is waiting for proof
-      // that this node itself is dead.
+      // For a resource on this node, show the state `unknown` instead of `fence`: it would make no
+      // sense for a node to report that it is waiting for proof of its own death.
       const state = resource.state === "fence" ? "unknown" : resource.state;
       return { ...resource, state, reason: KILLED };
     }
@@ -161,7 +161,7 @@ function afterFailure(
   return { ...resource, state: "unknown", node: null, running_s: null, reason, detail: "" };
 }
 
-/** Explains, as a clause, why a resource stopped on a node that has failed. */
+/** Returns the reason to show for a resource that stopped because this node failed. */
 export function endedBy(code: ProblemCode): string {
   return `${ENDED_HERE}: ${clauseOf(PROBLEMS[code].title)}`;
 }

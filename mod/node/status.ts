@@ -205,8 +205,8 @@ function memberStatus(source: StatusSource, head: StatusHead): Overview {
 
 /**
  * The longest time that a node needs to find the other members, be admitted by them and arm its
- * watchdog, as a multiple of `deadMs`. Until that time has passed, a missing quorum, lease or
- * watchdog does not count as an error.
+ * watchdog, as a multiple of the silence after which a node counts as DOWN (`deadMs`). Until that
+ * time has passed, a missing quorum, lease or watchdog does not count as an error.
  */
 const START_TIMES = 2;
 
@@ -369,7 +369,7 @@ function nodeStatus(
 }
 
 /**
- * True if no majority is receiving the member's heartbeats; the same as `isLost` in the HA core.
+ * True if the member's heartbeats are not reaching a majority; the same as `isLost` in the HA core.
  */
 function isLost({ board }: StatusSource, member: NodeId): boolean {
   const state = board.members.get(member)?.state;
@@ -389,8 +389,8 @@ function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonl
   if (board.view?.quorate !== true || entry?.state === "dead") return [];
   if (isSilent && entry === undefined) return [];
   const { disks } = node.storage.view();
-  // Shared storage can prove a node's death only if every disk that holds data can lock the node
-  // out. A remote witness holds no data.
+  // Shared storage can prove a node's death only if every disk that holds data can block the node's
+  // access. A remote witness holds no data, so it is ignored.
   const data = disks.filter(({ kind }) => kind !== "witness");
   // The manager does not fence a node from the disks while some member still hears from it.
   const isHeard = board.members.get(member)?.state === "unheard";
@@ -410,8 +410,8 @@ function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonl
 }
 
 /**
- * The state of a member. For one that is online, `maintenance` and `stopping` take precedence over
- * `online`; these are Proxmox VE's terms.
+ * Returns the state to show for a member. An online member that is in maintenance or shutting down
+ * is shown as `maintenance` or `stopping` (Proxmox VE's terms).
  */
 function stateOf({ node }: StatusSource, member: NodeId, heard: string): string {
   const entry = node.ha.view().nodes.find((each) => each.node === member);

@@ -46,7 +46,7 @@ function configOf(source: StatusSource, view: View): StreamStatus {
   };
 }
 
-/** Names the peers whose replica differs from the leader's. */
+/** Names the peers whose copy of the configuration differs from the leader's. */
 function differing({ spec, node }: StatusSource): string {
   const odd = node.config.view().peers.filter(({ diverged }) => diverged);
   const names = odd.map((peer) => nameOf(spec, peer.node)).join(" and ");

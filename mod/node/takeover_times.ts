@@ -8,7 +8,7 @@ import { type ProofTime, proofTimes } from "../base/cluster/death_outlook.ts";
 import { profileNamed, type Timing, timingOf } from "../base/timing.ts";
 import type { NodeStatus, Overview } from "./view.ts";
 
-/** One proof of death, and the nodes whose death it can prove. */
+/** One way of proving that a node is dead, how long it takes, and the nodes it works for. */
 export interface TakeoverTime extends ProofTime {
   readonly nodes: readonly string[];
 }
@@ -39,9 +39,8 @@ function timesOf(
 ): readonly ProofTime[] {
   const has = (proof: string) => proofs.find((each) => each.proof === proof);
   const agent = has("fence-agent");
-  // The fence agent's duration is derived from `in_ms`, the time until it would prove the node's
-  // death. That works only if the node is not silent: otherwise some of the time has already
-  // passed.
+  // The time left until a fence agent would prove a node dead (`in_ms`) gives the full duration of
+  // fencing only if the node is not silent yet. For a silent node, part of it has already passed.
   const isWhole = self || deadIn === null;
   return proofTimes({
     armed: has("wait") !== undefined,

@@ -64,7 +64,7 @@ export interface StatusDocument {
   readonly backup: BackupStatus | null;
   readonly mount: MountStatus;
   /**
-   * The last time that something delayed this node's heartbeats and lease; absent if nothing has.
+   * The latest stall that delayed this node's heartbeats and lease renewal; absent if none.
    */
   readonly stall?: StallStatus | undefined;
   /** The last time that this node's daemon stopped unexpectedly. */
@@ -87,7 +87,7 @@ export interface StatusDocument {
   readonly disks?: readonly DiskStatus[] | undefined;
   /** Directories whose snapshots are sent to other nodes; absent if there are none. */
   readonly scheduled_copies?: readonly ScheduledStatus[] | undefined;
-  /** Databases that one node writes to while others follow; absent if there are none. */
+  /** Replicated databases, each with one writer and its standbys; absent if there are none. */
   readonly databases?: readonly DatabaseStatus[] | undefined;
   /**
    * Virtual machines whose copy on another node failed its latest boot test; absent if there are
@@ -115,7 +115,7 @@ export interface DiskStatus {
   /** The device that applications use: /dev/drbdN. */
   readonly device: string;
   readonly nodes: readonly string[];
-  /** The nodes whose copies contain all the data, and since when (RFC 3339, UTC). */
+  /** The nodes with a current copy; `since` says when this list took effect (RFC 3339, UTC). */
   readonly current: readonly string[];
   readonly since: string;
   /** Size of the device; null on a node without a copy. */
@@ -157,7 +157,7 @@ export interface ScheduledStatus {
   }[];
 }
 
-/** A database that one node writes to while others follow. */
+/** A replicated database with one writer and its standbys. */
 export interface DatabaseStatus {
   readonly name: string;
   /**
@@ -166,10 +166,13 @@ export interface DatabaseStatus {
    */
   readonly writer: string | null;
   readonly nodes: readonly string[];
-  /** The nodes that have every confirmed transaction, and since when (RFC 3339, UTC). */
+  /**
+   * The nodes that have every acknowledged transaction; `since` says when this list took effect
+   * (RFC 3339, UTC).
+   */
   readonly current: readonly string[];
   readonly since: string;
-  /** The nodes whose data is left untouched, because an administrator has abandoned it. */
+  /** The nodes whose copy of the database an administrator has abandoned; it is left untouched. */
   readonly kept_apart: readonly string[];
   /** Errors that prevent nodes from running their instances. */
   readonly faults: readonly { readonly node: string; readonly why: string }[];
@@ -177,7 +180,7 @@ export interface DatabaseStatus {
 
 /** The network interface of one of this node's links. */
 export interface InterfaceStatus {
-  /** `HOST:PORT`, as in the settings. */
+  /** The link's address (`HOST:PORT`), as given in this node's settings. */
   readonly address: string;
   /** Name of the interface; null if no interface has the link's address. */
   readonly name: string | null;
@@ -192,8 +195,8 @@ export interface InterfaceStatus {
 export interface HaModeStatus {
   readonly mode: "armed" | "disarmed" | "arming";
   /**
-   * Nodes that have not reported holding their lease since HA was disarmed: only an administrator
-   * can confirm their death.
+   * Nodes that have not reported holding their lease since HA was disarmed. Their silence does not
+   * prove their death, so only an administrator can confirm it.
    */
   readonly unguarded: readonly string[];
   /** Members that are proven dead; their resources continue on other nodes. */
@@ -206,8 +209,8 @@ export interface HaModeStatus {
   /** Errors in the HA files that administrators edit; the last valid settings stay in force. */
   readonly faults: readonly FileFault[];
   /**
-   * Rules that are in force, but name a node or a resource that does not exist, and resources whose
-   * names differ only in letter case; absent if there are none.
+   * Warnings about rules that name a nonexistent node or resource, and about resources whose names
+   * differ only in case; absent if there are none.
    */
   readonly remarks?: readonly FileFault[] | undefined;
   /** Ignored files, each with the path that was probably intended; absent if there are none. */
@@ -236,9 +239,9 @@ export interface FileFault {
   readonly why: string;
 }
 
-/** The last integrity check of the database. */
+/** The result of the last integrity check of this node's configuration database. */
 export interface VerifiedStatus {
-  /** Time since the check ended. */
+  /** Time since the integrity check ended. */
   readonly age_ms: number;
   readonly rows: number;
   /** What is wrong with the damaged parts of the database; only the first few are listed. */
@@ -251,7 +254,7 @@ export interface VerifiedStatus {
  */
 export interface NarrowPathStatus {
   readonly node: string;
-  /** `HOST:PORT`, as in the cluster spec. */
+  /** The link's address (`HOST:PORT`), as given in the cluster spec. */
   readonly link: string;
   readonly sends: number;
   readonly takes: number;
@@ -267,10 +270,10 @@ export interface LossyPathStatus {
 
 /** A period in which something blocked the thread that sends heartbeats. */
 export interface StallStatus {
-  /** When the period ended: RFC 3339, UTC. */
+  /** When the stall of the heartbeat thread ended: RFC 3339, UTC. */
   readonly at: string;
   readonly held_ms: number;
-  /** What blocked the thread. */
+  /** What blocked the thread that sends heartbeats. */
   readonly what: string;
 }
 
@@ -279,7 +282,7 @@ export interface DeathStatus {
   /** When the daemon was last known to be alive: RFC 3339, UTC. */
   readonly at: string;
   readonly why: string;
-  /** Resources that were running on this node. */
+  /** Resources that were running on this node when its daemon died. */
   readonly ran: readonly string[];
 }
 
@@ -308,7 +311,7 @@ export interface BackupStatus {
   /** When the newest backup was created: RFC 3339, UTC. */
   readonly at: string | null;
   readonly file: string | null;
-  /** Why the last attempt failed. */
+  /** Why the last backup attempt failed. */
   readonly why: string | null;
   /** When the next backup is due; null if scheduled backups are off. */
   readonly next: string | null;
@@ -332,8 +335,8 @@ export interface NodeStatus {
    */
   readonly failed?: string | undefined;
   /**
-   * `self` for the responding node. Otherwise, for example, `1/2`: one of the two links that both
-   * nodes have is working.
+   * How many of the network links shared with this member are working, such as `1/2` for one of
+   * two; `self` for the responding node.
    */
   readonly links: string;
   /**
@@ -382,7 +385,7 @@ export interface NodeStatus {
    * versions never do.
    */
   readonly size?: NodeSizeStatus | undefined;
-  /** Absent if the member is on mains power, or has no UPS that reports to pentad. */
+  /** The member's UPS state; absent if it is on mains power, or no UPS reports to pentad. */
   readonly battery?: "battery" | "low" | undefined;
   readonly resources: readonly string[];
 }
@@ -403,8 +406,7 @@ export interface NodeSizeStatus {
   /** Memory available to resources, after subtracting what other programs use. */
   readonly usable_bytes: number;
   /**
-   * Usable memory that no resource on the member needs; negative if the resources need more than is
-   * usable.
+   * Usable memory minus what the member's resources need; negative if it is overcommitted.
    */
   readonly free_bytes: number;
 }
@@ -441,15 +443,15 @@ export interface ResourceStatus {
    */
   readonly size?: { readonly memory_bytes: number; readonly cores: number } | undefined;
   /**
-   * The nodes that could not take the resource over now, with the reasons, such as an image that is still
-   * being fetched; absent if there are none.
+   * The nodes that are not ready to take over the resource, and why (for example, an image is still
+   * being downloaded); absent if there are none.
    */
   readonly standby?: string | undefined;
 }
 
 /** A group of resources, which run on one node and start in order. */
 export interface GroupMembers {
-  /** For example `group:shop`. */
+  /** The group's ID, for example `group:shop`. */
   readonly id: string;
   /** IDs of its resources, in start order. */
   readonly members: readonly string[];
@@ -461,7 +463,7 @@ export interface GroupMembers {
  */
 export const ENDED_HERE = "ended on this node";
 
-/** Why a node was stopped. */
+/** The failure that caused a node to stop. */
 export interface StatusFailure {
   readonly code: ProblemCode;
   readonly why: string;
@@ -490,7 +492,7 @@ export interface PastEvent extends Pick<EventLine, "at" | "stream" | "text" | "c
   readonly seq: number;
   /** The other member that reported this event about itself; null for this node's own events. */
   readonly node: string | null;
-  /** The values for the placeholders in the event's reason message, keyed by name. */
+  /** The values for the placeholders in the event's message template, keyed by name. */
   readonly args: Readonly<Record<string, string | number>>;
 }
 

@@ -10,7 +10,7 @@ import type { Instant } from "../base/time.ts";
 import { NodeCore, type NodeEffect, type NodeEvent, type NodeOptions } from "../node/mod.ts";
 import { printData } from "./plain_data.ts";
 
-/** The version of the format, in the first line of a recording. */
+/** The format name and version, written in the first line of a recording. */
 export const FORMAT = "pentad.recording/1";
 
 /** The first line of a recording. */
@@ -27,7 +27,7 @@ export interface Beginning {
   readonly ahead: number;
 }
 
-/** The input of one step, and a checksum of the resulting effects. */
+/** The input to one step of the node's state machine, and a checksum of its output. */
 export interface Entry {
   readonly now: Instant;
   readonly ahead: number;
@@ -42,12 +42,12 @@ export interface Entry {
   readonly crc: number;
 }
 
-/** Records when a step's effects finished executing. */
+/** Records when the I/O requested by one step of the state machine had been carried out. */
 export interface Settled {
   readonly settled: readonly [began: Instant, now: Instant];
 }
 
-/** Returns the checksum of a list of effects. */
+/** Returns the checksum of a list of effects (the outputs of the node's state machine). */
 export function crcOf(effects: readonly NodeEffect[]): number {
   return crc32(encodeText(printData(effects)));
 }

@@ -28,13 +28,13 @@ class FormerWall extends Wall {
   }
 }
 
-/** One step of a replay. */
+/** The result of replaying one recorded event. */
 export interface Replayed {
   /** Step number, starting at 1. */
   readonly step: number;
   readonly now: Instant;
   readonly effects: readonly NodeEffect[];
-  /** False if the step's effects differ from those in the recording. */
+  /** False if replaying the event produced different output from the recorded run. */
   readonly same: boolean;
 }
 
@@ -58,7 +58,7 @@ export class Replay {
     this.#core = new NodeCore({ ...options, wall: this.#wall }, now);
   }
 
-  /** Processes the next line of the recording; returns null if the line is not a step. */
+  /** Processes the next line of the recording; returns null if it holds only timing information. */
   next(line: string): Replayed | null {
     const entry = parseData(line) as Entry | Settled;
     if ("settled" in entry) {

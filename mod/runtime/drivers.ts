@@ -25,7 +25,7 @@ import type { RuntimeOptions } from "./runtime_options.ts";
 /** Numbers that identify which core a frame on the peer channel belongs to. */
 export const PEER_STREAM = { config: 2, ha: 3 } as const;
 
-/** The drivers, which carry out a node's effects through its ports. */
+/** The drivers, which perform the I/O that a node's state machine requests. */
 export interface Drivers {
   readonly udp: UdpDriver;
   readonly persist: PersistDriver;
@@ -48,7 +48,7 @@ export interface DriverParts {
   readonly onFrame: (from: NodeId, stream: number, bytes: Uint8Array) => void;
   readonly onSend: Required<PeerEvents>["onSend"];
   readonly onPeer: Required<PeerEvents>["onPeer"];
-  /** The session key of an open join ticket; null if no open ticket has this ID. */
+  /** Returns a join ticket's session key; null if the ticket is unknown or no longer valid. */
   readonly ticketKey: (ticket: string) => Uint8Array | null;
   readonly onFatal: (why: string) => void;
 }
@@ -149,8 +149,8 @@ export function standDown(
   const again = clock.timer(kill);
   function kill(): void {
     action.killAll((failure) => {
-      // Killing fails, for instance, if the keeper process was lost; a new keeper will have started
-      // by the next attempt.
+      // Retry if killing the resources failed. That happens, for instance, if the keeper process
+      // was lost; a new keeper will have started by the next attempt.
       if (failure !== null) return again.set(after(clock.now(), againMs));
       watchdog.perform({ kind: "watchdog-disarm" });
       done();

@@ -16,7 +16,7 @@ export interface FarewellParts {
   readonly send: (to: NodeId, bytes: Uint8Array) => void;
 }
 
-/** Repeatedly sends the final messages of one incarnation. */
+/** Repeatedly sends a failed node's final messages to the other members. */
 export class Farewell {
   readonly #parts: FarewellParts;
   readonly #timer: TimerHandle;
@@ -27,7 +27,7 @@ export class Farewell {
     this.#timer = parts.clock.timer(() => this.#send());
   }
 
-  /** Sends these frames from now on, in place of the earlier ones. */
+  /** Sends the messages `frames` now and periodically from then on, replacing any earlier ones. */
   say(frames: readonly Uint8Array[]): void {
     this.#frames = frames;
     this.#send();

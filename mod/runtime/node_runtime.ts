@@ -82,7 +82,8 @@ export class NodeRuntime {
    */
   #standing: (() => void)[] | null = null;
   /**
-   * True if the node has stopped because of a {@link LASTING} problem and still serves its mount.
+   * True if the node has stopped because of a {@link LASTING} problem, but still serves reads of
+   * `/etc/pve`.
    */
   #onlyReads = false;
   #farewell: Farewell | null = null;
@@ -108,8 +109,8 @@ export class NodeRuntime {
   }
 
   /**
-   * Handles an unusable database. If other members hold its content, this node starts with a new
-   * database and gets the content from them.
+   * Handles an unusable configuration database. If other members hold its content, this node starts
+   * with a new database and gets the content from them.
    */
   #onLoss(damage: DatabaseDamage): void {
     const { self, spec } = this.#options;
@@ -151,7 +152,9 @@ export class NodeRuntime {
     return this.#ports.clock.now();
   }
 
-  /** Sends a request to the cores that serve it; the answer is a fact with the request's tag. */
+  /**
+   * Passes a request to the cores that handle it; the answer is a notification with the same tag.
+   */
   request(request: Request): void {
     this.#feed({ stream: "node", event: { kind: "request", request } });
   }
@@ -203,8 +206,8 @@ export class NodeRuntime {
   }
 
   /**
-   * Reads one page of the history of changes, including everything applied so far; `failure`
-   * explains why that is not possible.
+   * Reads one page of the configuration history, which includes every change applied so far. On
+   * error, `done` receives the reason in `failure`.
    */
   history(
     ask: HistoryRequest,
@@ -223,8 +226,7 @@ export class NodeRuntime {
   }
 
   /**
-   * Sends the shutdown request again while the node is stopping its resources, which skips all
-   * optional waiting.
+   * Speeds up a shutdown in progress: repeating the shutdown request skips all optional waits.
    */
   hurry(): void {
     if (this.#draining !== null) this.request({ request: "ha.shutdown", tag: "hurry" });
@@ -249,8 +251,8 @@ export class NodeRuntime {
   }
 
   /**
-   * Stops taking part in the cluster, without notifying the other nodes. The mount, if there is
-   * one, stays.
+   * Stops taking part in the cluster, without notifying the other nodes. If the replicated tree is
+   * mounted, it stays mounted.
    */
   #abandon(): void {
     if (this.#stopped) return;
@@ -334,9 +336,9 @@ export class NodeRuntime {
   }
 
   /**
-   * Lets programs still read the tree after a {@link LASTING} problem. The node stays in this state
-   * until its disk is repaired. Without the mount, programs would write to the bare directory,
-   * and other nodes would never receive those files.
+   * Keeps the mounted `/etc/pve` readable after a {@link LASTING} problem. The node stays in this
+   * state until its disk is repaired. Without the mount, programs would write to the underlying
+   * directory, and other nodes would never receive those files.
    */
   #serveEnded({ stream, event }: NodeEvent): void {
     const isCall = stream === "config" && event.kind === "fuse";
@@ -429,8 +431,8 @@ export class NodeRuntime {
     if (fact.fact === "join.keys") this.#drivers?.setKeys(fact.keys);
     this.#options.onFact?.(fact);
     if (fact.fact === "heartbeat.rewound") this.#endRewound(formatReason(fact.because));
-    // The config core reports `config.yielded` after `ha.empty`, once this node has handed over its
-    // leadership or no other node can take it.
+    // During a shutdown, `config.yielded` means that no resource runs here any more, and that this
+    // node has handed over its leadership or no other node can take it.
     if (fact.fact === "config.yielded" && this.#draining !== null) {
       const done = this.#draining;
       this.#draining = null;
@@ -484,7 +486,7 @@ export class NodeRuntime {
     if (LASTING.includes(code)) this.#onlyReads = true;
     else this.stop();
     this.#abandon();
-    // A failed node that keeps serving its mount still needs its timer. Set it here, because the
+    // A failed node that keeps serving `/etc/pve` still needs its timer. Set it here, because the
     // failure may have interrupted the event processing that normally sets it.
     if (this.#onlyReads && this.#core !== null) this.#timer.set(this.now());
     const drivers = this.#drivers;

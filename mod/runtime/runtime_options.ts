@@ -36,10 +36,10 @@ export interface RuntimeOptions extends KeyRing {
    * The addresses that this node listens on, for heartbeat links and the peer channel: `HOST:PORT`.
    */
   readonly bind: { readonly links: readonly string[]; readonly peer: string };
-  /** ID of the group that owns the files of the mount; default 0. */
+  /** ID of the group that owns the files in `/etc/pve`; default 0. */
   readonly groupId?: number;
   /**
-   * Limits on the length of the log and on the chunks of a snapshot; by default, `CONFIG_LIMITS`.
+   * Limits on the Raft log length and on snapshot chunks; by default, `CONFIG_LIMITS`.
    */
   readonly configLimits?: ConfigLimits;
   /**

@@ -1,4 +1,4 @@
-/** Lets a capture see what a node exchanges with other nodes and with disks. @module */
+/** Lets `pentad capture` observe a node's traffic with other nodes and with disks. @module */
 import type { NodeId } from "../base/id.ts";
 import type { NodeEffect, NodeEvent } from "../node/mod.ts";
 
@@ -6,11 +6,11 @@ import type { NodeEffect, NodeEvent } from "../node/mod.ts";
 export interface Tap {
   /** Called after the node has processed the event. */
   received(event: NodeEvent): void;
-  /** Called when the effect is carried out. */
+  /** Called when the node carries out an effect (an I/O request), such as sending a packet. */
   sent(effect: NodeEffect): void;
   /**
-   * Called when a frame leaves on the peer channel, which may be later than its effect; `dropped`
-   * is the reason if the frame was dropped instead, or null.
+   * Called when a message to another node is actually sent, which can be some time after it was
+   * requested. If it was dropped instead, `dropped` gives the reason; otherwise it is null.
    */
   sentFrame(
     to: NodeId,

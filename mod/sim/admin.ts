@@ -13,7 +13,7 @@ import type { Operation, Outcome, Transaction } from "../streams.ts";
 import type { SimCluster, SimNode } from "./cluster.ts";
 import { Happening } from "./world.ts";
 
-/** How long to wait if no node can accept a change. */
+/** Delay before a configuration change is retried if no node can accept it. */
 const AGAIN_MS = 500;
 /** How long to wait for the answer to a change before retrying it. */
 const PATIENCE_MS = 1000;
@@ -32,20 +32,25 @@ const OUTDATED: readonly string[] = [
 export const RULES_FILE = "ha/rules.cfg";
 export const DATACENTER_FILE = "datacenter.cfg";
 
-/** The ID of resource number `at` of a run. The four resource types alternate. */
+/**
+ * Returns the ID of the simulated resource with index `at`, cycling through four resource types.
+ */
 export function drawnResource(at: number): ResourceId {
   const names = [`exec:r${at}`, `ip:10.9.0.${at}`, `ocf:r${at}`, `systemd:r${at}`];
   return resourceId(names[at % names.length] ?? "");
 }
 
-/** The ID of virtual machine number `at` of a run. */
+/** Returns the resource ID of the simulated virtual machine with index `at`. */
 export function drawnMachine(at: number): ResourceId {
   return resourceId(`vm:${FIRST_VMID + at}`);
 }
 
 const FIRST_VMID = 100;
 
-/** The IDs of all resources of a run, the virtual machines last. Plans refer to them by index. */
+/**
+ * Returns the IDs of all resources in a simulation run, with the virtual machines last. The run's
+ * plan refers to them by index.
+ */
 export function runResources(
   { resources, machines }: { readonly resources: number; readonly machines: number },
 ): readonly ResourceId[] {
@@ -141,7 +146,7 @@ export class Admin {
   }
 }
 
-/** Gives the requests of one administrator their IDs and tags. */
+/** Assigns IDs and tags to a simulated administrator's requests. */
 class Signer {
   #requests = 0;
   #tags = 0;
@@ -158,8 +163,8 @@ class Signer {
 }
 
 /**
- * The changes of one file. Each is retried until a node gives a final answer, and only then is the
- * next one sent: otherwise a delayed request could undo a later one.
+ * A queue of changes to one file. Each is retried until a node gives a final answer, and only then
+ * is the next one sent: otherwise a delayed request could undo a later one.
  */
 class Changes {
   readonly #cluster: SimCluster;
@@ -195,8 +200,8 @@ class Changes {
     if (!node?.runtime) return;
     const { runtime, answers } = node;
     const { config } = runtime.node;
-    // The node that should answer may die or hang. Another one may get the same request, because
-    // the request ID prevents it from being applied twice.
+    // Reuse the transaction when retrying on another node, as the previous node may have died or
+    // hung. This is safe, because the request ID prevents it from being applied twice.
     const transaction = this.#transaction ??= this.#signer.sign(config, make(config));
     const tag = this.#signer.tag();
     answers.set(tag, (outcome) => this.#onAnswer(transaction, outcome));
@@ -239,7 +244,8 @@ export function wholeFile(
 /** The properties that a new resource gets, depending on its kind. */
 function wantsOf(id: ResourceId): readonly (readonly [string, string])[] {
   if (id.startsWith("exec:")) return [["command", "run"]];
-  // The default stop timeout, two minutes, is longer than a repaired cluster may take to settle.
+  // Shorten the stop timeout: the default of two minutes exceeds the time that the simulation
+  // allows a cluster to settle after its faults are repaired.
   if (id.startsWith("vm:")) return [["stop_timeout", "10"]];
   return id.startsWith("ocf:") ? [["agent", "sim:Dummy"]] : [];
 }

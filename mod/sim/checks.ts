@@ -26,16 +26,19 @@ export interface Violation {
 /** Checks the invariants of one simulated cluster. */
 export class Checks {
   readonly violations: Violation[] = [];
-  /** Resources that may run twice, as long as only the instance started last can write. */
+  /**
+   * Resources that are allowed to run on two hosts at once, provided that only the instance started
+   * last can write.
+   */
   readonly writers = new Set<ResourceId>();
   readonly #cluster: SimCluster;
   readonly #leaders = new Map<number, NodeId>();
-  /** CRC chain of the committed log, by log index, as the first node reported it. */
+  /** CRC chain of the committed log, by log index, as first reported by any node. */
   readonly #chains = new Map<number, number>();
-  /** Rolling CRC of the configuration tree, by applied log index, as the first node reported it. */
+  /** Rolling CRC of the configuration tree, by applied log index, as first reported by any node. */
   readonly #crcs = new Map<number, number>();
   /**
-   * Content hash of the tree and its locks, by applied log index, as the first node reported it.
+   * Content hash of the tree and its locks, by applied log index, as first reported by any node.
    */
   readonly #contents = new Map<number, number>();
   /**
@@ -91,7 +94,7 @@ export class Checks {
   }
 
   /**
-   * Checks the node's claim that a majority received a packet that it sent at `provenAt` or later.
+   * Verifies a node's claim that a majority has received its heartbeats from `provenAt` or later.
    */
   #onProof(node: SimNode, provenAt: Instant): void {
     const share = this.#shareThatGot(node, provenAt);
@@ -238,7 +241,7 @@ export class Checks {
     }
   }
 
-  /** Checks that a node resets its watchdog timer only while the node holds its lease. */
+  /** Checks that a node never sends a watchdog keepalive without holding its lease. */
   #onPet(node: SimNode): void {
     const { keeper, clock } = node.host;
     if (keeper.lease === null || keeper.lease <= clock.now()) {

@@ -32,8 +32,8 @@ const DISK_BYTES = 8 * 1024 * 1024;
 /** Time before a dead daemon is restarted. */
 const RESTART_MS: Range = [50, 2000];
 /**
- * How long a daemon whose disk is full or read-only keeps running before it exits. A real daemon
- * waits for space instead.
+ * How long a simulated daemon whose disk is full or read-only keeps running before it exits. A real
+ * daemon waits for free disk space instead.
  */
 const STANDS_MS: Range = [0, 8000];
 /** How long the next daemon takes to start after the old one was stopped for a restart. */
@@ -76,7 +76,7 @@ export interface ClusterEvents {
 
 /** One host and the node on it. */
 export class SimNode {
-  /** The node's ID; for a spare host, the ID that it was given most recently. */
+  /** The node's ID; for a spare host, which can join and leave, the one most recently assigned. */
   id: NodeId;
   /** The cluster spec with which the node starts; null while it is not a member. */
   spec: ClusterSpec | null = null;
@@ -187,7 +187,7 @@ export class SimCluster {
     return node;
   }
 
-  /** Makes a spare host join; it starts with an empty database. */
+  /** Adds a spare host to the cluster; it starts with an empty database. */
   admit(node: SimNode, id: NodeId, spec: ClusterSpec): void {
     this.dismiss(node);
     node.host.store.wipe();
@@ -231,7 +231,9 @@ export class SimCluster {
     runtime.request({ request: "ha.shutdown", tag: "host", how: "reboot" });
   }
 
-  /** The node with this index. */
+  /**
+   * Returns the node at index `at`, counting the initial members first and then the spare hosts.
+   */
   node(at: number): SimNode {
     const node = this.all[at];
     assert(node !== undefined, `Node ${at} exists`);
@@ -383,5 +385,5 @@ function specOf(
 }
 
 function nothing(): void {
-  // Does nothing, because no listener is set by default.
+  // Intentionally empty: this is the default callback.
 }

@@ -34,7 +34,7 @@ export interface Place {
   readonly line: number;
 }
 
-/** One part of a configuration, and what becomes of it. */
+/** A setting or section of the imported configuration, and what it becomes in pentad. */
 export interface Part extends Place {
   /** The setting or section, either quoted from the file or described in words. */
   readonly found: string;
@@ -54,7 +54,7 @@ export interface PlannedResource extends ImportedResource {
   readonly node: string | null;
 }
 
-/** A whole configuration in pentad's terms. */
+/** Another cluster manager's entire configuration, translated for pentad. */
 export interface Plan {
   readonly origin: Origin;
   /** The cluster's name; null if the configuration has none. */
@@ -68,7 +68,7 @@ export interface Plan {
   readonly files: readonly PlannedFile[];
 }
 
-/** Minimum number of resources in a rule of each kind. */
+/** Minimum number of resources that an HA rule must name, by rule type. */
 const RESOURCES_MIN: Readonly<Record<string, number>> = {
   "resource-affinity": 2,
   ordering: 2,
@@ -89,7 +89,7 @@ export function ruleName(id: string): string {
   return /^[A-Za-z]/.test(name) ? name : `r${name}`.slice(0, 64);
 }
 
-/** A part of a configuration that becomes a rule, alone or together with others. */
+/** An imported constraint or section that becomes an HA rule, or contributes to one. */
 export interface Found {
   /** The name of the constraint or section in the imported configuration. */
   readonly id: string;
@@ -111,7 +111,7 @@ interface ResourceDraft {
   readonly remark: string;
 }
 
-/** Collects the parts of a configuration while it is read. */
+/** Builds the import plan as another cluster manager's configuration is being read. */
 export class PlanWriter {
   readonly #parts: Part[] = [];
   readonly #resources = new Map<string, ResourceDraft>();
@@ -146,8 +146,8 @@ export class PlanWriter {
   }
 
   /**
-   * Sets resource properties that are derived from elsewhere in the configuration; does nothing if
-   * the resource does not exist.
+   * Sets additional properties on a resource, such as those derived from a constraint; does nothing
+   * if the resource is not in the import plan.
    */
   set(id: string, more: Readonly<Record<string, string>>): void {
     const draft = this.#resources.get(id);
@@ -165,7 +165,7 @@ export class PlanWriter {
     this.ruleOf([{ id: rule.id, place, text, remark }], rule);
   }
 
-  /** Adds a rule that is derived from several parts of the configuration. */
+  /** Adds an HA rule that is derived from several imported constraints or sections. */
   ruleOf(found: readonly Found[], rule: ImportedRule): void {
     for (const { place } of found) this.#note(place);
     this.#rules.push({ found, rule });

@@ -14,9 +14,9 @@ const FILE_BYTES_MAX = 64 * 1024 * 1024;
 /** The configuration files to look for in a directory that is not a copy of `/etc/pve`. */
 const KNOWN_FILES = ["config.db", "corosync.conf", "cib.xml", "keepalived.conf"] as const;
 
-/** How a configuration is imported. */
+/** Options for importing a configuration. */
 export interface ImportOptions {
-  /** True if disks are to be named by their paths, for hosts without `qm`. */
+  /** True to refer to guest disks by path, for hosts without Proxmox VE's `qm` tool. */
   readonly byPath: boolean;
 }
 
@@ -96,7 +96,7 @@ async function ofText(
   throw unknown(`${name} is not in a known format`);
 }
 
-/** Imports one configuration file per host. This applies only to keepalived. */
+/** Imports keepalived configuration files, one per host; throws for any other kind of file. */
 async function ofHosts(io: Io, paths: readonly string[]): Promise<Plan> {
   const hosts = paths.map(async (given) => {
     const path = await isFolder(given) ? `${given}/keepalived.conf` : given;

@@ -2,7 +2,7 @@
 import { rulesText } from "../../api/imported_sections.ts";
 import type { Plan } from "./plan.ts";
 
-/** Returns the cluster as `pentad simulate` reads it, with its resources where they run now. */
+/** Describes the imported cluster for `pentad simulate`, with each resource on its current node. */
 export function simulationFile({ nodes, witness, resources, rules, files }: Plan): object {
   return {
     nodes: nodes.map((name) => ({ name })),

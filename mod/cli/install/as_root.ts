@@ -7,8 +7,8 @@ import { type Problem, ProblemError } from "../../base/problem/problem.ts";
 import { failureCode } from "../../host/database_failure.ts";
 
 /**
- * Runs `body`. Throws a problem with its own code if this user lacks the permission, or if the disk
- * is full or read-only.
+ * Runs `body`. Converts errors caused by missing permissions, or by a full or read-only disk, into
+ * a ProblemError with a specific code.
  */
 export function asRoot<T>(body: () => T): T {
   try {

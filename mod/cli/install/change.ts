@@ -82,8 +82,8 @@ export async function change(
     [places.program, places.previous].map((path) => linkItem(places, path, target)),
   );
   const wasQuorate = (await statusOf(cli))?.quorate ?? false;
-  // The version that an interrupted upgrade switched to was never proven to work, so a later
-  // rollback must skip it.
+  // If an interrupted upgrade switched to the current version, that version was never verified. Do
+  // not record it as the previous version, or a later rollback would return to it.
   const unproven = verb === "upgrade" && cut?.verb === verb && cut.done && cut.from !== target;
   const from = unproven ? cut.from : before;
   if (before !== target) {
@@ -141,8 +141,8 @@ function moveBack(
 
 /**
  * Replaces the systemd unit before a restart, so that each version runs with its own unit. Does
- * nothing if the existing unit does not belong to pentad, or if the version does not report its
- * unit.
+ * nothing if the existing unit does not belong to pentad, or if `text` is null because the version
+ * is too old to supply its unit.
  */
 export function renewUnit(places: Places, text: string | null): void {
   if (text === null || linkAt(places.unit) === null || !isOwnFile(places.unit)) return;
@@ -186,7 +186,7 @@ export async function statusOf(cli: Cli): Promise<StatusDocument | null> {
  */
 export type Served = "done" | "none" | { readonly failure: string };
 
-/** Makes systemd reload its units, and runs a command on the pentad service. */
+/** Runs `systemctl daemon-reload`, then `systemctl` with `words` on the pentad service. */
 export async function serve(places: Places, ...words: readonly string[]): Promise<Served> {
   if (places.root !== "" || !systemdRuns()) return "none";
   await systemctl("daemon-reload");

@@ -9,8 +9,8 @@ import { isNodeName } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 
 /**
- * The paths of pentad's files. All are below `root`, which is "" on a host, and a directory for a
- * test or an image.
+ * The paths of pentad's files. All start with `root`, which is normally "", but is a directory in
+ * tests and when installing into a disk image.
  */
 export interface Places {
   readonly root: string;
@@ -26,7 +26,7 @@ export interface Places {
   readonly witnessUnit: string;
   readonly witnessSettings: string;
   readonly witnessState: string;
-  /** Where the single executable unpacks itself for the witness server. */
+  /** The directory where the self-extracting executable is unpacked to run a witness server. */
   readonly witnessCache: string;
   readonly completion: string;
   /** The man page directory, with a subdirectory for each section. */
@@ -39,7 +39,7 @@ export interface Places {
   readonly run: string;
   /** Default mount point of the replicated tree. */
   readonly mount: string;
-  /** Where the single executable unpacks itself when root runs it. */
+  /** The directory where the self-extracting executable is unpacked when root runs it. */
   readonly cache: string;
 }
 
@@ -90,7 +90,8 @@ export function unitFor(unit: string, program: string): string {
 }
 
 /**
- * The markers of an upgrade or rollback in progress: links to the version that was in use before.
+ * Returns the paths of the symlinks that mark an upgrade or rollback as in progress. Each points to
+ * the version that was in use before.
  */
 export function announcements(
   { versions }: Places,
@@ -103,7 +104,7 @@ export function versionFile({ versions }: Places, version: string): string {
   return `${versions}/${version}/pentad`;
 }
 
-/** True if a link points to a version of pentad, in the form that this program creates. */
+/** True if the symlink target `target` is the path of an installed version's executable. */
 export function isOwnLink({ root, versions }: Places, target: string): boolean {
   const inside = versions.slice(root.length);
   return target.startsWith(`${inside}/`) && /^[^/]+\/pentad$/.test(target.slice(inside.length + 1));
@@ -114,7 +115,7 @@ Description=pentad cluster node
 Documentation=man:pentad(8)
 `;
 
-/** True if any version of this program wrote this unit, completion or manual page. */
+/** True if `text` is a systemd unit, shell completion or man page written by any pentad version. */
 export function isOwnText(text: string): boolean {
   // Check only the first lines of a unit, so that it is recognized even if the rest is damaged.
   return text.startsWith(UNIT_HEAD) || text.startsWith(WITNESS_UNIT_HEAD) ||
@@ -178,8 +179,8 @@ Documentation=man:pentad-witness(8)
 /**
  * The unit of a witness server. It runs as a dedicated user, has read-only access to the host's
  * files, and starts no other programs. It does not start on a node of a cluster, because it could
- * not be the third vote there. The single executable may have to unpack itself, which it does in
- * the cache directory.
+ * not be the third vote there. It has a cache directory, where the self-extracting executable is
+ * unpacked.
  */
 export const WITNESS_UNIT = `${WITNESS_UNIT_HEAD}After=network-online.target local-fs.target
 Wants=network-online.target
@@ -227,7 +228,7 @@ export const OTHER_LINK_PORT = 5415;
 const PEER_PORT = 5406;
 
 /**
- * The initial settings of a host, from its name and address. Throws a ProblemError if the name is
+ * Builds a host's initial settings from its name and address. Throws a ProblemError if the name is
  * not valid for a node, or if there is no address.
  */
 export function settingsOf(

@@ -46,8 +46,8 @@ export function foreign(path: string): ProblemError {
 }
 
 /**
- * Describes a file with this content. An existing file that pentad did not write is foreign, and so
- * is a link (such as that of a masked unit).
+ * Describes a file to install. An existing file that pentad did not write counts as someone else's,
+ * and so does a symlink (a masked systemd unit, for example).
  */
 export function fileItem(
   path: string,
@@ -76,7 +76,7 @@ export function isOwnFile(path: string): boolean {
   return info.size === 0 || (text !== null && isOwnText(text));
 }
 
-/** Describes an installed copy of the program. */
+/** Describes a copy of the executable `source` to install at `path`. */
 export function programItem(path: string, source: string): Item {
   const isDone = () => {
     const [there, wanted] = [infoAt(path), infoAt(source)];
@@ -118,7 +118,7 @@ export function isOwnPlace(places: Places, path: string): boolean {
   return target === null || isOwnLink(places, target);
 }
 
-/** Describes a directory with this mode. */
+/** Describes a directory that the installation creates with the permissions `mode`. */
 export function folderItem(path: string, mode: number): Item {
   return {
     path,
@@ -177,7 +177,7 @@ export function removeEmpty({ root, versions, man }: Places): void {
 
 /**
  * Removes the sockets, locks and mount point that a node created while it was running. Does nothing
- * if the node's keeper is still guarding running resources.
+ * if the node's keeper is still running.
  */
 export function removeRuntime({ root, run, mount }: Places): void {
   if (isKept(run)) return;

@@ -12,7 +12,7 @@ import { saysFull } from "./as_root.ts";
 import { announcements, isOwnText, type Places, versionFile } from "./places.ts";
 import { type Item, programItem } from "./plan.ts";
 
-/** The output of `FILE version --json`. */
+/** What a pentad executable prints when it is run with `version --json`. */
 export interface ProgramVersion {
   readonly version: string;
   readonly formats: Formats;
@@ -30,7 +30,7 @@ export interface ProgramVersion {
 const VERSION = /^[0-9A-Za-z][0-9A-Za-z.+-]{0,63}$/;
 
 /**
- * Number of bytes at the beginning of an executable that contain the shell script that unpacks it.
+ * Number of bytes to read to get the header script of a self-extracting executable.
  */
 const SCRIPT_BYTES = 8192;
 
@@ -46,7 +46,7 @@ export async function versionOf(file: string): Promise<ProgramVersion> {
   } catch (error) {
     throw fail(`cannot be run: ${error instanceof Error ? error.message : String(error)}`);
   }
-  // Check for a full disk: the executable has to unpack itself before it can print its version.
+  // Check for a full disk: a self-extracting executable needs space even to print its version.
   const said = new TextDecoder().decode(answer.stderr).trim();
   if (!answer.success && saysFull(said)) throw new ProblemError("install.disk-full", said);
   if (!answer.success) throw fail(`exited with code ${answer.code} when asked for its version`);
@@ -69,9 +69,9 @@ export async function versionOf(file: string): Promise<ProgramVersion> {
 }
 
 /**
- * False if an executable that unpacks itself is incomplete, for example because copying it was
- * interrupted. It may run nevertheless: if this host has unpacked a complete copy before, only the
- * script at its beginning is needed, until the cache is cleared.
+ * False if a self-extracting executable is truncated, for example by an interrupted copy. Running
+ * it is not a reliable test: its header script alone works as long as the files extracted from a
+ * complete copy are still cached.
  */
 function isWhole(file: string): boolean {
   const bytes = Deno.readFileSync(file);
@@ -96,8 +96,7 @@ export async function placeOf(
   const plain = versionFile(places, version);
   const item = programItem(plain, file);
   if (item.isDone()) return { item, target: inside(plain) };
-  // A hash distinguishes builds of the same version. It is added as build metadata, as Semantic
-  // Versioning calls it.
+  // Append a hash as SemVer build metadata, to distinguish builds of the same version.
   const build = toHex(sha256(Deno.readFileSync(file))).slice(0, 8);
   const own = versionFile(places, `${version}${version.includes("+") ? "." : "+"}${build}`);
   // The links whose targets must not be overwritten: the current version, the previous version, and

@@ -37,8 +37,8 @@ import { stopWitness, upgradeWitness } from "../witness/service.ts";
 import { provideWatchdog } from "./watchdog.ts";
 
 /**
- * Time limit for a keeper to exit: after its daemon has stopped, it first waits a few seconds for
- * another daemon.
+ * Time limit for a keeper to exit: after its daemon has stopped, it first waits a few seconds in
+ * case a new daemon starts.
  */
 const KEEPER_LIMIT_MS = 15_000;
 const LOOK_MS = 100;
@@ -86,7 +86,7 @@ export async function install(cli: Cli, ask: InstallOptions): Promise<void> {
   if (!ask.dryRun) { for (const item of missing) asRoot(() => item.make()); }
   report(cli, ask.dryRun, missing.map(({ path, what }) => `${path}   ${what}`));
   for (const note of settings.notes) cli.print.note(note);
-  // Check the watchdog only on the host itself: an image will be used on another host.
+  // Skip the watchdog check when installing into a disk image, which will run on another host.
   if (places.root === "") await provideWatchdog(cli, places.settings, ask.dryRun);
   if (ask.dryRun) {
     cli.exit = missing.length === 0 ? EXIT.ok : EXIT.changes;
@@ -120,8 +120,8 @@ export async function install(cli: Cli, ask: InstallOptions): Promise<void> {
 }
 
 /**
- * Throws if this host is a member of a cluster and this program, to be installed at `target`, uses
- * different formats from the installed one.
+ * Throws if this host is a member of a cluster and the version to be installed at `target` uses
+ * wire or disk formats that are incompatible with the installed version's.
  */
 async function mustFit(places: Places, target: string): Promise<void> {
   const installed = linkAt(places.program);
@@ -202,16 +202,17 @@ export async function uninstall(
   }
   const there = brought(places, how.purge).filter((path) => linkAt(path) !== null);
   if (!how.dryRun) {
-    // Do not stop a unit of the same name that belongs to another service.
+    // Stop and disable the systemd service only if pentad wrote its unit file.
     if (isOwnFile(places.unit)) await serve(places, "disable", "--now");
     if (linkAt(places.witnessUnit) !== null && isOwnFile(places.witnessUnit)) {
       await stopWitness(places.root);
     }
-    // Release the mount point, except when uninstalling from a disk image: the path recorded in the
-    // image would wrongly be looked up on this host.
+    // Make the immutable mount point an ordinary directory again. Skip this when uninstalling from
+    // a disk image: the path recorded in the image would wrongly be looked up on this host.
     if (places.root === "") {
       await freeMountPoint(places.state);
-      // Also release the default mount point, in case the state directory that records it is gone.
+      // Also make the default mount point an ordinary directory again, in case the state directory,
+      // which records the actual mount point, is gone.
       await freeFolder(places.mount);
     }
     for (const path of there) asRoot(() => remove(path));
@@ -228,8 +229,8 @@ export async function uninstall(
 }
 
 /**
- * Cleans up after a stopped node when a package manager removes pentad: lifts the protection from
- * the mount point, and deletes the unpacked program.
+ * Cleans up after a stopped node when a package manager removes pentad: clears the mount point's
+ * immutable flag, and deletes the files that the executable has extracted.
  */
 export async function release(places: Places): Promise<void> {
   await freeMountPoint(places.state);
@@ -238,8 +239,8 @@ export async function release(places: Places): Promise<void> {
 }
 
 /**
- * Removes the files that the executable has unpacked. A keeper that still uses them exits soon
- * after its daemon, unless it has resources to guard.
+ * Removes the files that the self-extracting executable has unpacked. If a keeper is still using
+ * them, waits for it: it exits soon after its daemon, unless resources are still running.
  */
 async function clearCache({ cache }: Places): Promise<void> {
   const end = performance.now() + KEEPER_LIMIT_MS;
@@ -292,7 +293,7 @@ function leftBy(
   );
 }
 
-/** Describes why this host counts as a member; null if it is not one. */
+/** Describes why this host counts as a cluster member; null if it is not one. */
 async function memberOf(cli: Cli, places: Places): Promise<string | null> {
   const now = places.root === "" ? await statusOf(cli) : null;
   const name = now?.node?.name;

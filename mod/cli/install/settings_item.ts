@@ -81,8 +81,8 @@ export function planWitnessSettings(path: string, listen: string): SettingsPlan 
 }
 
 function writing(item: Item): SettingsPlan {
-  // Skip the usual check for foreign files: a settings file has no marker to show that pentad wrote
-  // it, and the caller has already verified that any existing file is unedited.
+  // Skip the usual check that pentad wrote the file being replaced: a settings file has no marker
+  // to show that, and the caller has already verified that any existing file is unedited.
   return { items: [{ ...item, isForeign: () => false }], notes: [] };
 }
 

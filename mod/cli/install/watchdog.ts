@@ -27,8 +27,7 @@ export async function provideWatchdog(cli: Cli, path: string, dryRun: boolean): 
     const softdogRefusal = await loadSoftdog();
     facts = { ...watchdogHost(""), softdogRefusal };
   }
-  // `daemon: true` means that a watchdog in use counts as used by pentad, and not by another
-  // program.
+  // `daemon: true`: if the watchdog is in use, assume that pentad is the program using it.
   const { what, fix } = watchdogFinding(facts, { watchdog, softdog, daemon: true });
   cli.print.note(`watchdog: ${what}${fix === "" ? "" : `; ${fix}`}`);
 }

@@ -23,8 +23,8 @@ export interface DeployOrder extends JoinOrder {
   readonly name: string | null;
   readonly address: string | null;
   /**
-   * True if the host replaces the member of the same name; an administrator confirms that this
-   * member is off for good.
+   * True if the new host replaces the member of the same name. By setting this, the administrator
+   * confirms that the old member is permanently switched off.
    */
   readonly replace: boolean;
   /** True to only install the program, without joining. */
@@ -40,7 +40,7 @@ const LOOK_MS = 500;
 const REPLACE_MS = 120_000;
 /** Transient problems after which removing a member is retried. */
 const BUSY: readonly ProblemCode[] = ["config.member-in-use", "config.membership-busy"];
-/** How many minutes the ticket is valid; it is used immediately. */
+/** Lifetime of the join ticket in minutes; short, because the ticket is used immediately. */
 const TICKET_MINUTES = 5;
 interface Step {
   readonly name: string;
@@ -132,8 +132,8 @@ class FarHost {
   }
 
   /**
-   * Installs the program. This also repairs an installation, so it runs even if the same file is
-   * already there.
+   * Installs pentad on the remote host. This also repairs an installation, so it runs even if the
+   * host already has the same executable.
    */
   async #install(): Promise<string> {
     const { file } = this.#cli.wiring;
@@ -188,8 +188,8 @@ class FarHost {
       );
     }
     if ((await this.#namesake(there.node)) !== null) {
-      // If the host's name differs from `--name`, its settings were edited by hand and the option
-      // had no effect, so advise editing the settings instead.
+      // `--name` has no effect on a host whose settings file was edited by hand. So if the host's
+      // name differs from `--name`, advise changing the name in that file.
       const { name } = this.#order;
       const rename = name === null || name === there.node
         ? "choose another name with --name"
@@ -205,7 +205,7 @@ class FarHost {
     });
     const { disk, remotePentad } = this.#order;
     const shared = disk === null ? [] : ["--disk", disk];
-    // Pass the ticket on standard input, because every user can read command lines with `ps`.
+    // Pass the secret join ticket on standard input: any user can read command lines with `ps`.
     const words = [...remotePentad, "--json", "join", "--ticket", "-", ...shared];
     await this.#run(words, encodeText(`${ticket}\n`));
     return `"${there.node}" is a member of "${here.cluster.name}"`;

@@ -1,7 +1,7 @@
 /**
- * The guests and files that this host had before it joined, in the directory that becomes the mount
- * point. They are copied into the tree. If the tree has different content at one of their paths,
- * the join is refused before it changes anything.
+ * The guest definitions and other files that this host had in `/etc/pve` before it joined a
+ * cluster. They are copied into the cluster's replicated tree. If the tree has different content at
+ * one of their paths, the join is refused before it changes anything.
  *
  * @module
  */
@@ -19,24 +19,24 @@ const FILES_MAX = 2000;
 const FILE_BYTES_MAX = 1024 * 1024;
 const ALL_BYTES_MAX = 32 * 1024 * 1024;
 const DEPTH_MAX = 16;
-/** Suffix of the directory that holds the former contents of the mount point. */
+/** Suffix of the directory to which a join moves the existing contents of `/etc/pve`. */
 const KEPT = ".before-join";
 /** Maximum number of conflicting files that an error message names. */
 const NAMED_MAX = 10;
 /**
- * The links in a mounted tree that lead to the node's own directory (as in Proxmox VE's pmxcfs).
+ * The symlinks in `/etc/pve` that point into the local node's directory (as in Proxmox VE).
  */
 const OWN_FOLDERS = ["qemu-server", "lxc", "openvz", "local"];
 /** Matches the files in which the HA manager saves the last valid HA configuration. */
 const RECORD = /^ha\/[^/]+\.good$/;
 
-/** A file that this host had before it joined, and its path in the tree. */
+/** A file that this host had before it joined, and its path in the replicated tree. */
 export interface OwnFile {
   readonly path: string;
   readonly source: string;
 }
 
-/** Returns the files below a directory, with their paths in the tree; empty if there are none. */
+/** Lists the files under `root` that a join copies, with their paths in the replicated tree. */
 export function ownFiles(root: string, node: string): readonly OwnFile[] {
   const found: OwnFile[] = [];
   let bytes = 0;
@@ -79,8 +79,8 @@ export function refuseConflicts(files: readonly OwnFile[], copy: string): void {
 }
 
 /**
- * Moves the contents of the mount point aside, because the tree is mounted only on an empty
- * directory. Does nothing if the directory is empty.
+ * Moves the contents of the mount point aside, because the replicated tree is mounted only on an
+ * empty directory. Does nothing if the directory is empty.
  */
 export function setAside(mount: string): void {
   if (entriesOf(mount).length === 0) return;
@@ -103,17 +103,17 @@ export function putBack(mount: string): void {
 }
 
 /**
- * Returns the directory with the former contents of the mount point; null if there is none. It
- * exists until those files have been copied into the tree.
+ * Returns the directory to which a join has moved the contents of the mount point; null if there is
+ * none. It exists until those files have been copied into the replicated tree.
  */
 export function keptOf(mount: string | null): string | null {
   return mount !== null && isThere(`${mount}${KEPT}`) ? `${mount}${KEPT}` : null;
 }
 
 /**
- * Renames the directory with the former contents of the mount point, once its files are in the
- * tree. Otherwise rerunning the join would restore files that have since been removed from the
- * tree.
+ * Renames the directory to which a join moved the contents of the mount point, once those files are
+ * in the replicated tree. Otherwise rerunning the join would restore files that have since been
+ * removed from the tree.
  */
 export function retireKept(mount: string): string | null {
   if (keptOf(mount) === null) return null;
@@ -135,9 +135,9 @@ export function retiredOf(mount: string): string | null {
 }
 
 /**
- * Returns the path that a file of this host gets in the tree; null for files that are not copied:
- * secrets, files that exist only in a mounted tree, and the state files of a previous cluster's HA
- * manager, which would wrongly be applied to this cluster's nodes and resources.
+ * Returns the path that a file of this host gets in the replicated tree; null for files that are
+ * not copied: secrets, files that exist only in a mounted tree, and the state files of a previous
+ * cluster's HA manager, which would wrongly be applied to this cluster's nodes and resources.
  */
 function placeOf(inside: string, node: string): string | null {
   const [first = "", ...rest] = inside.split("/");

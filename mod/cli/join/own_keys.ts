@@ -17,10 +17,10 @@ const HOST_KEYS = ["ed25519", "ecdsa", "rsa"].map((kind) => `/etc/ssh/ssh_host_$
 const OWN_KEYS = ["id_ed25519", "id_ecdsa", "id_rsa"];
 
 /**
- * Links in ~/.ssh, and the files of the tree to which they lead. By default, OpenSSH reads files
- * with these names in addition to authorized_keys and known_hosts. Those two files are therefore
- * left alone, and the administrator's own entries in them allow a login even if the tree is not
- * mounted.
+ * Links in ~/.ssh, and the files in the replicated tree that they point to. By default, OpenSSH
+ * reads files with these names in addition to authorized_keys and known_hosts. Those two files are
+ * therefore left alone, and the administrator's own entries in them allow a login even if the tree
+ * is not mounted.
  */
 const LINKS: readonly (readonly [string, string])[] = [
   ["authorized_keys2", "priv/authorized_keys"],
@@ -54,8 +54,8 @@ export async function renewOwnKey(
 ): Promise<string> {
   const path = `${home}/.ssh/${OWN_KEYS[0]}`;
   const fresh = `${path}.new`;
-  // Create a key pair unless an interrupted renewal has left one. The `.new.pub` file shows that,
-  // because a renewal renames that file last.
+  // Create a key pair unless an interrupted key renewal has left one behind. A renewal renames the
+  // `.new.pub` file last, so that file exists only if the renewal did not finish.
   if (!isThere(`${fresh}.pub`)) {
     if (isThere(fresh)) Deno.removeSync(fresh);
     await makeKeyPair(fresh, comment);
@@ -86,8 +86,8 @@ export function ownHostKeys(paths: readonly string[] = HOST_KEYS): readonly Publ
 }
 
 /**
- * Makes sshd and ssh also read the keys in the tree. Returns messages about the files that were
- * left unchanged.
+ * Makes sshd and ssh also read the keys in the replicated tree, through symlinks in ~/.ssh. Returns
+ * a message for each link that was not created because another file is in its place.
  */
 export function linkTree(home: string, mount: string): readonly string[] {
   const left: string[] = [];

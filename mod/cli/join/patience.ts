@@ -11,8 +11,8 @@ const PASSING: readonly ProblemCode[] = [
 const LOOK_MS = 100;
 
 /**
- * Runs `body`, and retries it while it fails with a temporary problem, until the time limit for a
- * change has passed.
+ * Runs `body`, and retries it after transient errors until the command's timeout (`--wait`)
+ * expires.
  */
 export async function patiently<T>(cli: Cli, body: () => Promise<T>): Promise<T> {
   for (const end = performance.now() + cli.waitMs;;) {

@@ -39,7 +39,7 @@ export async function joinOverSsh(cli: Cli, order: JoinOrder, dryRun: boolean): 
   });
 }
 
-/** Reverts a join: leaves the cluster and removes this host's keys from it. */
+/** Reverts a join: leaves the cluster and removes this host's SSH keys from the cluster. */
 export async function undoJoin(cli: Cli, order: JoinOrder): Promise<void> {
   await withWork(cli, order, async (work) => {
     for (const name of ["programs", "host-key", "login"]) {

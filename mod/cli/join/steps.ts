@@ -26,11 +26,11 @@ import { keptOf, ownFiles, refuseConflicts, retireKept, setAside } from "./own_f
 import { linked, ownTrust, readTrusted, trust, untrusted } from "./trust.ts";
 import type { JoinWork } from "./work.ts";
 
-/** How often to check whether this node has its vote. */
+/** Interval at which a join polls the new node's status while waiting for it to be ready. */
 const LOOK_MS = 200;
 /** How long to wait until the new member and the other members hear each other's heartbeats. */
 const HEARD_MS = 10_000;
-/** How many minutes the ticket is valid; it is used immediately. */
+/** Lifetime of the join ticket in minutes; short, because the ticket is used immediately. */
 const TICKET_MINUTES = 5;
 
 /**
@@ -237,8 +237,8 @@ async function mergeFiles(work: JoinWork): Promise<string> {
   const kept = keptOf(here.mount);
   const files = kept === null ? [] : ownFiles(kept, here.node);
   for (const { path, source } of files) {
-    // Skip a file that is already in the tree: either the join has checked that its content is the
-    // same, or an earlier attempt has copied it.
+    // Skip a file that is already in the replicated tree: either the join has checked that its
+    // content is the same, or an earlier attempt has copied it.
     if (await existingVersion(cli, path, "quorum") > 0) continue;
     await makeFoldersAbove(cli, path);
     const reason = `file that ${here.node} had before it joined`;
@@ -263,8 +263,8 @@ async function untilVoter({ cli }: JoinWork): Promise<string> {
 }
 
 /**
- * Returns the other members, once all have been heard from on every link or the time limit has
- * passed.
+ * Waits until heartbeats from all other members have arrived on every network link, or until a
+ * timeout; then returns the status of those members.
  */
 async function heard(cli: JoinWork["cli"], self: string): Promise<StatusDocument["nodes"]> {
   for (const end = performance.now() + HEARD_MS;;) {

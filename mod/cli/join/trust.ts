@@ -1,7 +1,7 @@
 /**
  * Exchanges SSH keys between the two sides of a join. The login keys of both hosts are added to
- * `priv/authorized_keys` in the tree, and their host keys to `priv/known_hosts`, each only once. In
- * the end, every node trusts every other.
+ * `priv/authorized_keys` in the replicated tree, and their host keys to `priv/known_hosts`, each
+ * only once. In the end, every node trusts every other.
  *
  * @module
  */
@@ -52,21 +52,24 @@ export async function ownTrust(
   return { schema: "pentad.join-trust/1", node, names, key, hostKeys: ownHostKeys() };
 }
 
-/** Adds a node's keys to the tree. */
+/** Adds a node's SSH keys to the replicated tree. */
 export async function trust(cli: Cli, { node, names, key, hostKeys }: Trusted): Promise<void> {
   const why = `join of ${node}`;
   await editTreeFile(cli, AUTHORIZED_KEYS, (text) => withNodeKey(text, node, key), why);
   await editTreeFile(cli, KNOWN_HOSTS, (text) => withHost(text, names, hostKeys), why);
 }
 
-/** Removes a node's keys from the tree. */
+/** Removes a node's SSH keys from the replicated tree. */
 export async function distrust(cli: Cli, node: string, names: readonly string[]): Promise<void> {
   const why = `${node} leaves`;
   await editTreeFile(cli, AUTHORIZED_KEYS, (text) => withoutNodeKey(text, node), why);
   await editTreeFile(cli, KNOWN_HOSTS, (text) => withHost(text, names, []), why);
 }
 
-/** Returns the nodes whose root key is missing from the tree, because they joined with a ticket. */
+/**
+ * Returns the nodes whose SSH key for root is missing from the replicated tree, because they joined
+ * with a ticket instead of over SSH.
+ */
 export async function untrusted(cli: Cli, nodes: readonly string[]): Promise<readonly string[]> {
   const { text } = await readTreeFile(cli, AUTHORIZED_KEYS);
   const owners = new Set(text.split("\n").map(ownerOf));
@@ -91,8 +94,8 @@ export async function renewTrust(cli: Cli, node: string): Promise<string> {
 }
 
 /**
- * Updates the SSH keys in the tree after the name or the addresses of a node have changed. Does
- * nothing if the tree has no key for the node.
+ * Updates the SSH keys in the replicated tree after the name or the addresses of a node have
+ * changed. Does nothing if the tree has no key for the node.
  */
 export async function retrust(
   cli: Cli,
@@ -136,8 +139,8 @@ export function readTrusted(value: unknown): Trusted {
 }
 
 /**
- * Makes sshd on this host read the keys in the mounted tree; returns messages about what could not
- * be done.
+ * Makes sshd on this host read the cluster's SSH keys in `/etc/pve`; returns messages about what
+ * could not be done.
  */
 export async function linked(home: string, mount: string | null): Promise<readonly string[]> {
   if (mount === null) return ["the tree is not mounted here: sshd does not see the cluster's keys"];
@@ -147,8 +150,8 @@ export async function linked(home: string, mount: string | null): Promise<readon
 }
 
 /**
- * Returns a message about what to change if sshd reads keys only from `files`; null if nothing
- * needs to change.
+ * Returns advice on changing sshd's configuration if its authorized keys files (`files`) do not
+ * include the one with the cluster's keys; otherwise null.
  */
 export function unreadKeys(files: readonly string[] | null): string | null {
   if (files === null || files.some((file) => /(^|\/)\.ssh\/authorized_keys2$/.test(file))) {

@@ -35,8 +35,8 @@ export async function upgradeOthers(
     );
   }
   const others = nodes.filter(({ self }) => !self);
-  // Without a terminal, test the login up front on nodes whose SSH keys the cluster lacks. On a
-  // terminal, the user can confirm the host key and enter a password when each node's turn comes.
+  // In a non-interactive run, first test the SSH login to nodes for which the cluster has no keys.
+  // In an interactive run, the user can confirm each host key and enter a password when prompted.
   const strangers = cli.io.inputTerminal ? [] : await untrusted(cli, nodes.map(({ name }) => name));
   const isStranger = nodes.some(({ name, self }) => self && strangers.includes(name));
   for (const { name } of others.filter((each) => isStranger || strangers.includes(each.name))) {
@@ -76,8 +76,8 @@ async function onNode(
 }
 
 /**
- * Attributes a failed login to missing SSH keys if the cluster has none for one of the two nodes:
- * joining with a ticket does not exchange keys.
+ * Attributes a failed login to missing SSH keys if the cluster has none for the local or the remote
+ * node: joining with a ticket does not exchange keys.
  */
 async function loginFault(
   cli: Cli,

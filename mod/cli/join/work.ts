@@ -31,8 +31,8 @@ export class JoinWork {
   readonly cli: Cli;
   readonly order: JoinOrder;
   /**
-   * A private directory for this run, on a file system that is emptied at each boot. Other runs may
-   * work on other hosts at the same time.
+   * A private temporary directory, on a file system that is emptied at each boot. Each run of a
+   * command has its own, because several may be working on different hosts at once.
    */
   readonly folder: string;
   readonly #onSignal = ENDINGS.map((name) => [name, () => this.#endBy(name)] as const);
@@ -75,8 +75,8 @@ export class JoinWork {
   }
 
   /**
-   * Reads the descriptions of both hosts again. Returns how long the other host took to answer, in
-   * milliseconds.
+   * Refreshes the information about the local and the remote host (`join describe`). Returns how
+   * long the other host took to answer, in milliseconds.
    */
   async look(): Promise<number> {
     const started = performance.now();
@@ -111,7 +111,7 @@ export class JoinWork {
     );
   }
 
-  /** Closes the connection and removes the copied files. */
+  /** Closes the SSH connection and removes the temporary directory. */
   close(): void {
     this.#ssh?.close();
     removeFolder(this.folder);
@@ -129,8 +129,8 @@ export class JoinWork {
 }
 
 /**
- * Creates a directory for this run, and removes those of runs that were killed: they contain copies
- * of the cluster's tree.
+ * Creates a temporary directory for this process, and removes those left by killed processes: they
+ * contain copies of the cluster's tree.
  */
 function runFolder(above: string): string {
   ownDirectory(above, 0o700);

@@ -1,6 +1,6 @@
 /**
  * Generates manual pages from the command tree, using the man(7) macros: one for the program, and
- * one for each command with subcommands. Pure.
+ * one for each command that has subcommands. Pure.
  *
  * @module
  */
@@ -92,7 +92,8 @@ function commandText(command: CommandUnknownOpts, chain: string): string {
 }
 
 /**
- * Returns the synopsis of a command with subcommands, in two forms if the command also works alone.
+ * Returns the synopsis of a command that has subcommands, with a second form if the command can
+ * also be run without a subcommand.
  */
 function synopsisOf(command: CommandUnknownOpts, chain: string): string {
   const below = `${bold(`${chain} ${command.name()}`)} \\fIcommand\\fR ${ELLIPSIS}\n`;

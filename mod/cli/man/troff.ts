@@ -52,7 +52,7 @@ export function refer({ name, section: number }: ManPage): string {
   return `${bold(name.slice(0, name.lastIndexOf(".")))}(${number})`;
 }
 
-/** An ellipsis as three dots, because an ASCII terminal has no single character for it. */
+/** Three dots, because an ASCII terminal cannot show the ellipsis character. */
 export const ELLIPSIS = "...";
 
 /**

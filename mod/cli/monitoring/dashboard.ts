@@ -14,7 +14,7 @@ interface Panel {
   readonly height: number;
   readonly expression: string;
   readonly legend: string;
-  /** The unit in Grafana's notation. */
+  /** The unit of the panel's values, as a Grafana unit ID. */
   readonly unit?: string;
   /** The labels that the panel shows for the values 0 (in red) and 1 (in green). */
   readonly words?: readonly [no: string, yes: string];

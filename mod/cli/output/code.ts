@@ -4,7 +4,7 @@ import type { PastEvent } from "../../node/view.ts";
 import { type Printer, safeText } from "./print.ts";
 import { localDate } from "./status.ts";
 
-/** What is known about a code. */
+/** The explanation of an error, warning or event code, and its recent occurrences. */
 interface CodeReport {
   readonly code: string;
   /** The text of the error, warning or event, with placeholders instead of values. */

@@ -12,7 +12,7 @@ export type Format = "table" | "plain" | "json";
 /** All formats, for validation and help. */
 export const FORMATS: readonly Format[] = ["table", "plain", "json"];
 
-/** How good a state is; determines the symbol and the colour. */
+/** The severity of a state, which determines the symbol and colour that it is printed with. */
 export type Grade = "good" | "warn" | "bad" | "none";
 
 const SYMBOLS: Readonly<Record<Grade, string>> = { good: "✓", warn: "!", bad: "✗", none: "·" };
@@ -80,7 +80,7 @@ export class Printer {
     this.#io.out(`${this.#harmless(text)}\n`);
   }
 
-  /** Tells the user what was done and what to do next. Notes are not part of the result. */
+  /** Prints a note, such as what was done or what to do next, on standard error. */
   note(text: string): void {
     if (this.format !== "json" && !this.#quiet) this.#io.err(`${this.#harmless(text)}\n`);
   }
@@ -125,7 +125,7 @@ export class Printer {
 
   /**
    * Prints rows with a header (none with `--quiet`): aligned columns for humans, tabs for scripts.
-   * On a terminal, a long last column is wrapped within its own width.
+   * On a terminal, a long last column is wrapped onto indented continuation lines.
    */
   table(head: readonly string[], rows: readonly (readonly string[])[]): void {
     const lines = this.format === "plain"

@@ -7,7 +7,10 @@
 import { formatProblem, type Problem, PROBLEMS } from "../../base/problem/problem.ts";
 import { safeText } from "./print.ts";
 
-/** The four parts of a problem: what, why, fix and code. Control characters are escaped. */
+/**
+ * Formats a problem: what failed, why, how to fix it, and the error code. Control characters are
+ * escaped.
+ */
 export function problemText({ code, why }: Problem, form: "text" | "json"): string {
   const { title, remedy, exit } = PROBLEMS[code];
   if (form === "json") {

@@ -9,7 +9,7 @@ export const RESOURCE_HEAD: readonly string[] = ["RESOURCE", "STATE", "NODE", "W
 /** The members of a group are indented below it. */
 const INDENT = "  ";
 
-/** A resource or a group, and whether it is a member of the group before it. */
+/** A table row for a resource or a group; `isMember` marks a resource listed under its group. */
 export interface Shown {
   readonly status: ResourceStatus;
   readonly isMember: boolean;

@@ -202,8 +202,8 @@ export function localTime(rfc3339: string): string {
 
 function armedText(print: Printer, status: StatusDocument): string {
   if (status.ha.mode === "disarmed") return print.paint("HA DISARMED", "bad");
-  // The kernel's software watchdog only calls itself "Software Watchdog"; users know it by the name
-  // of its module.
+  // The kernel's software watchdog identifies itself as "Software Watchdog", but users know it by
+  // its module name, softdog.
   const name = status.watchdog === "Software Watchdog" ? "softdog (software)" : status.watchdog;
   if (status.armed) return print.paint(`armed: ${safeText(name)}`, "good");
   return print.paint(`disarmed: ${safeText(status.watchdog)}`, "bad");

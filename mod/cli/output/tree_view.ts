@@ -1,5 +1,6 @@
 /**
- * Prints the state of a core, whatever its structure, with one line per value: `a.b.0 value`.
+ * Prints the nested state of a core with one line per value, each preceded by its dotted path, such
+ * as `a.b.0`.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
- * The part of the page that runs in the browser. The functions in this file are sent to the browser
- * as source text, so they may use only each other and the browser's APIs. This way the page needs
- * no separate build step, and its code is type-checked with the rest.
+ * The browser-side code of the status web page (`pentad page`). The functions in this file are sent
+ * to the browser as source text, so they may use only each other and the browser's APIs. This way
+ * the page needs no separate build step, and its code is type-checked with the rest.
  *
  * User-supplied text reaches the page only through `textContent`, which does not interpret markup.
  *
@@ -37,7 +37,7 @@ interface Browser {
   };
 }
 
-/** The state that the page keeps between polls. */
+/** The state that the web page keeps between polls of the server. */
 interface Memory {
   readonly browser: Browser;
   readonly token: string;
@@ -68,7 +68,7 @@ function make(
   return element;
 }
 
-/** Draws a part of the page, unless it is the same as before. */
+/** Redraws a section of the web page if its content has changed. */
 function draw(
   memory: Memory,
   id: string,
@@ -91,7 +91,7 @@ function row(memory: Memory, cells: readonly (Element | string)[]): Element {
   });
 }
 
-/** A state as a word with a symbol: colour alone is not accessible to all users. */
+/** Shows a state as a word plus a symbol, because colour alone is not accessible to all users. */
 function mark(memory: Memory, state: string): Element {
   const good = ["online", "ok", "started", "idle", "stopped"].includes(state);
   const bad = ["down", "failed", "error", "unheard"].includes(state);
@@ -100,7 +100,7 @@ function mark(memory: Memory, state: string): Element {
   return make(memory, "span", { style, children: [`${symbol} ${state}`] });
 }
 
-/** Draws the last few minutes of a value as a line. */
+/** Draws a line graph of a metric over the last few minutes. */
 function curve(memory: Memory, name: string, value: number | null): Element {
   const space = "http://www.w3.org/2000/svg";
   const values = memory.curves[name] ??= [];
@@ -287,7 +287,7 @@ const PARTS = [
   look,
 ];
 
-/** The script of the page. */
+/** Returns the JavaScript source of the status web page. */
 export function browserScript(): string {
   return `"use strict";\n${PARTS.map(String).join("\n")}\n(${begin})(globalThis);\n`;
 }

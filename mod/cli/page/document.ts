@@ -1,4 +1,4 @@
-/** The page's HTML and style sheet: static, with no external resources. @module */
+/** The static HTML and CSS of the status web page, which load no external resources. @module */
 
 export const DOCUMENT = `<!doctype html>
 <html lang="en">

@@ -1,7 +1,7 @@
 /**
- * Serves the page on the host where the command runs. Everything that it shows comes from the daemon
- * through the command's own connection, so the daemon opens no further port. To view the page
- * remotely, forward the port with SSH, which encrypts it.
+ * Serves the status web page on the host where `pentad page` runs. Everything that the page shows
+ * comes from the daemon through the command's own connection, so the daemon opens no further port.
+ * To view the page remotely, forward the port with SSH, which encrypts it.
  *
  * @module
  */
@@ -30,7 +30,7 @@ const HEADERS = {
   "Cache-Control": "no-store",
 };
 
-/** A change that the page can request. */
+/** An action that a user requests on the web page, such as moving a resource. */
 interface Order {
   readonly order?: unknown;
   /** The resource ID. */
@@ -46,7 +46,7 @@ interface Asked {
   readonly said: string;
 }
 
-/** Answers the requests of the page. */
+/** Handles the HTTP requests of the status web page. */
 export class PageServer {
   /**
    * The access token, which is part of the printed link. Requests without it get no information

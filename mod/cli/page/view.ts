@@ -1,5 +1,6 @@
 /**
- * What the page shows, built from the same documents as `pentad status` and `pentad explain`.
+ * The content of the status web page, which is built from the same API documents as the output of
+ * `pentad status` and `pentad explain`.
  *
  * @module
  */
@@ -16,7 +17,7 @@ import type { PastEvent, StatusDocument } from "../../node/view.ts";
 import { withGroups } from "../output/resources.ts";
 import { localDate } from "../output/status.ts";
 
-/** Resources beyond this number are only counted: nobody reads a list of thousands. */
+/** Maximum number of resources that the web page lists; any others are only counted. */
 const RESOURCES_MAX = 200;
 const EVENTS_MAX = 20;
 
@@ -44,7 +45,7 @@ export interface PageView {
     readonly name: string;
     readonly state: string;
     readonly now: string;
-    /** The value that the graph shows, and its unit. */
+    /** The current value of the metric that is graphed for this stream. */
     readonly value: number | null;
     readonly unit: string;
   }[];
@@ -60,7 +61,7 @@ export interface PageView {
     readonly lines: readonly string[];
     readonly events: readonly (readonly string[])[];
   } | null;
-  /** True if the page may offer changes. */
+  /** True if the web page shows buttons that change the cluster, for example to move a resource. */
   readonly changes: boolean;
 }
 

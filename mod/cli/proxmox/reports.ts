@@ -32,7 +32,7 @@ function agentState({ state, resources }: NodeStatus, isArmed: boolean): string 
   return isArmed && resources.length > 0 ? "active" : "idle";
 }
 
-/** A section of a file below `ha/`: its header, and its properties. */
+/** A section of an HA configuration file: its header and its properties. */
 export interface PrintedSection {
   readonly head: string;
   readonly properties: Readonly<Record<string, unknown>>;

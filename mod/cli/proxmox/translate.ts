@@ -83,7 +83,7 @@ export function translated(program: ProxmoxProgram, words: readonly string[]): r
   return [...translate(rest), ...global];
 }
 
-/** pentad's own global options, which can be added to each command; true if a value follows. */
+/** pentad's global options, valid with any command; each maps to true if it takes a value. */
 const GLOBAL: Readonly<Record<string, boolean>> = {
   ...{ "--socket": true, "--data": true, "--api": true, "--output": true, "-o": true },
   ...{ "--wait": true, "--json": false, "--quiet": false, "-q": false },
@@ -253,7 +253,7 @@ function given(words: readonly string[], options: Options): Given {
   return { rest, words: found };
 }
 
-/** Options that can appear without a value, before an argument. */
+/** Boolean options: the word after one of these can be an argument rather than its value. */
 const SWITCHES: ReadonlySet<string> = new Set(["verbose", "purge", "use_ssh"]);
 
 function switchWord(value: string): string {

@@ -19,7 +19,7 @@ export interface Setup {
   readonly witness: boolean;
 }
 
-/** What pentad would have done with a service. */
+/** What pentad would have done with another cluster manager's service during an incident. */
 export interface Forecast {
   /** The node on which the service would end up; null if it would not run anywhere. */
   readonly node: string | null;

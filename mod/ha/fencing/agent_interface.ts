@@ -1,6 +1,6 @@
 /**
- * The interface to fence agents: what they read, and what their exit status means (see ClusterLabs'
- * FenceAgentAPI.md).
+ * The interface to fence agents: their input format, and the meaning of their exit statuses (see
+ * ClusterLabs' FenceAgentAPI.md).
  *
  * @module
  */
@@ -32,7 +32,7 @@ const SECRET = /pass|secret|token|key|community/i;
  */
 const SECRET_MIN = 3;
 
-/** Returns the call that makes a device's fence agent carry out an action. */
+/** Builds the fence agent invocation (program, input and timeout) for an action on a device. */
 export function callOf(device: FenceDevice, action: FenceAction): FenceCall {
   const { agent, parameters, timeoutMs } = device;
   const lines = Object.entries({ ...parameters, action }).map(([name, value]) =>

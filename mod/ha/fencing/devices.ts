@@ -42,7 +42,7 @@ export interface FenceDevice {
   readonly name: string;
   /** Name of the member whose power the device switches. */
   readonly node: string;
-  /** Number of the member whose power the device switches; null if the file does not state it. */
+  /** Node ID of the member whose power the device switches; null if it is not configured. */
   readonly member: number | null;
   readonly agent: string;
   /** Devices on the same level are switched together; if one fails, the next level is tried. */
@@ -133,8 +133,8 @@ function numberIn(
 }
 
 /**
- * Parses the parameters of a device, words of the form `NAME=VALUE`. On failure, returns an error
- * message that never contains a value.
+ * Parses a fence device's space-separated `NAME=VALUE` parameters. On failure, returns an error
+ * message, which never quotes a value because it could be a password.
  */
 export function parametersIn(line: string): Readonly<Record<string, string>> | string {
   const words = splitWords(line);
@@ -155,7 +155,7 @@ export function parametersIn(line: string): Readonly<Record<string, string>> | s
 }
 
 /**
- * True if the device switches this member's power. The member's number matters, because a new
+ * True if the device switches this member's power. The node ID is compared too, because a new
  * member may have the name of a former one.
  */
 export function isOf(

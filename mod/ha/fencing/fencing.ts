@@ -96,8 +96,8 @@ export class Fencing {
   onMember({ node, state, boot }: MemberHealth): void {
     const ended = this.#ended.get(node);
     if (ended === undefined || state !== "online") return;
-    // Do not distrust the fence devices yet: heartbeats sent just before the power went off may
-    // arrive late.
+    // A node that seems online shortly after its fence devices reported "off" does not prove them
+    // wrong: heartbeats sent just before the power went off may arrive late.
     if (boot === ended.boot && this.#context.now - ended.at < DECEIVED_MS) return;
     this.#ended.delete(node);
     if (boot === ended.boot) { for (const device of ended.by) this.#switches.disbelieve(device); }

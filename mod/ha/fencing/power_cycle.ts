@@ -16,18 +16,18 @@ import type { FenceDevice } from "./devices.ts";
 import type { Switches } from "./switches.ts";
 
 /**
- * Pause before the first level of devices is tried again, and before another attempt to switch a
- * host on.
+ * Pause before fencing starts over after all fence devices have failed, and between attempts to
+ * switch a host back on.
  */
 const REST_MS: Millis = 10_000;
 /**
- * Pause before the first level of devices is tried again if no device has responded yet; long
- * enough for a busy management board to recover.
+ * Pause before fencing starts over if no fence device has responded yet; long enough for a busy
+ * management controller (BMC) to recover.
  */
 const SOON_MS: Millis = 2000;
 /**
- * Maximum number of attempts to switch a host on: a management board that lost power with its host
- * takes minutes to restart.
+ * Maximum number of attempts to switch a host on: a management controller (BMC) that lost power
+ * with its host takes minutes to restart.
  */
 const ONS_MAX = 30;
 
@@ -73,7 +73,7 @@ export class Shot {
    * earlier can still be running; null if no query has found it off.
    */
   offAt: Instant | null = null;
-  /** The devices that reported the node off. */
+  /** The fence devices that reported that the node is powered off. */
   by: readonly FenceDevice[] = [];
   readonly #context: HaContext;
   readonly #switches: Switches;
@@ -149,10 +149,10 @@ export class Shot {
   }
 
   /**
-   * Queries the devices on the current level before they switch the node off. If the node has
-   * already lost power, nothing more is needed. The query also shows whether the devices work at
-   * all, and it is the last chance for a device to report "on": "off" is not trusted from a device
-   * that has never reported "on".
+   * Queries the power state from the fence devices that are about to switch the node off. If the
+   * node has already lost power, nothing more is needed. The query also shows whether the devices
+   * work at all, and it is the last chance for a device to report "on": "off" is not trusted from a
+   * device that has never reported "on".
    */
   #prepare({ levels }: Target): void {
     const devices = levels[this.#level % Math.max(1, levels.length)];
@@ -183,7 +183,7 @@ export class Shot {
     this.#context.say(`${this.member.name} is being switched off`, because);
     this.#hasShot = true;
     this.#isOn.clear();
-    // A host with two power supplies is off only while both supplies are off.
+    // Switch all devices off together: a host with two power supplies is off only if both are.
     this.#all(devices, "off", (orders) => {
       const how = { orders, levels: levels.length };
       this.#look(devices, (answers) => this.#onFailure(devices, { ...how, answers }));
@@ -191,8 +191,8 @@ export class Shot {
   }
 
   /**
-   * Queries the devices. The node counts as off only if all of them report "off", and each of them
-   * has reported "on" before.
+   * Queries the fence devices for the power state. The node counts as off only if all of them
+   * report "off", and each of them has reported "on" before.
    */
   #look(
     devices: readonly FenceDevice[],
@@ -220,8 +220,8 @@ export class Shot {
     readonly levels: number;
   }): void {
     const { orders, answers } = how;
-    // Report an unresponsive device first: before the node has been switched off, "on" is the
-    // expected answer from the other devices.
+    // Blame an unresponsive fence device rather than one that reports "on": until the node has been
+    // switched off, "on" is the expected answer.
     const answer = answers.find(({ state }) => state === "failed") ??
       answers.find(({ state }) => state === "on");
     const at = answer === undefined

@@ -20,14 +20,14 @@ const LOOK_MS: Millis = 300_000;
 const FAILED_LOOK_MS: Millis = 60_000;
 /**
  * Delay before retrying after a fence device first fails to respond, long enough for a busy
- * management board to recover.
+ * management controller (BMC) to recover.
  */
 const AGAIN_MS: Millis = 10_000;
 /** The nodes stagger their first queries of the fence devices by this interval. */
 const TURN_MS: Millis = 1000;
 /**
- * Maximum number of nodes that query a fence device per {@link LOOK_MS}, because a management board
- * allows few sessions.
+ * Maximum number of nodes that query a fence device per {@link LOOK_MS}, because a management
+ * controller (BMC) allows only a few sessions.
  */
 const LOOKERS = 4;
 
@@ -73,7 +73,7 @@ export class Switches {
    * failures in a row.
    */
   readonly #missed = new Set<string>();
-  /** Callbacks for the results of running fence agents. */
+  /** Result callbacks for the fence agents that are currently running, keyed by request tag. */
   readonly #runs = new Map<number, (result: OperationResult) => void>();
   #looking = false;
 

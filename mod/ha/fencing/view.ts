@@ -43,8 +43,9 @@ export function viewOfDevice(
 }
 
 /**
- * Expected time for the fence devices to prove `node` dead once it is down. Returns null if no
- * level of devices is working, in which case the node's death must be proven in another way.
+ * Expected time for the fence devices to prove `node` dead once it is down. Returns null if there
+ * is no fencing level whose devices all work, in which case the node's death must be proven in
+ * another way.
  */
 export function fenceProofMs(devices: readonly FenceDeviceView[], node: string): Millis | null {
   const own = devices.filter((each) => each.node === node);

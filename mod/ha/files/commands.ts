@@ -82,8 +82,8 @@ export function parseCommand(
 }
 
 /**
- * Returns the token that a command uses for a node whose name may be unknown: `#` and the
- * node's number, because digits alone could be the name of another node.
+ * Formats a node ID for use in a command, such as `#3`, for a node whose name may be unknown. The
+ * `#` is needed because digits alone could be the name of another node.
  */
 export function numberWord(node: NodeId): string {
   return `#${node}`;

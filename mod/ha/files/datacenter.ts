@@ -30,11 +30,14 @@ export type Scheduling = "basic" | "static" | "dynamic";
 
 /** How the manager balances the load; fractions range from 0 to 1. */
 export interface Rebalancing {
-  /** `ha-rebalance-on-start`: a stopped virtual machine starts on the best node. */
+  /**
+   * `ha-rebalance-on-start`: whether a stopped virtual machine starts on the best-ranked node,
+   * rather than on the node that holds its definition.
+   */
   readonly onStart: boolean;
   /** `ha-auto-rebalance`: running resources are moved. */
   readonly running: boolean;
-  /** Minimum load difference between the busiest and the least busy node. */
+  /** Load difference between the busiest and the least busy node that triggers rebalancing. */
   readonly threshold: number;
   /**
    * Number of consecutive ten-second rounds in which the load difference must exceed the threshold
@@ -65,7 +68,7 @@ const WORKERS = 4;
 /** The highest valid value of `max_workers`. */
 const WORKERS_MAX = 64;
 
-/** The defaults. Like Proxmox VE, pentad moves nothing unless configured to. */
+/** The default rebalancing settings: as in Proxmox VE, rebalancing is off. */
 const NO_REBALANCING: Rebalancing = {
   onStart: false,
   running: false,
@@ -168,8 +171,8 @@ function shareOf(word: string): number | null {
 }
 
 /**
- * Returns a warning for a line that is malformed or misspelt, so that no program would act on it;
- * null if it may have an effect, or is a comment.
+ * Returns a warning for a line of `datacenter.cfg` that has no effect because it is malformed or
+ * misspelt; null for any other line.
  */
 function idleLine(line: string, key: string): string | null {
   const text = line.trim();

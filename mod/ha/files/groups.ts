@@ -41,7 +41,7 @@ export interface Group {
   readonly nofailback: boolean;
 }
 
-/** The groups in force from `ha/groups.cfg`. */
+/** The group definitions from `ha/groups.cfg` that are currently in effect. */
 export type Groups = Holding<Group>;
 
 const KEYS = ["nodes", "restricted", "nofailback", "comment"];

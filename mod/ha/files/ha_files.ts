@@ -32,8 +32,8 @@ import { EMPTY_STATUS, type ManagerStatus, parseStatus, STATUS_FILE } from "./ma
  */
 export const OUT_FILE = "ha/out_nodes";
 /**
- * The manager's lock. It is a directory: its version is the manager's epoch, and its writer is the
- * node that holds the lock.
+ * Path of the manager lock, a directory in `/etc/pve`. The node that last wrote the directory holds
+ * the lock, and the directory's version serves as the manager's epoch number.
  */
 export const LOCK = "priv/lock/ha_manager_lock";
 
@@ -42,7 +42,7 @@ type Applied = Pick<
   "changes" | "index" | "whole"
 >;
 
-/** The manager and its epoch, according to the lock. */
+/** The holder of the manager lock, and the lock's version (the manager's epoch). */
 export interface Lock {
   readonly epoch: number;
   readonly holder: NodeId;
@@ -79,8 +79,8 @@ export class HaFiles {
   commandsVersion = 0;
   lock: Lock | null = null;
   /**
-   * Names of the nodes that were removed by force. Such a node may still run resources that are
-   * stopped according to the manager's decisions.
+   * Names of the nodes that were removed by force. Such a node may still be running resources that
+   * the manager considers stopped.
    */
   out: ReadonlyMap<NodeId, string> = new Map();
   /**
@@ -142,7 +142,7 @@ export class HaFiles {
     return [...own, ...sections.faults, ...datacenter.faults, ...fenceDevices.faults];
   }
 
-  /** Files that administrators meant for pentad, but that are ignored because of their names. */
+  /** Files that look like HA configuration files, but are ignored because they are misnamed. */
   get misnamed(): readonly MisnamedFile[] {
     return Array.from(this.#misnamed, ([file, meant]) => ({ file, meant }));
   }
@@ -155,7 +155,7 @@ export class HaFiles {
     return version > 0 && (this.statusVersion === 0 || version < this.#createdAt);
   }
 
-  /** True if a directory exists; known only for those that the HA core creates itself. */
+  /** True if the directory exists. Only directories that the HA core creates are tracked. */
   hasDirectory(path: string): boolean {
     return this.#directories.has(path);
   }

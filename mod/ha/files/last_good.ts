@@ -47,14 +47,14 @@ export interface Format<Value> {
   readonly max: number;
   /** Returns the name that uniquely identifies a section in the file. */
   nameOf(section: Pick<Section, "type" | "id">): string;
-  /** How messages refer to the section with this name. */
+  /** Returns the wording that error messages use for the section `name`. */
   called(name: string): string;
   /**
    * Reads a section, or returns an error message. `doubt` is called for each property whose meaning
    * had to be guessed.
    */
   read(section: Section, doubt: (why: string) => void): Value | string;
-  /** False for a header that can only be a mistake: its type is unknown, or its name invalid. */
+  /** True if a section header is plausible: its type is known and its name is valid. */
   isHeader(type: string, id: string): boolean;
   /**
    * True if the property has no effect in a section of this type, but would have one in a section
@@ -68,7 +68,7 @@ export interface Format<Value> {
   excess?(names: Iterable<string>): string | null;
 }
 
-/** The definitions in force from a file, and the errors in the file. */
+/** The result of reading a configuration file: its effective definitions, and its errors. */
 export interface Holding<Value> {
   /** The definitions in force, keyed by section name, in file order. */
   readonly values: ReadonlyMap<string, Value>;
@@ -84,7 +84,7 @@ export interface Holding<Value> {
    * seems to be absent from the file was not necessarily removed.
    */
   readonly hides: boolean;
-  /** Why the file is too large for any of it to be in force; null if it is not. */
+  /** The error message if the whole file is ignored because it is too large; otherwise null. */
   readonly excess: string | null;
   readonly faults: readonly FileFault[];
   /**
@@ -147,7 +147,10 @@ export function printRemaining(file: Pick<SectionFile, "head" | "sections">): st
   return text.trim() === "" ? NOTHING_DEFINED : text;
 }
 
-/** Returns why sections stay in force although the file lacks them; null if there are none. */
+/**
+ * Sections that are missing from a damaged configuration file stay in force. Returns the error that
+ * describes the damage; null if no section is missing.
+ */
 export function whyKept(
   { missing, faults }: Pick<Holding<unknown>, "missing" | "faults">,
 ): string | null {
@@ -174,7 +177,8 @@ export function whyLost(
 }
 
 /**
- * Returns why a section would not be in force once it is written to the file; null if it is valid.
+ * Validates a section before it is written to a configuration file. Returns the error that would
+ * prevent it from taking effect, or null.
  */
 export function sectionFault<Value>(format: Format<Value>, section: Section): string | null {
   const text = printSections({ head: [], sections: [section] });
@@ -229,8 +233,8 @@ class Reader<Value> {
     const value = section.fault === undefined
       ? this.#format.read(section, (why) => doubts.push(why))
       : section.fault.why;
-    // If a required property seems to be missing, its name may be misspelt. So the message about a
-    // misspelt property comes first.
+    // Prefer the message about a misspelt property: a required property that seems to be missing
+    // may just be misspelt.
     const why = doubts[0] ?? (typeof value === "string" ? value : undefined);
     if (typeof value !== "string" && why === undefined) return this.#hold(name, section, value);
     const before = this.#known().get(name);
@@ -290,9 +294,9 @@ class Reader<Value> {
   }
 
   /**
-   * Returns an error in the last line if the file was cut off there: the line does not end with a
-   * newline, and the last section is only the beginning of a recorded one. That section keeps its
-   * last good definition, or is not in force if its name was cut off.
+   * Returns an error if the file looks truncated: it does not end with a newline, and its last
+   * section is a prefix of a previously valid section. That section keeps its last good definition,
+   * or is not in force if its name was cut off.
    */
   #cutIn({ sections, isOpen }: SectionFile): SectionFault | null {
     const last = sections.at(-1);
@@ -333,8 +337,9 @@ class Reader<Value> {
   }
 
   /**
-   * Returns the first property that may belong to a section whose header was deleted. Such
-   * properties end up in the section above, so that section keeps its last good definition.
+   * Returns an error for the first property that may belong to a section whose header line was
+   * deleted. Such properties are parsed as part of the preceding section, which therefore keeps its
+   * last good definition.
    */
   #seamIn(sections: readonly Section[]): SectionFault | null {
     let first: SectionFault | null = null;
@@ -411,7 +416,7 @@ class Reader<Value> {
   }
 
   /**
-   * Keeps the recorded definition of a section; `at` is the section's current line number.
+   * Keeps a section's last good definition in force; `at` is the section's current line number.
    */
   #again(name: string, before: Section, at: number): void {
     const section = { ...before, at };

@@ -29,8 +29,8 @@ const FORM = 1;
  */
 const REASONS_BYTES_MAX = 768 * 1024;
 /**
- * When reasons are shortened to save space, each of their arguments is truncated to this many
- * characters.
+ * Maximum length of each value in a decision's explanation (`Reason.args`) when `ha/manager_status`
+ * must be shortened to save space.
  */
 const WORD_MAX = 24;
 
@@ -46,8 +46,8 @@ export interface NodeEntry {
   readonly state: NodeDecision;
   readonly maintenance: boolean;
   /**
-   * True if the node had a watchdog when it was last heard from. Recorded for managers that have
-   * never heard from the node themselves.
+   * True if the node had a watchdog when it was last heard from. Recorded for the benefit of a
+   * future manager that has never heard from the node.
    */
   readonly armed: boolean;
   /** True if an administrator confirmed that the node is dead; reset when the node is back. */
@@ -67,8 +67,7 @@ export interface NodeEntry {
     readonly reboot?: true;
   } | null;
   /**
-   * True if HA was disarmed, and the node has not reported since then that it holds its lease
-   * again.
+   * True from the time HA is disarmed until the node reports that it holds its lease again.
    */
   readonly unguarded: boolean;
   /**
@@ -171,8 +170,8 @@ export function* printBare(status: ManagerStatus): Sliced<Uint8Array> {
 type Words = (why: Reason | null) => Reason | null;
 
 /**
- * Encodes the manager's decisions; returns null as soon as they are known to take more than `most`
- * bytes.
+ * Encodes the manager's decisions; returns null as soon as the output exceeds the byte limit
+ * `most`.
  */
 function* printWith(
   { nodes, services }: ManagerStatus,
@@ -205,8 +204,9 @@ function inOrder(map: ReadonlyMap<string | number, Entry>): [string | number, En
 }
 
 /**
- * Returns an entry as JSON; optional fields that are null or false are left out. It is written
- * field by field: there are thousands of entries, and copying each would take most of the time.
+ * Serializes a node's or resource's entry as JSON, omitting optional fields that are null or false.
+ * It works field by field, because making a filtered copy of each of thousands of entries would
+ * dominate the run time.
  */
 function printEntry(entry: Entry, words: Words): string {
   let text = "";
@@ -225,7 +225,7 @@ function whole(why: Reason | null): Reason | null {
   return why;
 }
 
-/** Shortens a reason; a reason that is already short stays the same. */
+/** Truncates long values in the explanation of a decision. */
 function cut(why: Reason | null): Reason | null {
   if (why === null) return null;
   const args = Object.entries(why.args).map(([name, value]) => {
@@ -316,7 +316,10 @@ function shutdownIn(value: unknown): NodeEntry["shutdown"] {
   return { how, boot: bootId(boot), ...(value.reboot === true && { reboot: true }) };
 }
 
-/** Parses a reason from untrusted JSON; returns null if it is invalid, or from a newer version. */
+/**
+ * Parses the explanation of a decision from untrusted JSON; returns null if it is invalid, or comes
+ * from a newer version of pentad.
+ */
 function reasonIn(value: unknown): Reason | null {
   if (!isObject(value) || !isObject(value.args)) return null;
   const { code } = value;
@@ -345,7 +348,7 @@ function isProof(value: unknown): value is DeathProof {
 }
 
 /**
- * Returns the entries of an object whose values are objects; null if the value is anything else.
+ * Returns the entries of `value` if it is an object whose values are all objects; otherwise null.
  */
 function entriesOf(value: unknown): [string, Record<string, unknown>][] | null {
   if (!isObject(value)) return null;

@@ -9,7 +9,7 @@ const LOOK_MS: Millis = 20;
 /** How many times DRBD tries to become the primary during one command. */
 const TRIES = 4;
 const PAUSE_MS: Millis = 500;
-/** How many times a driver's script retries a role change, and the delay before each retry. */
+/** How many times pentad's shell script retries a DRBD role change, and the delay between tries. */
 const [SCRIPT_TRIES, SCRIPT_PAUSE_MS] = [10, 200];
 /**
  * Exit statuses of drbdadm: unknown resource, request refused, and not allowed in the current

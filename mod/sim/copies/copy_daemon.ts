@@ -30,7 +30,10 @@ import { DISK, type SimReplicatedDisk } from "./replicated_disk.ts";
 
 /** Time until the daemon learns that DRBD's state has changed. */
 const STATE_MS: Range = [0.5, 40];
-/** How often the daemon rechecks unanswered queries, as in `mod/daemon/copies/service.ts`. */
+/**
+ * How often the daemon rechecks unanswered queries from DRBD's handlers, as in
+ * `mod/daemon/copies/service.ts`.
+ */
 const AGAIN_MS: Millis = 1000;
 
 export type ReportCode = Extract<CopyStep<CopyQuestion>, { readonly step: "report" }>["code"];
@@ -62,8 +65,8 @@ export class CopyDaemon implements CopyNode {
   #tags = 0;
   #isBusy = false;
   /**
-   * True if a check for DRBD queries and record updates was requested while one was running, so
-   * that another must follow.
+   * True if `look()`, which answers DRBD's queries, was called again before it had finished, so
+   * that it must run once more.
    */
   #isBehind = false;
 
@@ -141,7 +144,7 @@ export class CopyDaemon implements CopyNode {
   }
 
   /**
-   * Runs the steps that the decision logic yields, then tells `done` whether all of them were
+   * Runs the steps that the generator `decision` yields, then tells `done` whether all of them were
    * carried out.
    */
   #carryOut(decision: CopyDecision<CopyQuestion>, done: (isDone: boolean) => void): void {

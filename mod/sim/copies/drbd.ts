@@ -16,8 +16,8 @@ type DiskState = "UpToDate" | "Outdated" | "Inconsistent" | "Diskless" | "DUnkno
  */
 const GO_ON: readonly number[] = [3, 4, 5, 7];
 /**
- * Exit status of the handler if the peer is the primary. All other statuses mean that the handler
- * is broken.
+ * Exit status of DRBD's `fence-peer` handler if the peer is the primary. Any status other than this
+ * one and those in `GO_ON` means that the handler is broken.
  */
 const PEER_WRITES = 6;
 
@@ -37,20 +37,20 @@ export class DrbdHost {
   /** True if DRBD has found that each copy has writes that the other one lacks. */
   isSplit = false;
   /**
-   * True while DRBD waits for its handler, either as a frozen primary or in order to become the
-   * primary.
+   * True while DRBD is waiting for its `fence-peer` handler, either to resume I/O as the primary or
+   * to become the primary.
    */
   isAsking = false;
   /** True if DRBD last called its `fence-peer` handler in order to make this host the primary. */
   isTaking = false;
   /** Number of times that DRBD has called its `fence-peer` handler on this host. */
   questions = 0;
-  /** While a resync is pending: whether this host may start it. */
+  /** Whether this host is allowed to start a resync; null if none is waiting to start. */
   mayCopy: boolean | null = null;
   wasPrimary = false;
   own: DiskState = "UpToDate";
   peer: DiskState = "UpToDate";
-  /** The writes on this host's disk, and those that have not been acknowledged yet. */
+  /** The writes stored on this host's disk; `pending` lists those not yet acknowledged. */
   data = new Set<number>();
   pending: number[] = [];
   /** DRBD's data generation identifiers: a new generation starts when a primary continues alone. */
@@ -75,13 +75,13 @@ export interface DrbdParts {
   readonly names: readonly [string, string];
   /** True if traffic from one host currently reaches the other. */
   readonly canSend: (from: DrbdHost, to: DrbdHost) => boolean;
-  /** Returns the host that detects a change first. */
+  /** Chooses which of the two hosts is the first to detect a state change. */
   readonly pickFirst: (hosts: readonly [DrbdHost, DrbdHost]) => DrbdHost;
   /** Called if the data is damaged: the copies differ, or an acknowledged write is lost. */
   readonly onDamage: (what: string) => void;
 }
 
-/** Two hosts with a copy each. */
+/** Two simulated DRBD hosts, each with a copy of the same disk. */
 export class DrbdPair {
   readonly hosts: readonly [DrbdHost, DrbdHost];
   readonly #parts: DrbdParts;
@@ -92,7 +92,7 @@ export class DrbdPair {
   target: DrbdHost | null = null;
   /** How many times the hosts have been connected. */
   connections = 0;
-  /** Number of the newest write or data generation. */
+  /** The last ID issued; writes and DRBD data generations are numbered from the same counter. */
   #newest = 0;
   /** Counts of the events that a test is expected to cover. */
   readonly seen = { alone: 0, promotions: 0, refusals: 0, gaps: 0, resyncs: 0, writes: 0 };
@@ -229,12 +229,12 @@ export class DrbdPair {
     }
   }
 
-  /** Called when a host's handler allows the resync to start. */
+  /** Called when the handler script that DRBD runs before a resync allows it to start. */
   allowCopy(host: DrbdHost): void {
     if (host.mayCopy === false) host.mayCopy = true;
   }
 
-  /** Called when a host's handler fails before the resync; DRBD then drops the connection. */
+  /** Called when the handler script that runs before a resync fails; DRBD then disconnects. */
   abandon(host: DrbdHost): void {
     if (host.mayCopy !== false) return;
     host.isStandAlone = true;
@@ -242,8 +242,8 @@ export class DrbdPair {
   }
 
   /**
-   * `drbdadm disconnect`: a primary continues, because the other copy is marked as outdated. A
-   * frozen primary calls its handler again.
+   * Simulates `drbdadm disconnect`. A primary continues, because the other copy is marked as
+   * outdated. A primary whose I/O is suspended calls its `fence-peer` handler again.
    */
   disconnect(host: DrbdHost): void {
     const peer = this.peerOf(host);
@@ -259,7 +259,7 @@ export class DrbdPair {
     host.isStandAlone = true;
   }
 
-  /** `drbdadm primary --force`, retried until it succeeds. */
+  /** Simulates `drbdadm primary --force`, retried until it succeeds. */
   force(host: DrbdHost): void {
     if (!host.isUp || host.isConnected || host.own === "Diskless") return;
     host.own = "UpToDate";
@@ -268,12 +268,12 @@ export class DrbdPair {
     this.#goOn(host);
   }
 
-  /** `drbdadm resume-io`. */
+  /** Simulates `drbdadm resume-io`. */
   resume(host: DrbdHost): void {
     if (host.isPrimary && host.isFrozen && host.own === "UpToDate") this.#goOn(host);
   }
 
-  /** `drbdadm connect --discard-my-data` on this host, and `drbdadm connect` on the other one. */
+  /** Simulates `drbdadm connect --discard-my-data` on `host`, and `drbdadm connect` on its peer. */
   discard(host: DrbdHost): void {
     const peer = this.peerOf(host);
     host.isPrimary = host.isFrozen = host.isAsking = false;
@@ -283,8 +283,8 @@ export class DrbdPair {
   }
 
   /**
-   * `drbdadm primary`: the host becomes the primary, or, if it is disconnected, first calls its
-   * `fence-peer` handler for permission.
+   * Simulates `drbdadm primary`: the host becomes the primary, or, if it is disconnected, first
+   * calls its `fence-peer` handler for permission.
    */
   promote(host: DrbdHost): void {
     if (!host.isUp || host.isPrimary || host.own !== "UpToDate") return;
@@ -297,7 +297,10 @@ export class DrbdPair {
     this.seen.promotions++;
   }
 
-  /** `drbdadm secondary`: even a frozen host can be demoted, if no write is pending. */
+  /**
+   * Simulates `drbdadm secondary`, which works even when I/O is suspended, provided that no write
+   * is pending.
+   */
   demote(host: DrbdHost): void {
     if (!host.isUp || host.pending.length > 0) return;
     host.isPrimary = false;

@@ -1,6 +1,7 @@
 /**
- * The processes on one simulated host that wait for an answer about a copy, as the script in
- * `mod/daemon/copies/helper.ts` does: DRBD's handlers, and pentad's own query before a promotion.
+ * Simulates the helper script in `mod/daemon/copies/helper.ts`, which asks the daemon about a
+ * replicated disk and waits for the answer. DRBD runs it as a handler, and pentad runs it before
+ * making a host the primary.
  *
  * @module
  */
@@ -100,5 +101,5 @@ export class HelperProcesses {
 }
 
 function nothing(): void {
-  // Does nothing while no daemon runs.
+  // Intentionally empty: this is the callback when no daemon is running.
 }

@@ -17,7 +17,7 @@ import { HelperProcesses } from "./helpers.ts";
 /** The name of the disk. */
 export const DISK = "data";
 export const MINOR = 200;
-/** The resource that runs where the disk may be written to, and the program that writes to it. */
+/** ID of the resource that makes the replicated disk writable on the node where it runs. */
 export const DISK_ID = `disk:${DISK}` as ResourceId;
 export const PROGRAM_ID = "exec:program" as ResourceId;
 
@@ -33,7 +33,7 @@ const GAP_MS: Range = [20, 3000];
 /** The exit status that DRBD's kernel module sees if its handler script is killed by a signal. */
 const SIGNALLED = 0;
 
-/** One host with a copy. */
+/** A simulated host that holds a copy of the replicated disk. */
 export interface Place {
   readonly drbd: DrbdHost;
   /** Index of the host. */
@@ -42,8 +42,8 @@ export interface Place {
   /** True if an administrator is writing to the device manually. */
   isByHand: boolean;
   /**
-   * Identifies DRBD's latest query by its sequence number and subject; null if DRBD is not waiting
-   * for a reply.
+   * The sequence number and name of DRBD's latest handler call; null if DRBD is not waiting for a
+   * handler.
    */
   asked: string | null;
   /** DRBD's state on this host, in the format of `drbdsetup events2`. */
@@ -132,8 +132,8 @@ export class SimReplicatedDisk {
   }
 
   /**
-   * Simulates an administrator running `drbdadm secondary`, unless pentad has given the disk to
-   * this host.
+   * Simulates an administrator running `drbdadm secondary`, unless the disk's HA resource is
+   * running on this host.
    */
   release(at: number): void {
     const place = this.places[at];
@@ -196,7 +196,9 @@ export class SimReplicatedDisk {
     onGap?.();
   }
 
-  /** Starts a handler for each new query from DRBD. */
+  /**
+   * Starts a simulated handler process if DRBD has made a new handler call, such as `fence-peer`.
+   */
   #ask(place: Place): void {
     const { drbd, helpers } = place;
     const event = questionOf(drbd, this.pair);
@@ -207,7 +209,7 @@ export class SimReplicatedDisk {
     const { connections } = this.pair;
     const about = event === "fence-peer" ? DISK : `minor-${MINOR}`;
     helpers.start({ event, about }, (status) => {
-      // DRBD ignores an answer if it has reconnected since it asked.
+      // DRBD ignores a handler's exit status if it has reconnected since it called the handler.
       if (!drbd.isUp || connections !== this.pair.connections) return;
       if (event === "fence-peer") this.pair.answer(drbd, status ?? SIGNALLED);
       else if ((status ?? SIGNALLED) === 0) this.pair.allowCopy(drbd);
@@ -285,5 +287,5 @@ function eventsOf(drbd: DrbdHost, { target }: DrbdPair): string {
 }
 
 function nothing(): void {
-  // Does nothing while no listener is set.
+  // Intentionally empty: this is the default callback.
 }

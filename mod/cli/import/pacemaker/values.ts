@@ -8,7 +8,7 @@ export interface CibValue {
   readonly line: number;
 }
 
-/** One kind of attributes of an element: either `meta_attributes` or `instance_attributes`. */
+/** Either the `meta_attributes` or the `instance_attributes` of a CIB element. */
 export interface CibValues {
   /** The values that always apply; if two have the same name, the first takes precedence. */
   readonly values: ReadonlyMap<string, CibValue>;
@@ -16,7 +16,7 @@ export interface CibValues {
   readonly conditional: readonly CibElement[];
 }
 
-/** All elements with an `id`, for elements that refer to another one by `id-ref`. */
+/** All CIB elements that have an `id`, used to resolve `id-ref` references. */
 export type CibIndex = ReadonlyMap<string, CibElement>;
 
 /** Finds all elements with an `id`. */
@@ -32,7 +32,7 @@ export function indexOf(root: CibElement): CibIndex {
   return index;
 }
 
-/** Returns the element that `element` refers to, or `element` itself. */
+/** Resolves the `id-ref` of `element`; returns `element` itself if there is no target. */
 export function resolved(element: CibElement, index: CibIndex): CibElement {
   const target = element.attributes["id-ref"];
   return target === undefined ? element : index.get(target) ?? element;

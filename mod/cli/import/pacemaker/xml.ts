@@ -1,4 +1,9 @@
-/** Parses the XML of a CIB. Only this module uses the XML library, and only an import loads it. @module */
+/**
+ * Parses the XML of Pacemaker's configuration (the CIB). Only this module uses the XML library, and
+ * it is loaded only when a configuration is imported.
+ *
+ * @module
+ */
 import { DOMParser, type Element } from "@xmldom/xmldom";
 import { unreadableAt } from "../text.ts";
 

@@ -20,7 +20,10 @@ export function isDatabase(bytes: Uint8Array): boolean {
   return new TextDecoder("latin1").decode(bytes.subarray(0, MAGIC.length)) === MAGIC;
 }
 
-/** The files in a database, and whether its newest changes may be missing. */
+/**
+ * The files stored in Proxmox VE's `config.db`. `mayBeOld` is true if its write-ahead log is
+ * missing, so that it may lack the latest changes.
+ */
 export interface PveDatabase {
   readonly files: Folder;
   readonly mayBeOld: boolean;
@@ -33,7 +36,7 @@ export async function readPveDatabase(path: string): Promise<PveDatabase> {
     const copy = `${folder}/config.db`;
     const { header, hasLog } = await copied(path, copy);
     mustBeWhole(path, header, (await Deno.stat(copy)).size, hasLog);
-    // A database with a write-ahead log says so in bytes 18 and 19 (SQLite file format, 1.3).
+    // Header byte 18 is 2 if the database uses a write-ahead log (SQLite file format, 1.3).
     return { files: filesIn(path, copy), mayBeOld: header[18] === 2 && !hasLog };
   } finally {
     await Deno.remove(folder, { recursive: true });
@@ -120,8 +123,8 @@ function filesIn(path: string, copy: string): Folder {
 }
 
 /**
- * Finds the path of each file. Like Proxmox VE, this rejects a tree in which a parent directory is
- * missing.
+ * Rebuilds the directory tree from the database rows. Like Proxmox VE, it rejects a database in
+ * which an entry's parent directory is missing.
  */
 function treeOf(path: string, rows: readonly Row[]): Folder {
   const byInode = new Map(rows.map((row) => [row.inode, row]));

@@ -25,7 +25,7 @@ export function nodesOfGuests(files: Folder): ReadonlyMap<string, string> {
 /** Options for importing guest definitions. */
 export interface GuestOptions {
   readonly storages: readonly Section[];
-  /** True if disks are to be named by their paths, for hosts without `qm`. */
+  /** True to refer to guest disks by path, for hosts without Proxmox VE's `qm` tool. */
   readonly byPath: boolean;
 }
 
@@ -68,12 +68,12 @@ export function importDefinition(
   return true;
 }
 
-/** Returns a remark on how to start a guest that HA does not manage. */
+/** If a guest is not an HA resource, returns a note that tells the user how to start it. */
 function idle(writer: PlanWriter, id: string): readonly string[] {
   return writer.has(id) ? [] : [`it will not start until you run pentad ha add ${id}`];
 }
 
-/** Returns where a volume is on each host that has the storage; null if it has no fixed path. */
+/** Returns the path of a volume in a Proxmox VE storage; null if it has no fixed path. */
 export function volumePath(storage: Section | undefined, volume: string): string | null {
   if (storage === undefined) return null;
   const properties = propertiesOf(storage);

@@ -23,7 +23,7 @@ export interface HaTexts {
   readonly rules: string;
 }
 
-/** Where guests are defined. */
+/** The guests that the imported configuration defines, and their nodes. */
 export interface Guests {
   /** Each guest's node, keyed by guest ID. */
   readonly nodeOf: ReadonlyMap<string, string>;
@@ -34,7 +34,7 @@ export interface Guests {
   readonly areKnown: boolean;
 }
 
-/** Adds the resources and rules, and a line in the import report for each section. */
+/** Adds the HA resources and rules to the import plan, with a report line for each section. */
 export function importHaFiles(writer: PlanWriter, texts: HaTexts, guests: Guests): void {
   const groups = new Map(
     sectionsOf("ha/groups.cfg", texts.groups).map((each) => [each.id, groupOf(each)]),
@@ -62,7 +62,7 @@ export function importHaFiles(writer: PlanWriter, texts: HaTexts, guests: Guests
   }
 }
 
-/** Parses a file of sections. Throws an error that names the first line that cannot be parsed. */
+/** Splits a Proxmox VE configuration file into sections; throws at the first invalid line. */
 export function sectionsOf(file: string, text: string): readonly Section[] {
   const { sections, strays } = parseSections(text);
   const [fault] = [...strays, ...sections.flatMap(({ fault, doubt }) => fault ?? doubt ?? [])]

@@ -52,9 +52,9 @@ const OTHER_SETTINGS: Readonly<Record<string, string>> = {
   fencing: "the watchdog always provides fencing; add devices with pentad node fence-device add",
 };
 
-/** How `/etc/pve` is imported. */
+/** Options for importing `/etc/pve`. */
 export interface ProxmoxOptions {
-  /** True if disks are to be named by their paths, for hosts without `qm`. */
+  /** True to refer to guest disks by path, for hosts without Proxmox VE's `qm` tool. */
   readonly byPath: boolean;
 }
 

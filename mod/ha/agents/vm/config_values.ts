@@ -152,8 +152,8 @@ export function readBoot(text: string): Read<BootWish | null> {
 }
 
 /**
- * Reads whether there is a guest agent, for example from `1,type=virtio`. The other options are
- * ignored.
+ * Parses the `agent` setting, such as `1,type=virtio`. Returns whether the QEMU guest agent is
+ * enabled, and ignores the other options.
  */
 export function readAgent(text: string): Read<boolean> {
   const properties = readProperties(text, "enabled");

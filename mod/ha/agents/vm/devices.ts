@@ -33,7 +33,7 @@ export interface VmDisk {
 export interface VmFirmware {
   readonly path: string;
   readonly format: string;
-  /** The flash size that the firmware's variables are laid out for: Proxmox VE's `efitype`. */
+  /** Size of the UEFI firmware's flash memory, 2 MB or 4 MB (`efitype` in Proxmox VE). */
   readonly flash: "2m" | "4m";
 }
 
@@ -70,7 +70,9 @@ const MODELS: ReadonlyMap<string, string> = new Map([
   ["i82559er", "i82559er"],
 ]);
 const NET_KNOWN: ReadonlySet<string> = new Set(["macaddr", "model", "bridge", "link_down"]);
-/** Options that select a VLAN. If they were ignored, the guest would be on the wrong network. */
+/**
+ * Network card options that select a VLAN; ignoring them would put the guest on the wrong network.
+ */
 const NET_PLACES = ["tag", "trunks"] as const;
 
 /** Returns the path that refers to a replicated disk in a definition. */
@@ -150,8 +152,8 @@ export function readFirmware(
   if (typeof volume === "string") return { why: volume };
   const { path, format } = volume;
   if (path === null) return { why: "the path is missing" };
-  // A `size` option shows that Proxmox VE wrote this line, and in Proxmox VE a missing `efitype`
-  // means the 2 MB flash.
+  // An `efidisk0` setting with a `size` option was written by Proxmox VE, where `efitype` (the size
+  // of the UEFI flash) defaults to 2 MB.
   const usual = properties.has("size") ? "2m" : "4m";
   const flash = readOneOf(properties.get("efitype") ?? usual, ["2m", "4m"]);
   return "why" in flash

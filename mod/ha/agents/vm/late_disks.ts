@@ -16,8 +16,8 @@ export interface DiskPlace {
   readonly device: string;
   readonly bytes: number;
   /**
-   * True if the disk is also a separate resource (`disk:NAME`), which makes it writable for
-   * everything that runs on this node.
+   * True if the replicated disk is also an HA resource in its own right (`disk:NAME`). That
+   * resource makes the disk writable for everything on this node, not just the virtual machine.
    */
   readonly isShared: boolean;
 }

@@ -8,8 +8,8 @@ import { emptyDisk } from "./late_disks.ts";
 /** The QEMU program, which is found through PATH. */
 export const QEMU = "qemu-system-x86_64";
 /**
- * The firmware in Debian's ovmf package, by flash size: the file with its code, the size
- * of its variables in bytes, and the file with their initial content.
+ * The UEFI firmware in Debian's ovmf package, keyed by flash size: the code image, the size of the
+ * variable store in bytes, and the template for the variable store.
  */
 const FIRMWARE = {
   "4m": {
@@ -36,7 +36,7 @@ export interface VmGround {
    * finished.
    */
   readonly late?: ReadonlyMap<string, number>;
-  /** True if the guest's writes are to be discarded. */
+  /** True to discard the guest's disk writes (QEMU's `snapshot=on`), as in a boot test. */
   readonly isThrownAway?: boolean;
 }
 
@@ -54,8 +54,8 @@ export function tapName(vmid: number, { at }: Pick<VmNet, "at">): string {
 }
 
 /**
- * The command that creates the virtual machine, halted before its first instruction, so that its
- * network cards can be connected before it runs.
+ * Returns the QEMU command line. The virtual machine starts paused, so that its network cards can
+ * be connected before it runs.
  */
 export function vmCommand(config: VmConfig, ground: VmGround): readonly string[] {
   const { vmid, kvm, sockets } = ground;
@@ -71,8 +71,8 @@ export function vmCommand(config: VmConfig, ground: VmGround): readonly string[]
     ...["-cpu", cpuOf(config, helped)],
     ...["-smp", `${cores * config.sockets},sockets=${config.sockets},cores=${cores}`],
     ...["-m", `${memoryMib}M`],
-    // Pause a guest that panics instead of exiting, so that the next monitor operation can report
-    // the panic.
+    // If the guest panics, make QEMU pause rather than exit, so that the next health check can
+    // report the panic.
     ...["-action", "panic=pause"],
     ...["-qmp", `unix:${quoteOption(monitorPath(sockets))},server=on,wait=off`],
     ...clockOf(config),
@@ -102,7 +102,7 @@ export function quoteOption(text: string): string {
 }
 
 function cpuOf({ cpu: { type, flags } }: VmConfig, kvm: boolean): string {
-  // The host's processor can only be passed through with KVM.
+  // The CPU type `host` requires KVM, so fall back to `max` without it.
   const given = type === "host" && !kvm ? "max" : type;
   const name = given ?? (kvm ? "kvm64" : "qemu64");
   // Windows 8.1 and later do not start without the flags lahf_lm and sep, and QEMU's kvm64 model
@@ -153,10 +153,9 @@ function firmwareOf({ bios, firmware }: VmConfig, ground: VmGround): string[] {
 }
 
 /**
- * Returns the command that prepares the volume of `efidisk0`; null if there is none to prepare. On a
- * volume that contains only zeros the firmware finds no place for its variables, and would silently
- * lose them, including the boot order, at each stop. `initial` is the file to copy to such a
- * volume.
+ * Returns the command that copies the template `initial` to the EFI disk (`efidisk0`) if that disk
+ * is all zeros; null if there is no EFI disk to initialize. A blank disk has no UEFI variable
+ * store, so the firmware would silently lose its variables, including the boot order, at each stop.
  */
 export function prepareVariables(
   { bios, firmware }: Pick<VmConfig, "bios" | "firmware">,
@@ -256,8 +255,7 @@ function deviceOf(disk: VmDisk, config: VmConfig): string[] {
       return ["virtio-blk-pci", slotOf("virtio", at)];
     case "scsi": {
       const on = `bus=${hostName(hostOf(disk, config), config)}.0`;
-      // Use the same SCSI addresses as Proxmox VE, so that a guest that comes from there finds its
-      // disks.
+      // Use the same SCSI addresses as Proxmox VE, so that imported guests find their disks.
       const byId = /^(lsi|pvscsi)/.test(config.controller);
       const place = byId
         ? [`scsi-id=${config.controller.startsWith("lsi") ? at % LSI_PLACES : at}`]
@@ -267,8 +265,8 @@ function deviceOf(disk: VmDisk, config: VmConfig): string[] {
     case "sata":
       return [`ide-${kind}`, `bus=ahci0.${at}`];
     case "ide":
-      // The machine type q35 has six ports with one disk each; the type pc has two buses with two
-      // disks each.
+      // For IDE disks, QEMU's `q35` machine has six ports with one disk each, whereas its `pc`
+      // machine has two buses with two disks each.
       return config.machine.includes("q35")
         ? [`ide-${kind}`, `bus=ide.${at}`]
         : [`ide-${kind}`, `bus=ide.${at >> 1}`, `unit=${at & 1}`];

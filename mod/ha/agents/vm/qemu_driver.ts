@@ -51,7 +51,8 @@ export class QemuDriver implements KindDriver<VmAction> {
     const begin = () =>
       this.#start.talk(id, [{ execute: "query-status" }, LIST_OBJECTS], (result) => {
         if ("why" in result) {
-          // A busy QEMU may answer later. If it accepts no commands by the deadline, it is killed.
+          // QEMU's monitor did not answer. QEMU may just be busy, so retry until the stop deadline,
+          // and only then kill it.
           return this.#awaitEnd(id, clock.now(), (ended) => {
             if (ended || clock.now() >= end) finish();
             else this.#start.later(begin);
@@ -85,8 +86,8 @@ export class QemuDriver implements KindDriver<VmAction> {
   monitor(spec: MonitorSpec<VmAction>, done: (health: ProcessHealth) => void): void {
     const { id, action, defined } = spec;
     const { remarks, received } = action;
-    // Report an invalid definition while the guest is still running, because a start on another
-    // node would fail.
+    // Warn if the running guest's definition has become invalid, because the guest could not be
+    // started on another node.
     const reading = defined?.kind === "vm" && defined.file !== null
       ? readVmConfig(defined.file.text)
       : null;
@@ -102,8 +103,8 @@ export class QemuDriver implements KindDriver<VmAction> {
         if ("why" in result) return done({ state: "failed", why: result.why });
         const [status, objects] = result.answers;
         const word = statusIn(status);
-        // True if, after a live migration, the daemon exited before it could let the received
-        // virtual machine run.
+        // True if the virtual machine arrived by live migration but is still paused, because the
+        // daemon exited before resuming it.
         const waits = word !== "running" && hasObject(objects, ARRIVAL_OBJECT);
         done(healthOfMachine(waits ? "prelaunch" : word, told));
       }, limitMs);

@@ -31,14 +31,14 @@ import type { QmpCommand } from "./qmp_client.ts";
 import { quoteOption } from "./qemu_command.ts";
 
 /**
- * Name of the QEMU object that contains the credentials of a virtual machine that waits for the
- * memory of a migrating one. The object is deleted once the virtual machine runs, so its presence
- * shows that the virtual machine was never allowed to run.
+ * Name of the QEMU object that holds the TLS credentials for an incoming live migration. The object
+ * is deleted once the virtual machine runs, so its presence shows that the virtual machine was
+ * never allowed to run.
  */
 export const ARRIVAL_OBJECT = "arrival";
 /**
- * Prefix of the name of the QEMU object that contains the credentials for sending a virtual
- * machine's memory; the number of the migration follows.
+ * Name prefix of the QEMU object that holds the TLS credentials for an outgoing live migration; the
+ * migration's number is appended.
  */
 const PASSAGE_OBJECT = "passage";
 /** Lists the names of the QEMU objects of a virtual machine. */
@@ -72,7 +72,7 @@ export interface MigrationPorts extends VmPorts {
 export interface MigrationState {
   readonly status: string;
   readonly why: string;
-  /** The port at which the virtual machine waits for memory; 0 if there is none. */
+  /** The TCP port on which QEMU listens for an incoming migration; 0 if there is none. */
   readonly port: number;
 }
 
@@ -127,8 +127,8 @@ export class QemuMigration {
     }
     const { id } = spec;
     const folder = this.#keep(id, migrationName(id, live, boot));
-    // QEMU reads the key when the source connects, so the key file is kept until the virtual
-    // machine runs or is stopped.
+    // QEMU reads the migration's TLS key only when the source node connects, so the key file is
+    // kept until the virtual machine runs or is stopped.
     if (!folder.startsWith("/")) return done(once(folder));
     const failed = (failure: Failure) => {
       this.#ports.guest.forgetKey(id);
@@ -170,9 +170,9 @@ export class QemuMigration {
         if (unconnected !== null) return done(unconnected);
         this.#start.letRun(start, (why) => {
           if (why !== null) return done(why);
-          // Delete the QEMU object with the migration's credentials: while it exists, a monitor
-          // operation reports that the virtual machine was never allowed to run. If the deletion
-          // fails, the virtual machine runs anyway.
+          // Delete the QEMU object with the migration's credentials: as long as it exists, health
+          // checks treat a paused virtual machine as never having run here. If the deletion fails,
+          // the virtual machine runs anyway.
           this.#start.talk(spec.id, [command("object-del", { id: ARRIVAL_OBJECT })], () => {
             this.#ports.guest.forgetKey(spec.id);
             done(null);
@@ -244,8 +244,8 @@ export class QemuMigration {
   }
 
   /**
-   * Returns why the local virtual machine cannot migrate into the one waiting on the target, for
-   * example because they differ; null if it can.
+   * Returns why the local virtual machine cannot be live-migrated to the target node, for example
+   * because its virtual hardware would differ there; null if it can.
    */
   #unlike(id: ResourceId, { build }: MigrationTarget): string | null {
     const action = this.#started(id);
@@ -258,7 +258,10 @@ export class QemuMigration {
         "hosts' processors differ";
   }
 
-  /** How the virtual machine was started here; null if this version of pentad cannot tell. */
+  /**
+   * Returns the parameters that were saved when the virtual machine was started on this node; null
+   * if this version of pentad cannot read them.
+   */
   #started(id: ResourceId): VmAction | null {
     const action = readNote(this.#ports.process.note(id) ?? "")?.action;
     return action?.kind === "vm" && action.by === "qemu" ? action : null;
@@ -277,8 +280,8 @@ export class QemuMigration {
   }
 
   /**
-   * Polls the migration until it has finished. While QEMU is busy with the last part of the memory,
-   * its monitor may not answer, so it is asked again. `over` is the time by which a cancellation
+   * Polls the migration until it has finished. QEMU's monitor might not answer during the final
+   * memory transfer, so unanswered queries are retried. `over` is the time by which a cancellation
    * must have taken effect; it is null until the first attempt to cancel.
    */
   #watch(
@@ -329,8 +332,8 @@ export class QemuMigration {
   }
 
   /**
-   * Stores the key of a migration in a file that QEMU reads. Returns the directory of that file, or
-   * an error message.
+   * Stores the pre-shared TLS key of a migration in a file that QEMU reads. Returns the directory
+   * of that file, or an error message.
    */
   #keep(id: ResourceId, name: string): string {
     const key = toHex(this.#ports.migrationKey(name));

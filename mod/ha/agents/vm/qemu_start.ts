@@ -28,8 +28,8 @@ const LOOK_MS: Millis = 100;
 /** How long QEMU's monitor may take to answer, unless the caller allows more. */
 export const ANSWER_MS: Millis = 5000;
 /**
- * Tells switches where a virtual machine's network cards are now. QEMU sends RARP frames for each
- * card through the card's own port; a guest with virtio announces its addresses, too.
+ * The QEMU command that tells network switches a virtual machine's new location. QEMU sends RARP
+ * frames from each network card; a guest with virtio also announces its addresses itself.
  */
 const ANNOUNCE: QmpCommand = {
   execute: "announce-self",
@@ -140,8 +140,8 @@ export class QemuStart {
   ): void {
     const { process: processes, guest } = this.#ports;
     const { id, vmid } = start;
-    // Leave the definition file out of the record that is saved at the start: once started, a
-    // virtual machine is identified by its number alone.
+    // Omit the definition file from the saved start parameters: a running virtual machine is
+    // identified by its VMID alone.
     const known = { file: null, by: "qemu", remarks: remarksOf(reading) } as const;
     const disks = places.map(({ name }) => name);
     const action: VmAction = {
@@ -217,7 +217,7 @@ export class QemuStart {
     });
   }
 
-  /** Lets the virtual machine run, and waits until it does. */
+  /** Unpauses the virtual machine, and waits until it is running. */
   letRun(start: Start, done: Done): void {
     const { id, config: { nets } } = start;
     const commands: QmpCommand[] = nets.filter(({ linkDown }) => linkDown).map(({ at }) => ({
@@ -256,8 +256,8 @@ export class QemuStart {
   }
 
   /**
-   * Waits until the monitor of a new QEMU process answers, or the process has exited. QEMU listens
-   * before it opens the disks, and answers afterwards, which can take a long time with slow
+   * Waits until the monitor of a new QEMU process answers, or the process has exited. QEMU accepts
+   * connections early, but answers only after opening its disks, which can take a long time on slow
    * storage.
    */
   #awaitMonitor(start: Start, done: Done): void {
@@ -307,15 +307,15 @@ export class QemuStart {
 }
 
 /**
- * Returns the command line without `-action` for QEMU before 6.0, which does not know that option
- * and keeps running after a guest panic even without it.
+ * Removes the `-action` option from the command line if QEMU is older than 6.0. Those versions do
+ * not support the option, and keep running after a guest panic anyway.
  */
 export function knownTo(version: string, words: readonly string[]): readonly string[] {
   const at = words.indexOf("-action");
   return isAtLeast(version, 6, 0) || at < 0 ? words : words.toSpliced(at, 2);
 }
 
-/** Compares the output of `--version` with a version; unrecognized output counts as new enough. */
+/** True if QEMU's `--version` output shows at least `major.minor`, or cannot be parsed. */
 function isAtLeast(version: string, major: number, minor: number): boolean {
   const [, first, second] = /version (\d+)\.(\d+)/.exec(version) ?? [];
   return first === undefined || Number(first) > major ||

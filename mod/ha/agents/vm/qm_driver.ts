@@ -14,7 +14,7 @@ import { once, printNote, type Starting, type StartSpec, unchecked } from "../ag
 import { healthOfMachine } from "./vm.ts";
 
 const LOOK_MS: Millis = 20_000;
-/** How much longer `qm shutdown` may take than the guest's own shutdown. */
+/** Extra time allowed for the `qm shutdown` command, on top of the guest's shutdown timeout. */
 const MORE_MS: Millis = 30_000;
 const END_MS: Millis = 10_000;
 const WORDS_MAX = 240;
@@ -141,8 +141,9 @@ export class QmDriver implements KindDriver<VmAction> {
     const limitMs = graceMs ?? KIND_TIMEOUTS.vm.stop ?? LOOK_MS;
     const { vmid } = spec.action;
     const seconds = Math.ceil(limitMs / 1000);
-    // If the virtual machine is locked, ignore the lock. That aborts a backup or snapshot in
-    // progress, but if the stop failed, the whole node would have to be reset.
+    // If Proxmox VE has locked the virtual machine, override the lock. This aborts any backup or
+    // snapshot in progress, but a failed stop would be worse: the whole node would have to be
+    // reset.
     this.#stopBy(spec, [
       { command: QM.shutdown(vmid, seconds), timeoutMs: limitMs + MORE_MS },
       { command: QM.shutdown(vmid, seconds, true), timeoutMs: limitMs + MORE_MS, if: LOCKED },
@@ -191,8 +192,8 @@ export class QmDriver implements KindDriver<VmAction> {
       if (state === null) return this.#monitorWithout(spec, "qm is no longer installed", done);
       if ("why" in state) return this.#monitorWithout(spec, state.why, done);
       if (!state.runs) return done({ state: "stopped" });
-      // Under Proxmox VE, "prelaunch" is not a failure. A guest normally leaves that state
-      // immediately, but stays in it while a backup in stop mode reads its disks.
+      // Under Proxmox VE, QEMU's "prelaunch" state is not a failure. A guest normally leaves that
+      // state immediately, but stays in it while a backup in stop mode reads its disks.
       if (state.detail === "prelaunch") {
         return done({
           state: "running",

@@ -12,8 +12,8 @@ import { concat, encodeText } from "../../../base/codec/bytes.ts";
  */
 export const QMP_LINE_MAX = 64 * 1024;
 /**
- * Maximum number of events and of answers to other clients that are skipped while pentad waits for
- * its own answer.
+ * Maximum number of unrelated QMP messages (events, and replies to other clients) to skip while
+ * waiting for a reply.
  */
 export const QMP_STRAY_MAX = 256;
 const WORDS_MAX = 240;

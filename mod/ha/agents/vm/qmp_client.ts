@@ -13,7 +13,7 @@ export interface QmpCommand {
   readonly arguments?: Readonly<Record<string, unknown>>;
 }
 
-/** The answers in the order of the commands, or why some are missing. */
+/** The replies to a series of QMP commands, in order, or the reason why the exchange failed. */
 export type QmpResult =
   | { readonly answers: readonly unknown[] }
   /** `absent` is true if nothing listens on the monitor's socket. */
@@ -51,8 +51,8 @@ class Talk {
   #connection: TcpConnection | null = null;
   #greeted = false;
   /**
-   * Number of the command that was sent last. The first one, `qmp_capabilities`, begins every
-   * conversation.
+   * Sequence number of the most recently sent QMP command; the first command on a connection is
+   * always `qmp_capabilities`.
    */
   #asked = 0;
   #strays = 0;

@@ -13,7 +13,7 @@ import { Drbd, LOOK_MS, untilDone, wordsOf } from "../disk/drbd.ts";
 import type { Failure } from "../ocf/ocf.ts";
 import type { DiskPlace } from "./late_disks.ts";
 
-/** Prints this node's role, the disk's device, and its size in sectors. */
+/** Shell script that prints a DRBD disk's local role, device path and size in sectors. */
 const FIND = untilDone(["notReady"]) +
   'device=$(drbdadm sh-dev "$2") && echo "$device" && cat "/sys/class/block/${device##*/}/size"';
 const SECTOR_BYTES = 512;
@@ -69,14 +69,14 @@ export class VmDisks {
     for (const [name, user] of this.#users) if (user.id === id) this.#users.delete(name);
   }
 
-  /** Returns the cleanup steps that release the disks. */
+  /** Returns the cleanup steps that make this node the DRBD secondary for the given disks. */
   demotions(places: readonly DiskPlace[]): readonly Undo[] {
     return places.filter(({ isShared }) => !isShared).map(({ name }) => this.#drbd.demotion(name));
   }
 
   /**
-   * Lets this node write to the disks. The caller must first record the cleanup steps from
-   * {@link demotions}.
+   * Makes this node the writer (DRBD primary) of the given disks. The caller must first record the
+   * cleanup steps from {@link demotions}.
    */
   promote(
     spec: { readonly id: ResourceId; readonly timeoutMs: Millis },

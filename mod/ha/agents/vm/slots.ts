@@ -14,8 +14,8 @@ interface Slot {
 }
 
 /**
- * Devices of one kind with consecutive numbers, starting at `first`, which occupy consecutive PCI
- * slots, starting at `slot`.
+ * A range of devices of one kind in consecutive PCI slots: device number `first` is in `slot`, the
+ * next device is in the next slot, and so on.
  */
 interface Run extends Slot {
   readonly first: number;

@@ -71,7 +71,7 @@ export function definitionFailure({ faults }: VmReading): Failure | null {
 }
 
 /**
- * Returns what is reported about a running virtual machine whose definition has become invalid;
+ * Returns the warning for a running virtual machine whose definition has become invalid;
  * empty if the definition is valid.
  */
 export function unstartableText(reading: VmReading): readonly string[] {
@@ -80,8 +80,8 @@ export function unstartableText(reading: VmReading): readonly string[] {
 }
 
 /**
- * Returns what is reported about a running virtual machine: the lines of its definition that have
- * no effect, missing devices first.
+ * Returns warnings about the lines in a running virtual machine's definition that have no effect.
+ * Warnings about missing devices come first.
  */
 export function remarksOf({ warnings }: VmReading): readonly string[] {
   const [missing, others] = [true, undefined].map((kind) =>

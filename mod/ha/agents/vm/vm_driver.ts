@@ -40,7 +40,7 @@ export class VmDriver implements KindDriver<VmAction> {
     });
   }
 
-  /** Checks whether the virtual machine was started manually; if so, it is left alone. */
+  /** Checks whether the virtual machine was started outside of pentad, without affecting it. */
   find(spec: Starting<VmAction>, done: Done): void {
     this.#qm.look(spec, (state) => {
       if (state === null || ("runs" in state && !state.runs)) return done(once(NOT_FOUND));
@@ -48,7 +48,7 @@ export class VmDriver implements KindDriver<VmAction> {
     });
   }
 
-  /** Creates a virtual machine that waits for the memory of the one on the node `on.from`. */
+  /** Creates a paused virtual machine to receive a live migration from the node `on.from`. */
   receive(
     spec: Starting<VmAction>,
     on: MigrationGround,
