@@ -12,7 +12,7 @@ export const COPIES: Explanations = {
   "storage.copy-kept": [
     "the node had the current data when it failed, and another node took over from an older " +
     "snapshot; the newer data is preserved read-only in the reported directory and is never used",
-    "a takeover within the permitted data loss, or one that an administrator requested",
+    "a takeover that stayed within the data loss limit, or one that an administrator requested",
     "copy what you need from the preserved data, then remove it with btrfs subvolume delete " +
     "or lvremove",
   ],
@@ -24,7 +24,7 @@ export const COPIES: Explanations = {
   ],
   "storage.copy-taken-over": [
     "the resource continues with this node's copy, and this node now sends snapshots to the others",
-    "the resource was moved, or its node is down; the event shows what was lost",
+    "the resource was moved, or its previous node is down; the event shows what was lost",
     NORMAL,
   ],
   "storage.would-lose": [

@@ -28,7 +28,7 @@ export const DATABASES: Explanations = {
     "bring those nodes back; they catch up automatically (check with pentad database list)",
   ],
   "storage.database-current": [
-    "the nodes named in the message have every confirmed transaction, and each of them may " +
+    "the nodes named in the message have every confirmed transaction, so any of them can " +
     "become the writer",
     "a follower has caught up, or has fallen behind",
     NORMAL,
@@ -36,12 +36,12 @@ export const DATABASES: Explanations = {
   "storage.database-fault": [
     "the database continues without this node's instance, which is not replicating and " +
     "cannot take over",
-    "the database server does not start, its package is missing, or it cannot reach the writer",
+    "the database server fails to start, its package is missing, or it cannot reach the writer",
     "fix the reported problem; pentad retries every 10 seconds, and pentad database list shows " +
     "the result",
   ],
   "storage.database-refused": [
-    "this node's instance may not become the writer, because confirmed transactions would be lost",
+    "this node's instance cannot become the writer, because confirmed transactions would be lost",
     "the node with the newest data is down, or this instance was promoted manually",
     "bring that node back; if that is impossible, run pentad database use NAME --on NODE " +
     "--accept-loss",

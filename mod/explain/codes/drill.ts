@@ -3,8 +3,8 @@ import type { Explanations } from "./explanation.ts";
 
 export const DRILL: Explanations = {
   "ha.drill": [
-    "the coming failure of that node is intentional, and the node will return automatically",
-    "an administrator started the drill; the history of ha/drill shows who",
+    "that node is about to fail as part of a drill, and will come back automatically",
+    "an administrator started the drill; the history of ha/drill shows who it was",
     "watch for the result with pentad events -f",
   ],
   "ha.drill-over": [
@@ -28,11 +28,11 @@ export const DRILL: Explanations = {
   "ha.drill-unsafe": [
     "a service would be lost, or other problems would distort the result of the drill; " +
     "nothing was done",
-    "a node is down, HA is disarmed, or no other node may run a resource",
+    "a node is down, HA is disarmed, or one of the resources cannot run on any other node",
   ],
   "ha.drill-consent": ["nothing was done", "the command was run without --yes"],
   "ha.drill-refused": [
-    "the node checks for itself whether the cluster can do without it; nothing was done",
+    "the node runs its own safety check before a drill, and refused this one; nothing was done",
     "the cluster changed in the meantime, or the node runs an older version",
   ],
   "node.drill": [

@@ -22,8 +22,8 @@ export const HA: Explanations = {
     NORMAL,
   ],
   "ha.guard-half": [
-    "nodes with half of the votes can hear this node; the other nodes are too few to take " +
-    "over, so it keeps its resources",
+    "nodes holding half of the votes can hear this node, so it keeps its resources; the rest " +
+    "do not have enough votes to take over",
     "a network partition has split the cluster into two halves",
     "repair the network, or add a third vote, so that one half can take over",
   ],
@@ -34,8 +34,8 @@ export const HA: Explanations = {
     "check this node's links and load with pentad heartbeat show and pentad explain",
   ],
   "ha.guard-low": [
-    "no majority has heard from this node for most of its lease; if the lease expires, its " +
-    "resources will be killed",
+    "this node has been out of contact with the majority for most of its lease; if the lease " +
+    "expires, its resources will be killed",
     "lost heartbeats, an overloaded host, or a slow disk",
     "check this node's links and load with pentad heartbeat show and pentad events",
   ],
@@ -45,13 +45,14 @@ export const HA: Explanations = {
     "see pentad explain storage.registration-lost",
   ],
   "ha.guard-stuck": [
-    "a killed resource has not exited, so nothing may start yet",
+    "a killed resource has not exited, so nothing can be started yet",
     "a process that is blocked on an unresponsive disk, or a command that starts other processes",
     "kill the processes that pentad status lists, or reboot the host; for exec resources, " +
     "add a --cleanup command",
   ],
   "ha.guard-suspended": [
-    "this node's resources will not be killed if it loses contact, or moved if it fails",
+    "this node's resources will not be killed if it loses contact, and will not be moved if " +
+    "it fails",
     "HA was disarmed",
     "when you have finished, run pentad ha arm",
   ],
@@ -91,7 +92,7 @@ export const HA: Explanations = {
     NORMAL,
   ],
   "ha.barred": [
-    "the resource belongs on another node, but stays here, because it has failed there",
+    "the resource stays on this node because it has failed on its preferred node",
     "a rule prefers a node on which the resource fails to start",
     "fix the problem on that node, then run pentad ha relocate RESOURCE NODE",
   ],
@@ -116,12 +117,12 @@ export const HA: Explanations = {
     "the event gives the reason for each node; bring one back, or change the rule",
   ],
   "ha.requested": [
-    "pentad starts or stops the resource to bring it into this state",
+    "pentad starts or stops the resource to bring it to the requested state",
     "pentad ha start or stop, or a change to ha/resources.cfg",
     NORMAL,
   ],
   "ha.file-fault": [
-    "a line of a configuration file is ignored, and its last valid version stays in force",
+    "a line in a configuration file is being ignored; its last valid version remains in effect",
     "a typo in ha/resources.cfg or ha/rules.cfg",
     "correct that line",
   ],
@@ -158,7 +159,7 @@ export const HA: Explanations = {
     LOG,
   ],
   "ha.check-failed": [
-    "a check of the resource failed, but not yet often enough for a restart",
+    "the resource failed a check, but has not yet failed enough checks to trigger a restart",
     "a busy service or host, or an early sign of a failure",
     "nothing yet; if it happens often, raise --failure-threshold, or find out why the service is slow",
   ],
@@ -180,7 +181,7 @@ export const HA: Explanations = {
     "RESOURCE",
   ],
   "ha.look-failed": [
-    "the resource will not start until every node has confirmed that it is not running there",
+    "the resource will not start until every node has confirmed that it is not already running it",
     "the agent or systemd is not responding on that node",
     "check the service on that node; pentad ha show RESOURCE shows the error",
   ],
@@ -190,8 +191,8 @@ export const HA: Explanations = {
     "prevent it from starting automatically with systemctl disable UNIT",
   ],
   "ha.node-fail": [
-    "the resources of a silent node may still be running there, so they wait for proof that " +
-    "the node is dead",
+    "a silent node may still be running its resources, so they are not started elsewhere " +
+    "until it is proven dead",
     "the node is down, or cut off",
     "check the remaining time with pentad status; if the node is off, run pentad node " +
     "confirm-dead NODE",
@@ -215,13 +216,13 @@ export const HA: Explanations = {
     "nothing; if it takes too long, check the devices with pentad node fence-device show",
   ],
   "ha.fence-failed": [
-    "the device cannot prove that the node is off; its death can still be proven in other " +
-    "ways, but they take longer",
+    "the device cannot confirm that the node is off; the node can still be proven dead by " +
+    "other, slower means",
     "the device has no power or network connection, or the password is wrong",
     "if the node is off, run pentad node confirm-dead NODE; then fix the device",
   ],
   "ha.fence-off": [
-    "the node has no power, so its resources may start elsewhere",
+    "the node is powered off, so its resources may start elsewhere",
     "the node was silent, and its fence device has switched it off",
     RETURN,
   ],
@@ -231,7 +232,7 @@ export const HA: Explanations = {
     NORMAL,
   ],
   "ha.fence-found-off": [
-    "the node had no power, so its resources could start elsewhere immediately",
+    "the node was already powered off, so its resources could start elsewhere immediately",
     "the node was powered off manually, or the power failed",
     RETURN,
   ],
@@ -340,12 +341,14 @@ export const HA: Explanations = {
     "if it takes too long, check the other resource with pentad ha list",
   ],
   "ha.perhaps-renamed": [
-    "the new resource may be the removed one under another name, and must not run twice",
+    "the new resource may be a removed resource under a new name; the two must not run at " +
+    "the same time",
     "a resource was renamed in ha/resources.cfg",
     "wait until the old resource has stopped (see pentad ha list)",
   ],
   "ha.renamed": [
-    "the new resource is the removed one under another name, and must not run twice",
+    "the new resource is a removed resource under a new name; the two must not run at the " +
+    "same time",
     "a resource was renamed in ha/resources.cfg",
     "wait until the old resource has stopped (see pentad ha list)",
   ],
@@ -434,11 +437,11 @@ export const HA: Explanations = {
   "ha.fence": [
     "the resource is down, or is running on an unreachable node",
     "the resource's node has failed or is cut off",
-    "wait for the time that pentad status shows; if the node is off, run pentad node " +
+    "wait until the time shown by pentad status has elapsed; if the node is off, run pentad node " +
     "confirm-dead NODE",
   ],
   "ha.out": [
-    "the resources of a removed node might still be running there",
+    "a removed node might still be running its resources",
     "pentad config force-single removed a node that may be alive",
     "switch that node off, then run pentad node confirm-dead NODE --yes",
   ],

@@ -11,7 +11,7 @@ export const HA_ERRORS: Explanations = {
     "the command was run twice, or the old resource is still stopping",
   ],
   "ha.bad-resource": [
-    "the resource would not work as you described it; nothing was changed",
+    "the resource would not work as specified; nothing was changed",
     "a missing or mistyped option",
   ],
   "ha.cannot-run-container": [
@@ -19,7 +19,7 @@ export const HA_ERRORS: Explanations = {
     "a mistyped image, path or port, an unreachable registry, or a port that is already in use",
   ],
   "ha.bad-file": [
-    "that line has no effect, and its last valid version stays in force",
+    "that line is ignored; its last valid version remains in effect",
     "a typo, or an option from another version",
   ],
   "ha.too-large": [
@@ -54,11 +54,11 @@ export const HA_ERRORS: Explanations = {
   ],
   "ha.too-many": ["nothing was added", "a script that adds resources and never removes them"],
   "ha.not-reached": [
-    "the command was accepted, but the resource did not reach the wanted state",
+    "the command was accepted, but the resource did not reach the requested state",
     "the resource fails to start or stop, or no node may run it",
   ],
   "ha.not-dead": [
-    "wrongly confirming a node's death could start services twice, so pentad refuses to do so here",
+    "pentad refused the confirmation: declaring a live node dead could cause services to run twice",
     "the node is still sending heartbeats, or its name now belongs to another node",
   ],
   "ha.no-such-fence-device": [
@@ -68,7 +68,7 @@ export const HA_ERRORS: Explanations = {
   "ha.fence-device-exists": ["the existing device was not changed", "the command was run twice"],
   "ha.bad-fence-device": ["nothing was saved", "a missing or mistyped parameter"],
   "ha.fence-device-fails": [
-    "the device failed the test that runs before saving, so it would be useless if a node failed",
+    "the device failed its initial test, so it would be useless if a node failed",
     "a wrong address, password or plug, or a firewall",
   ],
   "ha.needs-consent": ["nothing was switched off", "the command was run without --yes"],

@@ -59,11 +59,11 @@ export const HEARTBEAT: Explanations = {
   "heartbeat.twin-gone": [
     "only one of the two hosts that claimed to be the same node is left",
     "the cloned host was switched off, or its daemon has exited",
-    "nothing, if the correct host is left",
+    "nothing, as long as the remaining host is the right one",
   ],
   "heartbeat.link-up": [
     "one of the links to a node is working again in both directions",
-    "a cable, a switch or a host is back",
+    "a cable, switch or host is working again",
     NORMAL,
   ],
   "heartbeat.link-down": [
@@ -92,7 +92,7 @@ export const HEARTBEAT: Explanations = {
   "heartbeat.view": [
     "the set of nodes that can reach each other has changed; if they have enough votes, the " +
     "cluster has a quorum and can change its configuration and start resources",
-    "a node or a link has failed, or is back",
+    "a node or a link has failed or recovered",
     "nothing, if there are enough votes; otherwise bring the missing nodes back",
   ],
   "heartbeat.carrier": [
@@ -144,15 +144,15 @@ export const HEARTBEAT: Explanations = {
     "see pentad events --stream heartbeat, and compare the settings with the output of ip addr",
   ],
   "heartbeat.bad-address": [
-    "the address is mistyped, or this host cannot listen there",
+    "the address is mistyped, or this host cannot listen on it",
     "the port number is missing, or another program is already using the port",
   ],
   "heartbeat.profile-refused": [
-    "the cluster keeps its timeouts, because a node might not apply the new ones",
+    "the timeouts were not changed, because some nodes might fail to apply the new ones",
     "a node is offline or has not been upgraded, or HA was armed in the middle of the change",
   ],
   "heartbeat.profile-unproven": [
-    "the cluster keeps its timeouts, because the faster ones might cause a live node to be " +
+    "the timeouts were not changed, because shorter ones might cause a live node to be " +
     "declared dead",
     "a busy or suspended host, lost packets, or network maintenance in the last week",
   ],

@@ -8,7 +8,7 @@ export const IMPORT: Explanations = {
   ],
   "import.unknown-format": [
     "nothing was read",
-    "the path of the wrong file, or the output of a command such as crm configure show",
+    "the path points to the wrong file, or to the output of a command such as crm configure show",
   ],
   "import.exists": [
     "two definitions with the same name may differ, so pentad does not replace existing ones",
@@ -22,7 +22,7 @@ export const IMPORT: Explanations = {
   "import.no-adoption": [
     "two cluster managers would run the same services, or the old one would stop them when " +
     "it exits",
-    "the old cluster manager is not in maintenance, or the path points to a copy of its " +
+    "the old cluster manager is not in maintenance mode, or the path points to a copy of its " +
     "configuration",
   ],
   "import.armed": [

@@ -43,7 +43,7 @@ export const JOIN: Explanations = {
     NORMAL,
   ],
   "join.degraded": [
-    "a join or a renewal of the cluster key has not finished",
+    "a join or a cluster key renewal has not finished",
     "a member that must take part is offline",
     "bring that member back; pentad events --stream join shows what is missing",
   ],
@@ -64,7 +64,7 @@ export const JOIN: Explanations = {
     "this host has not joined a cluster yet, or has left it",
   ],
   "join.last-member": [
-    "the configuration would be lost with the last voter",
+    "the configuration would be lost if the last voter left",
     "all other voters have left or were removed",
   ],
   "join.files-left": [
@@ -100,7 +100,7 @@ export const JOIN: Explanations = {
     "pentad is not installed on that host, or its daemon is not running",
   ],
   "join.key-in-use": [
-    "some members already use the new key, so there is no way back",
+    "some members already use the new key, so the renewal cannot be rolled back",
     "the key renewal has progressed too far to be cancelled",
   ],
   "join.key-waits": [
@@ -116,7 +116,7 @@ export const JOIN: Explanations = {
     "the ticket has been used, has expired, or was created on another node",
   ],
   "join.precondition": [
-    "a check before the join found that the two hosts are incompatible; nothing was changed",
+    "a pre-join check found that the two hosts are incompatible; nothing was changed",
     "both hosts have the same name or address, or their versions or clocks differ",
   ],
   "join.deploy": [

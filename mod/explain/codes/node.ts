@@ -19,8 +19,8 @@ export const NODE: Explanations = {
     "check the log with journalctl -u pentad -e",
   ],
   "node.keeper": [
-    "the keeper is a second process; it kills the resources when the lease expires, if the " +
-    "daemon cannot",
+    "the keeper is a companion process that kills the resources when the lease expires if " +
+    "the daemon cannot do so",
     "the daemon crashed or hung, or the host was overloaded or paused",
     "run pentad explain reboot to see what happened just before",
   ],
@@ -41,7 +41,7 @@ export const NODE: Explanations = {
     "the daemon was briefly stalled; if a stall lasts as long as the lease, all resources " +
     "are killed",
     "an overloaded host, a slow disk, or a virtual machine that was paused for a snapshot",
-    "leave more CPU time and memory free on the host, or use the standard profile",
+    "free up CPU and memory on the host, or use the standard profile",
   ],
   "node.stopped": [
     "this node's daemon was stopped cleanly and is not running",
@@ -81,7 +81,7 @@ export const NODE: Explanations = {
     "wrong permissions after a copy or a restore",
   ],
   "node.other-machine": [
-    "the daemon does not start, because the original host may still be running as the same node",
+    "the daemon refuses to start, because the original host may still be running as the same node",
     "a cloned disk or virtual machine, or a new motherboard",
   ],
   "node.twin": [
@@ -94,11 +94,11 @@ export const NODE: Explanations = {
     "a virtual machine was reverted to a memory snapshot",
   ],
   "node.database-lost": [
-    "this node had the only copy of the data, so no other node can restore it",
+    "this node had the only copy of the data, so it cannot be restored from another node",
     "a failed disk, or a removed file, in a single-node cluster",
   ],
   "node.database-newer": [
-    "an older version could misread the data, so it does not start; nothing was changed",
+    "an older version could misread the data, so it refuses to start; nothing was changed",
     "pentad was downgraded",
   ],
   "node.database-failed": [
@@ -116,7 +116,7 @@ export const NODE: Explanations = {
     "Linux makes a file system read-only after a disk error",
   ],
   "node.unsupported-host": [
-    "the program does not run here",
+    "pentad cannot run on this host",
     "a 32-bit system, or an unsupported libc",
   ],
   "node.timeout": [
@@ -126,6 +126,7 @@ export const NODE: Explanations = {
   "node.not-ok-to-stop": [
     "without that node, the cluster would lose its quorum, or resources would have no place to run; " +
     "nothing was stopped",
-    "another node is already down, or the rules allow the resources on no other node",
+    "another node is already down, or the rules do not allow the resources to run on any " +
+    "other node",
   ],
 };
