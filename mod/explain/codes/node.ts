@@ -116,7 +116,7 @@ export const NODE: Explanations = {
     "Linux makes a file system read-only after a disk error",
   ],
   "node.unsupported-host": [
-    "pentad cannot run on this host",
+    "this host's platform is not supported",
     "a 32-bit system, or an unsupported libc",
   ],
   "node.timeout": [
