@@ -37,12 +37,12 @@ export function checkDatabase(
   if (own === undefined) return;
   if (isNew && own.nodes.length === 0) {
     const why =
-      `its agent promotes one of several instances, but "${id}" has no record of its instances`;
+      `"${id}" uses a promotable agent, but there is no record of its instances`;
     throw new ProblemError("ha.database-unreplicated", why);
   }
   if (isNew && own.nodes.length > own.instancesMax) {
-    const why = `its server waits for only one follower to confirm a write, so it is limited to ` +
-      `${own.instancesMax} nodes`;
+    const why = `the database server waits for only one follower to confirm a write, so it is ` +
+      `limited to ${own.instancesMax} nodes`;
     throw new ProblemError("ha.database-unready", why);
   }
   for (const other of databases) {

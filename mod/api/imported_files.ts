@@ -126,7 +126,7 @@ function newRules(node: RunningNode, { resources, rules, files }: Import): strin
   const owners = files.flatMap(({ path }) => /^nodes\/([^/]+)\//.exec(path)?.[1] ?? []);
   const stranger = owners.find((name) => !nodes.includes(name));
   if (stranger !== undefined) {
-    throw unfit(`there is no node "${stranger}", only ${nodes.join(", ")}`);
+    throw unfit(`there is no node "${stranger}"; the nodes are: ${nodes.join(", ")}`);
   }
   if (rules.length === 0) return null;
   const before = readText({ node }, RULES_FILE);
@@ -140,7 +140,9 @@ function newRules(node: RunningNode, { resources, rules, files }: Import): strin
   const odd = readRules(text).rules.flatMap((rule) =>
     rule.kind === "node-affinity" ? [...rule.nodes.keys()] : []
   ).find((name) => spelledIn(nodes, name) === undefined);
-  if (odd !== undefined) throw unfit(`there is no node "${odd}", only ${nodes.join(", ")}`);
+  if (odd !== undefined) {
+    throw unfit(`there is no node "${odd}"; the nodes are: ${nodes.join(", ")}`);
+  }
   return text;
 }
 

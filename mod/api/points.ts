@@ -11,7 +11,7 @@ export function txnOf(text: string): number {
   if (txn !== null && txn > 0) return txn;
   throw new ProblemError(
     "api.bad-request",
-    `"${clip(text)}" is not a transaction number like 0x7f3e or 32574`,
+    `"${clip(text)}" is not a transaction number (for example, 0x7f3e or 32574)`,
   );
 }
 

@@ -80,7 +80,7 @@ const NODE = z.strictObject({
         "Usable memory minus what the node's resources need; negative if they need more than " +
         "is available",
     }),
-  }).optional().meta({ description: "Missing if the node has not reported its size" }),
+  }).optional().meta({ description: "Omitted if the node has not reported its capacity" }),
   resources: z.array(z.string()),
 });
 
@@ -101,7 +101,7 @@ export const RESOURCE = z.strictObject({
   size: z.strictObject({ memory_bytes: z.number(), cores: z.number() }).optional()
     .meta({ description: "The resource's requirements; 0 means unknown" }),
   standby: z.string().optional()
-    .meta({ description: "The nodes that could not take over the resource now, with the reasons" }),
+    .meta({ description: "Nodes that are currently unable to take over the resource, and why" }),
 });
 
 export const GROUP_MEMBERS = z.strictObject({
@@ -150,7 +150,7 @@ export const STATUS = z.strictObject({
   })),
   resources: z.array(RESOURCE),
   groups: z.array(GROUP_MEMBERS).optional().meta({
-    description: "Groups of resources, which run on one node and start in order",
+    description: "Resource groups; the members of a group run on the same node and start in order",
   }),
   config: z.strictObject({
     version: z.int(),
@@ -183,7 +183,7 @@ export const STATUS = z.strictObject({
     moved: z.string(),
   }).optional().meta({ description: "The newest incident since this node's daemon started" }),
   stall: z.strictObject({ at: z.string(), held_ms: z.int(), what: z.string() }).optional()
-    .meta({ description: "The last time that something delayed this node's heartbeats and lease" }),
+    .meta({ description: "The last stall that delayed this node's heartbeats and lease renewal" }),
   narrow_paths: z.array(z.strictObject({
     node: z.string(),
     link: z.string(),
@@ -201,7 +201,7 @@ export const STATUS = z.strictObject({
     description: "Links on which this node misses many of the heartbeats that a member sends",
   }),
   low_space: z.array(z.string()).optional().meta({
-    description: "Other members with little space left on the disk of their state directory",
+    description: "Other members whose state directory is low on disk space",
   }),
   disks: z.array(z.strictObject({
     name: z.string(),
@@ -313,14 +313,13 @@ export const PAST_EVENT = z.strictObject({
   seq: z.int().meta({ description: "Sequence number in this node's event history" }),
   at: z.string().meta({ format: "date-time" }),
   node: z.string().nullable().meta({
-    description: "The other member that reported this event about itself; null for this " +
-      "node's own events",
+    description: "The member on which the event occurred; null for this node's own events",
   }),
   stream: z.enum([...STREAMS, "node"]),
   text: z.string(),
   code: z.string().nullable(),
   args: z.record(z.string(), z.union([z.string(), z.number()])).meta({
-    description: "The values that appear in the event's text, by name",
+    description: "The values that appear in the event's text, keyed by name",
   }),
 });
 

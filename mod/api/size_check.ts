@@ -18,7 +18,7 @@ export function checkSize(
   const sizes = nodes.flatMap(({ name, size }) => size === undefined ? [] : [{ name, ...size }]);
   if (sizes.length < nodes.length) return;
   const refuse = (needed: string, name: string, has: string) => {
-    const why = `"${id}" would need ${needed}, and the largest node, ${name}, has ${has}`;
+    const why = `"${id}" would need ${needed}, but the largest node, ${name}, has only ${has}`;
     throw new ProblemError("ha.too-large", why);
   };
   const bytes = typeof memory === "string" ? parseSize(memory) ?? 0 : 0;

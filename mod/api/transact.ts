@@ -34,7 +34,7 @@ export async function propose(
   const { node, author, reason, requestId } = call;
   const decided = ask.operations.map(decidedBy).find((path) => path !== null) ?? null;
   if (decided !== null) {
-    throw new ProblemError("config.decided", `only the manager writes "${decided}"`);
+    throw new ProblemError("config.decided", `only the manager may write "${decided}"`);
   }
   await mustHaveQuorum(call);
   const outcome = await node.change({ ...ask, author, reason, request: requestId });
@@ -151,7 +151,7 @@ async function mustHaveQuorum({ node }: AnyCall): Promise<void> {
     const { failed, cluster } = node.overview();
     if (failed !== null || cluster === null) return;
     if (performance.now() >= end) {
-      throw new ProblemError("config.no-quorum", "this node has no contact with a majority");
+      throw new ProblemError("config.no-quorum", "this node cannot reach a majority of the votes");
     }
     // deno-lint-ignore no-await-in-loop -- the loop polls
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));

@@ -66,7 +66,7 @@ export function isResourceId(text: string): text is ResourceId {
 export function resourceIdFault(text: string): string {
   const kind = /^\d+$/.test(text) ? "vm" : "exec";
   const example = isResourceId(`${kind}:${text}`) ? `${kind}:${text}` : "exec:web";
-  return `"${text.slice(0, 80)}" is not of the form kind:name, as in "${example}"`;
+  return `"${text.slice(0, 80)}" is not of the form kind:name (for example, "${example}")`;
 }
 
 /** Converts text to a resource id; asserts its format. */

@@ -28,11 +28,11 @@ Deno.test("a size must fit on the largest node, however full that node is", () =
   const code = "ha.too-large";
   assert.equal(
     refusalOf({ memory: "9G" }),
-    `${code}: "exec:web" would need 9 GiB of memory, and the largest node, b, has 8 GiB`,
+    `${code}: "exec:web" would need 9 GiB of memory, but the largest node, b, has only 8 GiB`,
   );
   assert.match(
     refusalOf({ cores: 2.5 }) ?? "",
-    /would need 2.5 cores, and the largest node, a, has 2/,
+    /would need 2.5 cores, but the largest node, a, has only 2/,
   );
 });
 

@@ -54,7 +54,7 @@ Deno.test("a wrong token is logged with its sender, but without the token itself
   await withTcp(async (node, place) => {
     assert.equal(await status(place, "a guess of somebody"), 401);
     const told = node.lines.map(({ text }) => text);
-    assert.deepEqual(told, ["the API received a wrong token from 127.0.0.1"]);
+    assert.deepEqual(told, ["the API received an invalid token from 127.0.0.1"]);
     assert.equal(await status(place, TOKEN), 200);
   });
 });

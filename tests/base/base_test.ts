@@ -62,7 +62,7 @@ Deno.test("resourceIdFault() suggests a full id for a name without a kind", () =
   for (const [text = "", example] of table) {
     assert.equal(
       resourceIdFault(text),
-      `"${text}" is not of the form kind:name, as in "${example}"`,
+      `"${text}" is not of the form kind:name (for example, "${example}")`,
     );
   }
 });

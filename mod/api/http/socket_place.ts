@@ -39,7 +39,7 @@ export async function clearPlace(socket: string): Promise<void> {
     found = Deno.lstatSync(socket);
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return;
-    throw placeFault(`cannot check what exists at "${socket}"`, error);
+    throw placeFault(`cannot stat "${socket}"`, error);
   }
   if (!found.isSocket) throw placeFault(`"${socket}" exists, but is not a socket`, null);
   if (await answers(socket)) {
@@ -65,7 +65,7 @@ export function privateRoom(socket: string): string {
     const { isDirectory, mode, uid } = Deno.lstatSync(room);
     const isOurs = isDirectory && uid === Deno.uid() && ((mode ?? 0) & OTHERS_ANY) === 0;
     if (!isOurs) {
-      throw placeFault(`"${room}" exists, and is not a private directory of this user`, null);
+      throw placeFault(`"${room}" exists, but is not a private directory owned by this user`, null);
     }
   }
   return room;

@@ -199,7 +199,7 @@ export class TcpFront {
     this.#telling = undefined;
     if (count === 0 || this.#closed) return;
     this.#wrong = { count: 0, from: "" };
-    const times = count === 1 ? "a wrong token" : `${count} wrong tokens, the last`;
+    const times = count === 1 ? "an invalid token" : `${count} invalid tokens, most recently`;
     this.#options.tell(`the API received ${times} from ${from}`);
     this.#telling = setTimeout(() => this.#tell(), TELL_MS);
   }

@@ -25,7 +25,7 @@ export function exporterMetrics(status: Overview): readonly Metric[] {
     gauge("ha_cluster_pacemaker_stonith_enabled", "1 unless HA is disarmed", [
       [{}, Number(ha.mode !== "disarmed")],
     ]),
-    gauge("ha_cluster_pacemaker_nodes", "1 for each status that a node has, otherwise 0", [
+    gauge("ha_cluster_pacemaker_nodes", "Whether a node has the given status", [
       ...nodes.flatMap((node) => statusOf(node, status)),
     ]),
   ];

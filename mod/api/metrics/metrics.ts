@@ -51,7 +51,7 @@ function memberMetrics(status: Overview): readonly Metric[] {
       [{ kind: "present" }, votes.present],
       [{ kind: "needed" }, votes.needed],
     ]),
-    gauge("pentad_node_state", "1 for the state of a node as this node sees it, otherwise 0", [
+    gauge("pentad_node_state", "Whether a node is in the given state, as seen from this node", [
       ...nodes.flatMap(({ name, state }) => oneOf(NODE_STATES, state, { node: name })),
     ]),
     gauge("pentad_node_silence_seconds", "Time since a node's last sign of life", [
@@ -63,7 +63,7 @@ function memberMetrics(status: Overview): readonly Metric[] {
     gauge("pentad_node_links_down", "Links to a node that are down while another link is up", [
       ...of(nodes, ({ links_out }) => links_out.length),
     ]),
-    gauge("pentad_node_armed", "Whether a watchdog guards a node", [
+    gauge("pentad_node_armed", "Whether a node is protected by a watchdog", [
       ...of(nodes, ({ armed }) => armed === null ? null : flag(armed)),
     ]),
     gauge("pentad_lease_held", "Whether this node may run resources", only(guard.state === "held")),
@@ -73,7 +73,7 @@ function memberMetrics(status: Overview): readonly Metric[] {
     gauge("pentad_lease_seconds", "Lease duration, as set by the cluster's profile", [
       [{}, seconds(leaseMs(status))],
     ]),
-    gauge("pentad_ha_mode", "1 for the cluster-wide HA mode, otherwise 0", [
+    gauge("pentad_ha_mode", "Whether the cluster is in the given HA mode", [
       ...oneOf(MODES, ha.mode, {}, "mode"),
     ]),
     gauge("pentad_ha_file_faults", "Lines of the HA files that cannot be read", [
@@ -82,7 +82,7 @@ function memberMetrics(status: Overview): readonly Metric[] {
     gauge("pentad_fence_device_faults", "Fence devices that failed this node's test", [
       [{}, ha.fence_devices?.length ?? 0],
     ]),
-    gauge("pentad_stream_state", "1 for the current state of a stream, otherwise 0", [
+    gauge("pentad_stream_state", "Whether a stream is in the given state", [
       ...streams.flatMap(({ name, state }) => oneOf(STREAM_STATES, state, { stream: name })),
     ]),
     ...configMetrics(status),

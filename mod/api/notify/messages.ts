@@ -50,11 +50,11 @@ export function messageOf(news: News): Message {
     ...(fresh.length > 0 && others.length > 0 ? ["also:", ""] : []),
     ...others.flatMap(told),
     "more: pentad explain",
-    `sent by ${node} of the cluster ${cluster}, ${at}`,
+    `sent by ${node} in cluster ${cluster} at ${at}`,
   ];
   // A failure during a drill may be unrelated to the drill, so the drill is mentioned in the
   // subject, but no warning is suppressed.
-  const during = drill === null ? "" : ` (during a drill of ${drill})`;
+  const during = drill === null ? "" : ` (during a drill on ${drill})`;
   // A subject is a header, so it must not contain a line break.
   const subject = oneLine(`[pentad ${cluster}] ${headline}${during}`, SUBJECT_MAX);
   return { subject, text: `${lines.join("\n")}\n` };

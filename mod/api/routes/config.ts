@@ -236,7 +236,7 @@ async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<
 
 function mustBeBelowRoot(path: string): string {
   if (path !== "") return path;
-  throw new ProblemError("config.bad-path", "the root itself cannot be changed");
+  throw new ProblemError("config.bad-path", "the root directory cannot be changed");
 }
 
 function missing(path: string): ProblemError {

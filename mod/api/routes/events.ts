@@ -68,8 +68,8 @@ export const eventRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/past-events",
-    summary: "Returns the important events of this node in a time range, including those from " +
-      "before its daemon started, oldest first",
+    summary: "Returns this node's important events in a time range, oldest first, including " +
+      "those from earlier runs of the daemon",
     query: PAST_QUERY,
     answer: {
       status: 200,

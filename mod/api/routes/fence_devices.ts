@@ -95,7 +95,7 @@ export const fenceDeviceRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/fence-devices",
-    summary: "Adds a fence device, if it reports the node's power state correctly",
+    summary: "Adds a fence device after checking that it reports the node's power state correctly",
     body: z.strictObject({
       name: NAME,
       node: z.string(),
@@ -220,7 +220,7 @@ async function powerCycle({ node }: AnyCall, devices: readonly FenceDevice[]) {
       const isOff = seen[at]?.state === "off";
       const failures = [isOff ? null : off[at]?.why || seen[at]?.why || "the node still had power"];
       if (on[at]?.state !== "done") {
-        failures.push(`it did not switch the node on again: ${on[at]?.why}`);
+        failures.push(`the device did not power the node back on: ${on[at]?.why}`);
       }
       return { name, off: isOff, why: failures.filter((each) => each !== null).join("; ") };
     }),

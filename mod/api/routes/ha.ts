@@ -61,8 +61,8 @@ const PROPERTIES = z.strictObject({
   }),
   cleanup: LINE.optional().meta({
     description:
-      "exec: a command that stops anything run by another service on the resource's behalf, " +
-      "such as a container",
+      "exec: a command that stops whatever another service runs for this resource (for " +
+      "example, a container)",
   }),
   address: LINE.optional().meta({
     description: "ip: the address; default: the name of the resource",
@@ -113,8 +113,8 @@ const PROPERTIES = z.strictObject({
       "resource whose checks can be slow",
   }),
   memory: LINE.min(1).optional().meta({
-    description: "Memory that the resource needs, such as 512M or 4G; it is not placed on a " +
-      "node with less available. Default: the size of its virtual machine, or its measured usage",
+    description: "Memory that the resource needs, such as 512M or 4G; nodes with less available " +
+      "memory are skipped. Default: the size of its virtual machine, or its measured usage",
   }),
   cores: z.number().positive().max(4096).optional().meta({
     description: "Processor cores that the resource needs, such as 2 or 0.5",

@@ -40,7 +40,7 @@ export const haModeRoutes: readonly Route[] = [
     method: "POST",
     path: "/v1/ha/arm",
     summary:
-      "Ends the maintenance started by disarm: leases and watchdogs are enabled again, and " +
+      "Re-arms HA after maintenance: leases and watchdogs are enabled again, and " +
       "the manager resumes its work",
     body: NOTHING,
     answer: { status: 202, content: DONE },

@@ -51,7 +51,7 @@ export const heartbeatRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/heartbeat/timing",
     summary:
-      "Lists every timeout with its formula, and how long a takeover takes for each way of " +
+      "Lists every timeout with its formula, and the takeover time for each method of " +
       "proving a node dead",
     answer: {
       status: 200,

@@ -59,7 +59,8 @@ export const historyRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/history/{txn}/undo",
-    summary: "Undoes a transaction with a new one, unless the same paths have changed since",
+    summary: "Reverts a transaction by committing a new one, unless the same paths have " +
+      "changed since",
     query: DRY_RUN,
     body: z.strictObject({}),
     answer: {

@@ -144,7 +144,8 @@ export const memberRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/config-force-single",
-    summary: "Continues with this node alone; without accept_risk, only returns what would be lost",
+    summary: "Forces this node to continue alone; without accept_risk, only reports what " +
+      "would be lost",
     body: z.strictObject({
       accept_risk: z.literal("data-loss").nullable().default(null),
       reason: z.string().max(REASON_CHARACTERS_MAX).regex(/^[^\p{Cc}]*$/u).default(""),

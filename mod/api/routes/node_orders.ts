@@ -103,7 +103,7 @@ export const nodeOrderRoutes: readonly Route[] = [
       if (!quorate) {
         const why =
           "this node cannot declare another node dead on its own; if it is the only node left, " +
-          "run pentad config force-single, which lets it continue alone and then accepts the " +
+          "run pentad config force-single so that it can continue alone, then confirm the " +
           `death of "${name.slice(0, 80)}"`;
         throw new ProblemError("config.no-quorum", why);
       }

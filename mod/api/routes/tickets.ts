@@ -77,7 +77,7 @@ export const ticketRoutes: readonly Route[] = [
       if (!TICKET_ID.test(id)) {
         throw new ProblemError(
           "join.no-such-ticket",
-          `"${id}" is shorter than 8 hex digits, or contains other characters`,
+          `"${id}" is not a valid ticket ID (expected at least 8 hex digits)`,
         );
       }
       const ticket = printed(await node.tickets.revoke(id));

@@ -99,7 +99,7 @@ export function hex(length: number): Schema<string> {
     shape: { is: "hex", length },
     write(writer, value) {
       const isFit = value.length === 2 * length && writer.hex(value);
-      if (!isFit) assert(false, `"${value}" is ${length} bytes of hex`);
+      if (!isFit) assert(false, `"${value}" is a hex string of ${length} bytes`);
     },
     read(reader) {
       const bytes = reader.bytes(length);
@@ -131,7 +131,7 @@ export function encoded(content: Schema<unknown>, max: number): Schema<Uint8Arra
 
 /** UTF-8 text of up to `max` bytes, preceded by its length as u16. */
 export function text(max: number): Schema<string> {
-  assert(max <= 0xffff, "The length of a text fits in a u16");
+  assert(max <= 0xffff, "The length of a string fits in a u16");
   return {
     shape: { is: "text" },
     write(writer, value) {

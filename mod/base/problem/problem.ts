@@ -1,7 +1,7 @@
 /**
- * The registry of all errors that a user can see. Each has a stable code, what failed, the remedy,
- * the exit code and the HTTP status. The CLI, the API, the journal and the manual all take their
- * texts from it.
+ * The registry of all errors that a user can see. Each has a stable code, a title, a remedy, an
+ * exit code and an HTTP status. The CLI, the API, the journal and the manual all take their wording
+ * from here.
  *
  * @module
  */
@@ -42,8 +42,8 @@ export const PROBLEMS = {
   },
   "api.read-only": {
     title: "Cannot do that with read-only access",
-    remedy: "use root's socket, or api.token; read-only access covers status, nodes, heartbeat " +
-      "and events",
+    remedy: "connect to the socket as root, or use api.token; read-only access covers status, " +
+      "nodes, heartbeat and events",
     status: 403,
     exit: EXIT.failed,
   },
@@ -66,7 +66,7 @@ export const PROBLEMS = {
     exit: EXIT.usage,
   },
   "api.slow-request": {
-    title: "Cannot wait any longer for the request body",
+    title: "Cannot read the request body: timed out",
     remedy: "send the whole body without pausing; nothing was changed",
     status: 408,
     exit: EXIT.timeout,
@@ -78,7 +78,7 @@ export const PROBLEMS = {
     exit: EXIT.failed,
   },
   "api.too-large": {
-    title: "Cannot accept a request body of that size",
+    title: "Cannot accept the request: the body is too large",
     remedy: "keep the body within the reported limit",
     status: 413,
     exit: EXIT.usage,
@@ -198,7 +198,7 @@ export const PROBLEMS = {
     exit: EXIT.failed,
   },
   "config.full": {
-    title: "Cannot store more: the tree is full",
+    title: "Cannot write: the configuration tree is full",
     remedy: "remove unneeded files: the tree holds at most 128 MiB and 262144 entries",
     status: 507,
     exit: EXIT.failed,
@@ -320,7 +320,7 @@ export const PROBLEMS = {
     exit: EXIT.unsafe,
   },
   "heartbeat.profile-unproven": {
-    title: "Cannot rely on that timing profile in this cluster",
+    title: "Cannot safely use that timing profile in this cluster",
     remedy: "see pentad heartbeat timing --proven; if the cause has been fixed, add " +
       "--accept-risk false-alarms",
     status: 409,
@@ -348,7 +348,7 @@ export const PROBLEMS = {
     title: "Cannot do that: this node is not a member of a cluster",
     remedy:
       "create a cluster (pentad init NAME), or join one (pentad join HOST); if the node was a " +
-      "member, mount the disk of its state directory, and restart pentad",
+      "member, mount the disk that holds its state directory and restart pentad",
     status: 409,
     exit: EXIT.failed,
   },
@@ -407,7 +407,8 @@ export const PROBLEMS = {
   },
   "storage.in-use": {
     title: "Cannot test a disk that is in use",
-    remedy: "run pentad storage show for its daily self-test result, or specify an unused disk",
+    remedy: "see pentad storage show for the disk's daily self-test result, or specify an " +
+      "unused disk",
     status: 409,
     exit: EXIT.unsafe,
   },
@@ -424,7 +425,7 @@ export const PROBLEMS = {
     exit: EXIT.failed,
   },
   "storage.hung": {
-    title: "Cannot get a response from the disk",
+    title: "Cannot access the disk: it is not responding",
     remedy: "check the paths to the disk; the command may still take effect, so check the result " +
       "before you retry",
     status: 504,
@@ -439,7 +440,7 @@ export const PROBLEMS = {
   ...IMPORT_PROBLEMS,
   ...SHADOW_PROBLEMS,
   "demo.failed": {
-    title: "Cannot complete every step of the demo",
+    title: "Cannot complete the demo",
     remedy:
       "try again when this host is less busy; if it still fails, report a bug with the full output",
     status: 500,

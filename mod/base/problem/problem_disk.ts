@@ -16,7 +16,7 @@ export const DISK_PROBLEMS = {
   },
   "storage.disk-used": {
     title: "Cannot change the disk while it is in use",
-    remedy: "move or remove what uses it, as described above",
+    remedy: "move or remove whatever is using it, as described above",
     status: 409,
     exit: EXIT.unsafe,
   },

@@ -31,7 +31,7 @@ export const IMPORT_PROBLEMS = {
     exit: EXIT.failed,
   },
   "import.no-adoption": {
-    title: "Cannot take over the resources of that cluster manager",
+    title: "Cannot take over resources from that cluster manager",
     remedy: "follow the instructions above and try again; nothing was changed",
     status: 409,
     exit: EXIT.unsafe,

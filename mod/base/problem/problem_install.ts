@@ -27,7 +27,7 @@ export const INSTALL_PROBLEMS = {
     exit: EXIT.failed,
   },
   "install.no-packages": {
-    title: "Cannot find the packages that pentad's source code needs",
+    title: "Cannot find the packages needed to run pentad from source",
     remedy:
       'in the source directory, run deno install -g -A -f -n "pentad" --config deno.json main.ts; or ' +
       "build the executable, which needs no packages: deno task build",

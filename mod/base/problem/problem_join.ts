@@ -49,7 +49,7 @@ export const JOIN_PROBLEMS = {
   },
   "join.no-way": {
     title: "Cannot reach that host over SSH",
-    remedy: "check the host's name, the network and its sshd, then rerun the command; it resumes " +
+    remedy: "check the host name, the network and sshd, then rerun the command; it resumes " +
       "where it left off",
     status: 502,
     exit: EXIT.failed,

@@ -81,7 +81,7 @@ Deno.test("import --apply changes nothing, not even the HA mode, if any part doe
     const { code, err } = await run();
     assert.equal(code, 1);
     assert.ok(err.includes("import.unfit"), err);
-    assert.match(err, /there is no node "pve9", only nodeA, nodeB/);
+    assert.match(err, /there is no node "pve9"; the nodes are: nodeA, nodeB/);
     assert.deepEqual([node.asks.length, node.document.ha.mode], [0, "armed"]);
   });
 });
