@@ -108,7 +108,7 @@ Deno.test("join ticket list and revoke show a ticket's state and the remaining s
     );
     assert.match(
       await said("8899aabb"),
-      /has already joined with it, and stays a member; .*member remove nodeB/,
+      /already joined with this ticket and remains a member; .*member remove nodeB/,
     );
     const ended = json(await cli(["join", "ticket", "revoke", "8899aabb", "--json"]));
     assert.equal(ended.schema, "pentad.ticket-revoked/1");

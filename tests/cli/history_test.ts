@@ -24,7 +24,7 @@ Deno.test("config history paginates, and reports whether older changes exist", a
     assert.match(page.out, /^TXN_ID\t.*\n0x7f3e\t1970-01-01T00:00:01\.000Z\troot@nodeA\tapi PUT\t/);
     assert.deepEqual(node.calls, [{ history: { limit: 1, path: null, after: 0x8000 } }]);
     const last = done(await cli(["config", "history"]));
-    assert.equal(last.err, "this node keeps no changes before 0x7\n");
+    assert.equal(last.err, "this node has no history before 0x7\n");
     const json = JSON.parse(done(await cli(["config", "history", "--json"])).out);
     assert.deepEqual([json.oldest, json.since, json.limits.kept], [7, 6, 1000]);
     refused(await cli(["config", "history", "--after", "x"]), "cli.usage", /not a transaction/);

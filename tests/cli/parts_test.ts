@@ -112,7 +112,7 @@ Deno.test("sshTarget() accepts IPv6 addresses with and without brackets, as ssh 
   assert.equal(of("admin@[fd00::1]:2222"), "admin fd00::1 2222");
   assert.equal(of("nodeA:22"), "root nodeA 22");
   for (const bad of ["fe80::1%eth0", "-o:22", "a:b:22", "[fd00::1]22", "a@b@c", "fd00::1 x"]) {
-    assert.throws(() => sshTarget(bad), /is not \[root@\]HOST/, bad);
+    assert.throws(() => sshTarget(bad), /is not in the form \[root@\]HOST/, bad);
   }
 });
 

@@ -60,7 +60,7 @@ Deno.test("storage witness set accepts a ticket, a directory or a bucket, and wa
         input: "pentad-witness-AAAA\nBBBB\n",
       });
       assert.deepEqual([ticket.code, ticket.out], [0, "none\twitness ticket\n"], ticket.err);
-      assert.match(ticket.err, /the witness counts/);
+      assert.match(ticket.err, /the witness's vote now counts/);
       const nas = await cli(["storage", "witness", "set", `${folder}/`, "--dry-run"]);
       assert.deepEqual([nas.code, nas.out], [10, `${UUID}\t${folder}\n`], nas.err);
       const words = [

@@ -5,7 +5,7 @@ import { readSettingsFile, settingsOption } from "../settings_file.ts";
 
 export function daemonCommand(cli: Cli): CommandUnknownOpts {
   return new Command("daemon")
-    .description("run the daemon of this node in the foreground")
+    .description("run this node's daemon in the foreground")
     .addOption(settingsOption())
     .option("--check", "only validate the settings file")
     .option(

@@ -14,7 +14,7 @@ export function diskCommand(cli: Cli): CommandUnknownOpts {
   const add = new Command("add")
     .description("create a disk that is replicated synchronously between two nodes")
     .argument("<name>", "letters, digits, hyphens; the resource is disk:NAME")
-    .option("--size <size>", "create a volume of this size on each node, such as 100G")
+    .option("--size <size>", "create a volume of this size (such as 100G) on each node")
     .option("--on <nodes>", "the two nodes: NODE,NODE (optional in a two-node cluster)")
     .option(
       "--from <place...>",
@@ -119,7 +119,7 @@ function repairs(cli: Cli): readonly CommandUnknownOpts[] {
     .argument("<name>")
     .action(async (name) => await (await import("../disk/verify.ts")).verifyDisk(cli, name));
   const use = new Command("use")
-    .description("use an old copy, if the node with the newer one will not come back")
+    .description("use an old copy when the node with the newer one is permanently lost")
     .argument("<name>")
     .requiredOption("--on <node>", "the node with the old copy")
     .option(

@@ -22,7 +22,7 @@ export function eventsCommand(cli: Cli): CommandUnknownOpts {
     )
     .option(
       "--since <n>",
-      'only events after this number ("seq" in --json)',
+      'show only events after this sequence number ("seq" in --json)',
       wholeNumber(0, 1e15 - 1),
     )
     .action(async ({ follow = false, routine = false, stream, since }) => {

@@ -44,8 +44,8 @@ export function explainCommand(cli: Cli): CommandUnknownOpts {
     .description("explain what happened most recently, why, and what to do now")
     .argument(
       "[subject]",
-      `a node, a resource, a code such as ha.fence-wait, an incident's number, or "${REBOOT}": ` +
-        "why this node went down",
+      `a node, a resource, a code such as ha.fence-wait, an incident number, or "${REBOOT}" ` +
+        "to see why this node went down",
     )
     .option("--list", "list all incidents that this node has on record")
     .option("--not-on <node>", "with a resource: explain why it is not running on the given node")
@@ -72,7 +72,7 @@ export function explainCommand(cli: Cli): CommandUnknownOpts {
       const about = subject === REBOOT
         ? " before its last start"
         : subject
-        ? ` with ${subject}`
+        ? ` involving ${subject}`
         : "";
       cli.print.line(`this node has recorded no incidents${about}`);
       printNow(cli.print, status);
@@ -107,7 +107,7 @@ async function explainPlace(cli: Cli, id: string, node: string): Promise<void> {
 function fixOf({ id, wanted, state }: ResourceStatus): string {
   if (wanted !== "started") return `pentad ha start ${id}`;
   if (state === "started") return "change that rule; see pentad ha rules list";
-  return `find out why it is not running with pentad explain ${id}`;
+  return `run pentad explain ${id} to find out why it is not running`;
 }
 
 /** Returns the members of the resource group named `subject`; null if it is not a group. */

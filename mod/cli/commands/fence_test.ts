@@ -101,7 +101,7 @@ async function tryLevel(
   const { node, level, acceptRisk } = ask;
   const before = await statusOf(cli);
   const boot = before.nodes.find(({ name }) => name === node)?.boot ?? null;
-  cli.print.note(`level ${level}: switching "${node}" off and on`);
+  cli.print.note(`level ${level}: power-cycling "${node}"`);
   const json = { level, ...(acceptRisk !== undefined && { accept_risk: acceptRisk }) };
   const path = `/v1/nodes/${encodeURIComponent(node)}/power-cycle`;
   const { devices } = await cli.client.change<{ devices: readonly Tried[] }>("POST", path, {
@@ -134,7 +134,7 @@ function tell(cli: Cli, node: string, devices: readonly Tried[]): void {
     return cli.print.json({ schema: "pentad.fence-test/1", node, devices });
   }
   for (const { name, why } of devices) {
-    const what = why === "" ? "switched it off and on" : `switched it off; ${why}`;
+    const what = why === "" ? "power-cycled the node" : `switched the node off; ${why}`;
     cli.print.note(safeText(`fence device "${name}" ${what}`));
   }
 }

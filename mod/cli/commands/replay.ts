@@ -40,7 +40,7 @@ export function replayCommand(cli: Cli): CommandUnknownOpts {
         if (step.same) continue;
         throw new ProblemError("replay.differs", `step ${step.step}, ${at} after the start`);
       }
-      cli.print.note(`${steps} steps, and the same decisions in each`);
+      cli.print.note(`replayed ${steps} steps; all decisions match the recording`);
     });
 }
 

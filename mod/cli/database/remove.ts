@@ -21,7 +21,7 @@ export async function removeDatabase(cli: Cli, name: string): Promise<void> {
   const nodes = Object.keys(database.checks).toSorted().join(" and ");
   const current = Object.keys(database.current).toSorted().join(" and ");
   cli.print.note(
-    `${nodes} keep their data, and the servers keep running as followers; the complete data ` +
+    `${nodes} keep their data, and the servers keep running as followers; the up-to-date data ` +
       `is on ${current}`,
   );
 }

@@ -49,5 +49,5 @@ export async function overwriteInstance(cli: Cli, name: string, on: string): Pro
 function mustHave({ checks }: ReplicatedDatabase, node: string): void {
   if (Object.hasOwn(checks, node)) return;
   const nodes = Object.keys(checks).join(", ");
-  throw new ProblemError("cli.usage", `${node} has no instance; the instances are on ${nodes}`);
+  throw new ProblemError("cli.usage", `the database has no instance on ${node}, only on ${nodes}`);
 }

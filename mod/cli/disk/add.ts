@@ -86,7 +86,7 @@ async function addressesOf(
 ): Promise<ReplicatedDisk["addresses"]> {
   const given = asked === undefined ? null : parseNetwork(asked);
   if (asked !== undefined && given === null) {
-    throw usage(`"${asked}" is not a network such as 10.1.0.0/24`);
+    throw usage(`"${asked}" is not a valid network (for example, 10.1.0.0/24)`);
   }
   const network = given ??
     migrationNetworkIn((await readTreeFile(cli, "datacenter.cfg")).text);
@@ -131,7 +131,7 @@ export function newDisk(
 ): ReplicatedDisk {
   const size = request.size === undefined ? null : parseSize(request.size);
   if (request.size !== undefined && size === null) {
-    throw usage(`"${request.size}" is not a size such as 100G`);
+    throw usage(`"${request.size}" is not a valid size (for example, 100G)`);
   }
   if (size !== null && size < SIZE_MIN) {
     throw usage(`${formatBytes(size)} is too small for a disk; add a unit, as in 100G`);

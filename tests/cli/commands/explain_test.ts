@@ -42,7 +42,7 @@ Deno.test("explain names the cause, what moved, how long it took, and what is wr
 Deno.test("explain reports that there were no incidents, but refuses a mistyped name", async () => {
   await withDaemon(async ({ node, cli }) => {
     assert.match(done(await cli(["explain"])).out, /recorded no incidents\nnow +all is well/);
-    assert.match(done(await cli(["explain", "nodeA"])).out, /no incidents with nodeA/);
+    assert.match(done(await cli(["explain", "nodeA"])).out, /no incidents involving nodeA/);
     const typo = await cli(["explain", "nodeX"]);
     assert.equal(typo.code, 2);
     assert.match(typo.err, /did you mean "nodeA"/);

@@ -88,7 +88,10 @@ Deno.test("ha add, show, list and set work on a group", async () => {
     assert.deepEqual([document.id, document.state], ["group:shop", "error"]);
     refused(await cli(["ha", "show", "group:x"]), "ha.no-such-resource", /only group:shop/);
     assert.match(done(await cli(["ha", "log", "group:shop"])).out, /^exec:a\n[^]*\nexec:c\n/);
-    assert.match(done(await cli(["explain", "group:shop"])).out, /no incidents with group:shop/);
+    assert.match(
+      done(await cli(["explain", "group:shop"])).out,
+      /no incidents involving group:shop/,
+    );
     refused(await cli(["ha", "set", "group:shop"]), "cli.usage", /nothing to change/);
     const both = ["--members", "exec:a,exec:b", "--add-members", "exec:d"];
     refused(

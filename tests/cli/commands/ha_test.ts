@@ -84,7 +84,7 @@ Deno.test("ha start, stop and relocate send a request; with --wait they wait and
     node.document = { ...node.document, resources: [] };
     done(await cli(["ha", "add", "exec:web", "--command", "x"]));
     const removed = done(await cli(["ha", "remove", "exec:web", "--wait", "9"]));
-    assert.match(removed.err, /"exec:web" is stopped and removed/);
+    assert.match(removed.err, /"exec:web" was stopped and removed/);
   });
 });
 
@@ -174,7 +174,7 @@ Deno.test("ha log shows a resource's history, with the chain of causes and this 
     node.document = { ...node.document, resources: [{ ...web, id: "exec:web", node: "nodeB" }] };
     assert.match(
       done(await cli(["ha", "log", "exec:web"])).err,
-      /restarts on "nodeB" are shown only there: run pentad ha log exec:web on "nodeB"/,
+      /to see restarts on "nodeB", run pentad ha log exec:web on that node/,
     );
     const document = json(await cli(["ha", "log", "exec:web", "--json"]));
     assert.equal(document.schema, "pentad.story/1");

@@ -50,7 +50,7 @@ Deno.test("heartbeat profile accepts quiet only after a day of heartbeats that w
   await withDaemon(async ({ node, cli }) => {
     const dry = () => cli(["heartbeat", "profile", "quiet", "--dry-run"]);
     record(node, []);
-    assert.match((await dry()).err, /quiet needs a day of recorded heartbeats/);
+    assert.match((await dry()).err, /quiet profile needs a day of recorded heartbeats/);
     record(node, [250]);
     assert.match((await dry()).err, /250 ms late/);
     record(node, [249]);

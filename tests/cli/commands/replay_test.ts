@@ -19,7 +19,7 @@ Deno.test("replay shows what happened, and reports what it cannot replay", async
     assert.equal(good.code, 0, good.err);
     assert.match(good.out, /^\+\d+ ms heartbeat view=1, /m);
     assert.match(good.err, /warning: the recording was made by version test/);
-    assert.match(good.err, /\d+ steps, and the same decisions in each/);
+    assert.match(good.err, /\d+ steps; all decisions match the recording/);
 
     const other = await replay("other", lines.join("\n").replace(/"seed":\d+/, '"seed":7'));
     assert.equal(other.code, 1);

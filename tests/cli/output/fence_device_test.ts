@@ -65,7 +65,7 @@ Deno.test("a fence device is refused if it does not respond or belongs to anothe
 
 Deno.test("fence-device refuses a malformed parameter without echoing it", async () => {
   const ran = await cli([...ADD, "secret"]);
-  refused(ran, "cli.usage", /parameter 3 is not NAME=VALUE/);
+  refused(ran, "cli.usage", /parameter 3 is not of the form NAME=VALUE/);
   assert.doesNotMatch(ran.err, /secret/);
   refused(
     await cli([...DEVICE, "remove", ".."]),
@@ -111,7 +111,7 @@ Deno.test("fence-device test power-cycles an empty node after confirmation", asy
       const state = action !== "status" ? "done" : isOn ? "on" : "off";
       return Promise.resolve({ state, why: "" });
     };
-    assert.match(done(await cli([...test, "--yes"])).err, /"nodeB" switched it off and on/);
+    assert.match(done(await cli([...test, "--yes"])).err, /"nodeB" power-cycled the node/);
     assert.deepEqual(orders, ["off", "status", "on"]);
     assert.match(node.text("ha/crm_commands"), /maintenance nodeB on\nmaintenance nodeB off\n/);
     node.switchPower = () => Promise.resolve({ state: "on", why: "" });

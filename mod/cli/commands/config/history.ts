@@ -39,7 +39,7 @@ export function historyCommand(cli: Cli): CommandUnknownOpts {
     )
     .option(
       "--after <txn>",
-      "list only changes before this transaction, for the next page",
+      "show the next page: only changes older than this transaction",
       txnSegment,
     )
     .action(async (path, { limit, after }) => {
@@ -61,7 +61,7 @@ export function historyCommand(cli: Cli): CommandUnknownOpts {
       if (answer.next !== null) {
         cli.print.note(`for older changes, use --after ${txnText(answer.next)}`);
       } else if (answer.since > 0 && answer.oldest !== null) {
-        cli.print.note(`this node keeps no changes before ${txnText(answer.oldest)}`);
+        cli.print.note(`this node has no history before ${txnText(answer.oldest)}`);
       }
     });
 }

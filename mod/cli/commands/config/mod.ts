@@ -172,7 +172,7 @@ async function content(
 
 function withinBound(bytes: Uint8Array | null): Uint8Array {
   if (bytes !== null) return bytes;
-  throw new ProblemError("config.too-large", `a file holds at most ${CONTENT_BYTES_MAX} bytes`);
+  throw new ProblemError("config.too-large", `the file size limit is ${CONTENT_BYTES_MAX} bytes`);
 }
 
 function nameIn({ path, kind }: TreeEntry): string {

@@ -57,7 +57,7 @@ function printEvent(cli: Cli, { event, data }: SseEvent): void {
     if (applied !== undefined && after > applied) {
       const [from, newest] = [after, applied].map(txnText);
       cli.io.err(
-        `only changes after transaction ${from} are shown, but the newest one is ${newest}\n`,
+        `waiting for changes after transaction ${from}, but the latest transaction is ${newest}\n`,
       );
     }
     return;

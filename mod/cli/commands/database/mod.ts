@@ -29,11 +29,11 @@ export function databaseCommand(cli: Cli): CommandUnknownOpts {
     .action(async () => await (await import("../../database/list.ts")).listDatabases(cli));
   const use = new Command("use")
     .description(
-      "make an old instance the writer, if the node with the newer instance will not come back",
+      "make an old instance the writer when the node with the newer data is permanently lost",
     )
     .argument("<name>")
     .requiredOption("--on <node>", "the node with the old instance")
-    .option("--accept-loss", "accept the loss of data that only other nodes have")
+    .option("--accept-loss", "accept the loss of data that exists only on other nodes")
     .action(async (name, { on, acceptLoss = false }) =>
       await (await import("../../database/use.ts")).useInstance(cli, name, { on, acceptLoss })
     );

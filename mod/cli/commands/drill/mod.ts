@@ -82,8 +82,7 @@ function failureCommand(cli: Cli, kind: DrillKind, what: string) {
     )
     .option(
       "--check <command>",
-      "a command on this host that succeeds while the service responds; used to report when " +
-        "the service is back",
+      "health check command, run on this host to detect when the service responds again",
     )
     .option("--yes", "start the drill; without this option, only show what will happen")
     .option("--dry-run", "only show what will happen")

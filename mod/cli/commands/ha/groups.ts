@@ -35,7 +35,7 @@ type Group = ResourceStatus & { readonly members: readonly ResourceStatus[] };
 /** Throws if a group-only option, such as `--members`, is given for a single resource. */
 export function mustBeSingle({ members, addMembers, removeMembers }: GroupOptions): void {
   if ((members ?? addMembers ?? removeMembers) === undefined) return;
-  const why = "only a group has members, for example: pentad ha add group:shop --members " +
+  const why = "only a group can have members; example: pentad ha add group:shop --members " +
     "ip:10.0.0.5,exec:web";
   throw new ProblemError("cli.usage", why);
 }

@@ -67,7 +67,7 @@ async function noteOtherNode(cli: Cli, id: string): Promise<void> {
   const status = await cli.client.get<StatusDocument>("/v1/status").catch(() => null);
   const at = status?.resources.find((each) => each.id === id)?.node ?? null;
   if (at === null || status?.node?.name === at) return;
-  cli.print.note(`restarts on "${at}" are shown only there: run pentad ha log ${id} on "${at}"`);
+  cli.print.note(`to see restarts on "${at}", run pentad ha log ${id} on that node`);
 }
 
 /**

@@ -364,7 +364,7 @@ async function gone(cli: Cli, id: string): Promise<void> {
   await untilDone(cli, async () => {
     const { resources, ha } = await cli.client.get<StatusDocument>("/v1/status");
     const left = resources.find((each) => each.id === id);
-    if (left === undefined) return { done: `"${id}" is stopped and removed` };
+    if (left === undefined) return { done: `"${id}" was stopped and removed` };
     const look = lookAt(left, { runs: false });
     const now = "done" in look ? look.done : "now" in look ? look.now : look.failed;
     return ha.mode === "disarmed" ? { failed: disarmed(now) } : { now };
@@ -426,7 +426,7 @@ function withProperties(command: Command) {
     )
     .option(
       "--failback <0|1>",
-      "1 (default): return to the previous node, or to one that a rule prefers; 0: stay",
+      "1 (default): move the resource back to its previous or preferred node; 0: leave it in place",
       wholeNumber(0, 1),
     )
     .addOption(
@@ -444,8 +444,7 @@ function withProperties(command: Command) {
     )
     .option(
       "--cleanup <text>",
-      "exec: command that stops anything that another service runs on the resource's behalf, " +
-        "such as a container",
+      "exec: command to stop anything left running in another service, such as a container",
     )
     .option("--monitor-interval <s>", "seconds between checks", seconds)
     .option("--monitor-timeout <s>", "time limit for a check, in seconds", seconds)
@@ -467,13 +466,13 @@ function withProperties(command: Command) {
     )
     .option(
       "--memory <size>",
-      "memory that it needs, such as 512M or 4G; nodes with less available are avoided; " +
-        "default: its measured usage",
+      "required memory, such as 512M or 4G; nodes with less memory available are avoided; " +
+        "default: the resource's measured usage",
     )
-    .option("--cores <n>", "processor cores that it needs, such as 2 or 0.5", coresOf)
+    .option("--cores <n>", "required CPU cores, such as 2 or 0.5", coresOf)
     .option(
       "--auto-rebalance <0|1>",
-      "1: rebalancing may move it, even if that requires a restart; 0: never; default: only " +
+      "1: rebalancing may move the resource, even with a restart; 0: never; default: only " +
         "by live migration",
       wholeNumber(0, 1),
     )

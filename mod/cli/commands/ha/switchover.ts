@@ -9,9 +9,9 @@ import type { ResourceStatus } from "../../../node/view.ts";
 
 export function switchoverCommand(cli: Cli): CommandUnknownOpts {
   return new Command("switchover")
-    .description("make another node the writer of a database, once it has every transaction")
+    .description("make another node the writer of a database, once that node has caught up")
     .argument("<id>")
-    .argument("[node]", "default: the follower that has every transaction")
+    .argument("[node]", "the new writer; default: a follower that has caught up")
     .action(async (id, wanted) => {
       const name = checkedId(id).slice(databaseResource("").length);
       const { database: { current } } = await storedDatabase(cli, name);

@@ -38,7 +38,7 @@ export function heartbeatCommand(cli: Cli): CommandUnknownOpts {
   const timing = new Command("timing")
     .description("show every timeout with its formula, and how long a takeover takes")
     .option("--proven", "show which profiles would have had no false alarms in the recorded period")
-    .option("--last <time>", "like --proven, but only for this recent period, such as 7d", LAST)
+    .option("--last <time>", "like --proven, but look back only this far, such as 7d", LAST)
     .action(async ({ proven, last }) => {
       if (proven === true || last !== undefined) return printProven(cli, await provenOf(cli, last));
       const answer = await cli.client.get<TimingAnswer>("/v1/heartbeat/timing");

@@ -62,7 +62,7 @@ async function mustBeProven(cli: Cli, profile: ProfileName, now: ProfileName): P
   if (timingOf(profile).deadMs > timingOf(now).deadMs) return;
   const { profiles, worst, recorded_ms: recordedMs } = await provenOf(cli, WEEK_MS);
   if (profile === "quiet" && recordedMs < QUIET_RECORD_MS) {
-    const why = `quiet needs a day of recorded heartbeats, and this node has ${
+    const why = `the quiet profile needs a day of recorded heartbeats, but this node has only ${
       formatMillis(recordedMs)
     }`;
     throw new ProblemError("heartbeat.profile-unproven", why);
@@ -70,7 +70,8 @@ async function mustBeProven(cli: Cli, profile: ProfileName, now: ProfileName): P
   if (worst === null || profiles.find((each) => each.profile === profile)?.close_calls === 0) {
     return;
   }
-  const why = `heartbeats in the last week were too late for ${profile}: ${worstText(worst)}`;
+  const why = `heartbeat delays in the past week were too long for the ${profile} profile: ` +
+    worstText(worst);
   throw new ProblemError("heartbeat.profile-unproven", why);
 }
 

@@ -42,12 +42,13 @@ export function printProven({ print }: Cli, proven: ProvenTiming): void {
       : `the fastest profile without a close call is ${fastest}: run pentad heartbeat ` +
         `profile ${fastest}`,
   );
-  if (recordedMs < WEEK_MS) print.note("less than a week of data may miss the busiest hours");
+  if (recordedMs < WEEK_MS) print.note("less than a week of data: peak load may not be covered");
 }
 
 /** Describes the most delayed heartbeat. */
 export function worstText({ node, late_ms, at }: NonNullable<ProvenTiming["worst"]>): string {
-  return `the worst one was ${formatMillis(late_ms)} late, between this node and ${node}, at ${at}`;
+  return `the slowest heartbeat was ${formatMillis(late_ms)} late, between this node and ` +
+    `${node}, at ${at}`;
 }
 
 function alarmsText({ close_calls: calls, alarm_interval_ms: ms, tolerance_ms }: ProfileVerdict) {

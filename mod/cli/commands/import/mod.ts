@@ -22,13 +22,13 @@ export function importCommand(cli: Cli): CommandUnknownOpts {
       'a directory such as /etc/pve, or a file; "-" reads standard input; for keepalived, the ' +
         "files of all hosts",
     )
-    .option("--disks-by-path", "name disks by their paths, for hosts without Proxmox VE's qm")
+    .option("--disks-by-path", "refer to disks by path, for hosts without Proxmox VE's qm")
     .option(
       "--apply",
       "apply the result to the running cluster, all or nothing; HA stays disarmed until you " +
         "run pentad ha arm",
     )
-    .option("--simulation", "print the cluster as a file for pentad simulate")
+    .option("--simulation", "print the cluster as an input file for pentad simulate")
     .action(async (paths, { disksByPath: byPath = false, simulation, apply }) => {
       const { readImport } = await import("../../import/read.ts");
       const plan = await readImport(cli.io, paths, { byPath });

@@ -86,7 +86,7 @@ function mustObey(
 async function fromInput(cli: Cli): Promise<string> {
   const bytes = await cli.io.stdin(TICKET_BYTES_MAX);
   if (bytes === null) {
-    throw new ProblemError("join.bad-ticket", "standard input is too long for a ticket");
+    throw new ProblemError("join.bad-ticket", "standard input is too long to be a ticket");
   }
   return new TextDecoder().decode(bytes).trim();
 }

@@ -26,7 +26,7 @@ export function sshTarget(text: string): SshTarget {
   if (bad) {
     throw new ProblemError(
       "cli.usage",
-      `"${text}" is not [root@]HOST[:PORT]; for IPv6, use [ADDRESS]:PORT`,
+      `"${text}" is not in the form [root@]HOST[:PORT]; for IPv6, use [ADDRESS]:PORT`,
     );
   }
   return { user: match?.[1] ?? "root", host, port };
@@ -70,7 +70,7 @@ export function farCommands(cli: Cli): readonly CommandUnknownOpts[] {
       if (cli.print.format === "json") return cli.print.json(own);
       cli.print.note(
         theirs === null
-          ? `the other members know the SSH keys of ${here.node}`
+          ? `the SSH keys of ${here.node} were shared with the other members`
           : `root@${theirs.node} may log in`,
       );
     });

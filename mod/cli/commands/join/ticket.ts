@@ -44,13 +44,13 @@ export function ticketCommand(cli: Cli): CommandUnknownOpts {
       cli.print.note(`ticket ${answer.ticket.id} was revoked`);
       if (state === "used") {
         cli.print.note(
-          `"${node}" has already joined with it, and stays a member; to remove it, run pentad ` +
-            `config member remove ${node}`,
+          `"${node}" already joined with this ticket and remains a member; to remove it, run ` +
+            `pentad config member remove ${node}`,
         );
       }
       if (state === "pending") {
         cli.print.note(
-          `"${node}" was joining with it, and did not receive the cluster key; if pentad ` +
+          `"${node}" was joining with this ticket but did not receive the cluster key; if pentad ` +
             `config member list shows that node, run pentad config member remove ${node}`,
         );
       }

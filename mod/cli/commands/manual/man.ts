@@ -10,7 +10,7 @@ export function manCommand(cli: Cli, whole: () => Promise<CommandUnknownOpts>): 
   return new Command("man").description(
     "show a manual page",
   )
-    .argument("[page]", "a command with subcommands (ha, config, …), or settings")
+    .argument("[page]", 'page name: a command group (ha, config, …) or "settings"')
     .option("--list", "list the page names only")
     .action(async (page, { list = false }) => {
       const pages = await allPages(await whole());

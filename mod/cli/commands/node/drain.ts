@@ -37,7 +37,7 @@ export function drainCommand(cli: Cli, order: Order): CommandUnknownOpts {
       "[node...]",
       "node to drain; with --reboot, you can name several, which are rebooted one at a time",
     )
-    .option("--reboot", "then reboot its host, and wait until its resources are running again")
+    .option("--reboot", "also reboot the node, and wait until its resources are running again")
     .option("--all", "with --reboot: reboot all nodes, one at a time")
     .addOption(
       new Option("--accept-risk <risk>", "reboot even if the cluster needs the node").choices([
@@ -89,7 +89,7 @@ export async function untilMaintained(cli: Cli, node: string, on: boolean): Prom
   if (on) await untilEmpty(cli, node, then);
 }
 
-/** Waits until no resource is assigned to a node any more. */
+/** Waits until no resource is assigned to the node any more. */
 export async function untilEmpty(cli: Cli, node: string, then = ""): Promise<void> {
   await untilDone(cli, async () => {
     const left = await held(cli, node);

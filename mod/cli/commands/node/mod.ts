@@ -48,7 +48,7 @@ export function nodeCommand(cli: Cli): CommandUnknownOpts {
       }
       const json = { on: to === "on", ...(stay && { stay }) };
       await post(cli, node, { verb: "maintenance", json });
-      cli.print.note(`requested: maintenance of "${node}" ${wanted}; see pentad status`);
+      cli.print.note(`requested: maintenance ${wanted} for "${node}"; see pentad status`);
       if (cli.waits) await untilMaintained(cli, node, to === "on");
     });
   const node = new Command("node").description(

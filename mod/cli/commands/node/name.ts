@@ -14,7 +14,7 @@ import type { Cli } from "../../cli.ts";
 /** Creates the commands `rename` and `readdress`. */
 export function nameCommands(cli: Cli): readonly CommandUnknownOpts[] {
   const rename = new Command("rename")
-    .description("rename a node; no resource, rule or file may still use the old name")
+    .description("rename a node; the old name must not be used by any resource, rule or file")
     .argument("<node>")
     .argument("<name>", "the new name: letters, digits and hyphens")
     .action((node, name) => renameNode(cli, node, name));
@@ -24,7 +24,7 @@ export function nameCommands(cli: Cli): readonly CommandUnknownOpts[] {
     )
     .argument(
       "[node]",
-      "a node that restarted with new addresses, and that the others no longer hear from",
+      "a node that has become unreachable after restarting with new addresses",
     )
     .option(
       "--link <address...>",

@@ -103,7 +103,7 @@ function registerCommand(cli: Cli): CommandUnknownOpts {
     .action(async (device, options) => {
       const { aptpl, old, allTargetPorts = false, initiatorPort = [] } = options;
       if (initiatorPort.length > PORTS_MAX) {
-        throw new ProblemError("cli.usage", `more than ${PORTS_MAX} initiator ports`);
+        throw new ProblemError("cli.usage", `too many initiator ports (maximum: ${PORTS_MAX})`);
       }
       await change(cli, device, options.acceptRisk, {
         kind: "register",

@@ -54,7 +54,7 @@ export function witnessCommand(cli: Cli): CommandUnknownOpts {
         "from other users); a directory that both nodes mount; s3://BUCKET/OBJECT; or a shared " +
         "disk by path or uuid (several, if they were labelled together)",
     )
-    .option("--endpoint <url>", "address of the object store; default: Amazon S3 in the region")
+    .option("--endpoint <url>", "object store URL; default: Amazon S3 in the bucket's region")
     .option("--region <name>", "the bucket's region", "us-east-1")
     .option("--dry-run", DRY_RUN)
     .action(async (words, { dryRun = false, ...bucket }) => {
@@ -91,12 +91,12 @@ async function settle(
   for (const warning of warnings) cli.print.note(safeText(warning));
   if (!ask.commit) return cli.print.note("dry run: nothing was changed");
   if (counts) {
-    return cli.print.note("the witness counts: if one node dies now, the other one takes over");
+    return cli.print.note("the witness's vote now counts: if one node dies, the other takes over");
   }
   cli.exit = EXIT.timeout;
   cli.print.note(
-    "the witness does not count yet, because a node cannot reach it: see pentad storage show " +
-      "on both nodes; it will count automatically once both can reach it",
+    "the witness's vote does not count yet because a node cannot reach it: run pentad " +
+      "storage show on both nodes; it will count automatically once both can reach it",
   );
 }
 
