@@ -14,7 +14,7 @@ export function parametersIn(words: readonly string[]): Record<string, string> {
     const equals = word.indexOf("=");
     if (equals > 0) return [word.slice(0, equals).trim(), word.slice(equals + 1)];
     // Do not quote the argument in the message, because it may be part of a password.
-    throw new ProblemError("cli.usage", `parameter ${at + 1} is not NAME=VALUE`);
+    throw new ProblemError("cli.usage", `parameter ${at + 1} is not of the form NAME=VALUE`);
   }));
 }
 

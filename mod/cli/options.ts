@@ -4,7 +4,7 @@ import { ProblemError } from "../base/problem/problem.ts";
 import { formatMillis, type Millis } from "../base/time.ts";
 
 export const REQUEST_HELP =
-  "id of an earlier request (16 hex digits): retries it without applying it twice";
+  "retry the earlier request with this id (16 hex digits) without applying it twice";
 
 /** Validates a request ID. */
 export function requestId(text: string): string {

@@ -90,7 +90,7 @@ Deno.test("the page moves a resource, drains a node, and returns it to service",
   const orders = [
     [{ order: "move", id: "exec:web", node: "nodeB" }, 'exec:web will move to "nodeB"'],
     [{ order: "drain", node: "nodeB" }, '"nodeB" will be drained'],
-    [{ order: "resume", node: "nodeB" }, '"nodeB" will be used again'],
+    [{ order: "resume", node: "nodeB" }, '"nodeB" will leave maintenance'],
   ] as const;
   for (const [order, said] of orders) {
     // deno-lint-ignore no-await-in-loop -- one request at a time

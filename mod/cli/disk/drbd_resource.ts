@@ -24,7 +24,7 @@ export interface FoundResource {
 /** Returns the resource, or why pentad cannot take it over. */
 export function parseResource(name: string, xml: string): FoundResource | string {
   const file = /<resource name="([^"]*)" conf-file-line="([^":]*):/.exec(xml);
-  if (file?.[1] !== name) return `drbdadm does not describe a resource "${name}"`;
+  if (file?.[1] !== name) return `drbdadm reports no resource named "${name}"`;
   if (file[2] !== `/etc/drbd.d/${name}.res`) {
     return `it is defined in ${file[2]}; on both hosts, move it to its own file, ` +
       `/etc/drbd.d/${name}.res`;

@@ -12,7 +12,7 @@ export async function growDisk(cli: Cli, name: string, text: string): Promise<vo
   const known = disks.find((each) => each.name === name)?.size_bytes ?? disk.size;
   const asked = parseSize(text.replace(/^\+/, ""));
   if (asked === null) {
-    throw new ProblemError("cli.usage", `"${text}" is not a size such as 200G or +50G`);
+    throw new ProblemError("cli.usage", `"${text}" is not a valid size (examples: 200G, +50G)`);
   }
   if (known === null) {
     const why = `run this on ${disk.nodes.join(" or ")}: this node does not know the disk's size`;

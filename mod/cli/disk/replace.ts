@@ -54,7 +54,7 @@ function refuseWriter({ name, nodes, writer, size_bytes: size }: DiskStatus, fro
   if (writer !== from) return;
   const other = nodes.find((each) => each !== from);
   const why =
-    `${from} is the writer; move what uses the disk to ${other} first, for example with ` +
+    `${from} is the writer; first move the disk's services to ${other}, for example with ` +
     `pentad ha migrate disk:${name} ${other}`;
   throw new ProblemError("storage.disk-used", why);
 }

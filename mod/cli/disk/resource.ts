@@ -37,7 +37,7 @@ export async function adoptResource(
   const path = await addStopped(cli, name, nodes);
   const mark = (former: "drbdadm" | null) => {
     const edit = (text: string) => withAdoption(text, `disk:${name}`, former);
-    return editTreeFile(cli, RESOURCES_FILE, edit, `disk ${name}: taken over where it is in use`);
+    return editTreeFile(cli, RESOURCES_FILE, edit, `disk ${name}: adopted on its current node`);
   };
   await mark("drbdadm");
   await untilSettled(cli, path, true, ADOPT_MS);
@@ -73,7 +73,8 @@ export async function refuseResource(cli: Cli, name: string): Promise<void> {
     );
   }
   if (writer === null) return;
-  const why = `${writer} is the writer; stop what uses it there, and run drbdadm secondary ${name}`;
+  const why = `${writer} is the writer; stop using the disk there, then run ` +
+    `drbdadm secondary ${name}`;
   throw new ProblemError("storage.disk-used", why);
 }
 

@@ -75,7 +75,7 @@ export function newCopy(
   if (stranger !== undefined) {
     throw usage(`there is no node "${stranger}"; the nodes are: ${known.join(", ")}`);
   }
-  if (names.length < 2) throw usage("a copy needs a second node");
+  if (names.length < 2) throw usage("replication needs at least two nodes");
   if (names.length > COPY_NODES_MAX) {
     throw usage(`at most ${COPY_NODES_MAX} nodes can have a copy; specify which ones`);
   }
@@ -86,7 +86,7 @@ export function newCopy(
     );
   }
   if (path.startsWith("/dev/") && !isThinPath(path)) {
-    throw usage(`"${from}" is not a logical volume path such as /dev/vg0/shop`);
+    throw usage(`"${from}" is not a valid logical volume path (for example, /dev/vg0/shop)`);
   }
   return {
     ...{ path, everyMs, maxLossMs: maxLossMs ?? 2 * everyMs, since: now, source, term: 1 },

@@ -35,7 +35,7 @@ export async function showDisk(cli: Cli, name: string): Promise<void> {
 }
 
 function comparedText(comparison: DiskComparison | null): string {
-  if (comparison === null) return "never; runs weekly at night, while the disk is in use";
+  if (comparison === null) return "never; runs one night a week if the disk is in use";
   const { asked, ended, differed } = comparison;
   if (ended === null) return `since ${localDate(asked)}, while the disk is in use`;
   return `${localDate(ended)}: ${differed === 0 ? "equal" : `${formatBytes(differed)} differed`}`;

@@ -30,7 +30,7 @@ export async function useCopy(
     cli,
     name,
     (before) => withLoss(before, on),
-    `using ${on}, data loss accepted`,
+    `using the copy on ${on}, data loss accepted`,
   );
   await retryFailed(cli);
   cli.print.note(`the copy on ${on} will be used from now on: ${lost}`);

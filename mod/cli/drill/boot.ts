@@ -36,7 +36,7 @@ export async function testBoots(cli: Cli, { machine, nightly }: BootTestRequest)
   if (nightly !== undefined) {
     const minute = nightly === "off" ? null : minuteOf(nightly);
     if (minute === null && nightly !== "off") {
-      throw new ProblemError("cli.usage", `"${nightly}" is neither a time such as 03:00 nor off`);
+      throw new ProblemError("cli.usage", `expected a time (HH:MM) or "off", not "${nightly}"`);
     }
     await change(cli, (plan) => ({ ...plan, minute, since: Date.now() }));
   }

@@ -61,7 +61,7 @@ export function findingsOf(scene: Scene): readonly Finding[] {
         ...[
           "fail",
           "quorum",
-          `without ${node.name}, only ${left} of ${needed} votes remain`,
+          `without ${node.name}, only ${left} of the ${needed} required votes would remain`,
         ] as const,
         "add a third vote with pentad storage witness set PLACE",
       ),
@@ -86,7 +86,7 @@ function ofDisk({ path, state, test }: Scene["disks"][number]): Finding {
     return ill("fail", "disk", `${path} is ${state}`, "pentad storage show");
   }
   if (test?.verdict === "cannot-fence") {
-    const what = `${path} cannot keep a dead node from writing`;
+    const what = `${path} cannot block writes from a failed node`;
     return ill("warn", "disk", what, `pentad storage check ${path}`);
   }
   const proven = test?.verdict === "fences" ? ", and its last test shows that it can fence" : "";

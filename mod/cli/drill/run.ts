@@ -146,12 +146,12 @@ function tellPlan(
   cli.print.line(what);
   if (kind === "hang") {
     cli.print.line(
-      "if systemd or the watchdog restarts the node sooner, its resources will restart on it",
+      "if systemd or the watchdog restarts the node first, its resources will restart there",
     );
   }
   if (isReset) {
     cli.print.line(
-      "this is like a power cut for everything on that host; with --keep-host, or if it has no " +
+      "this affects the whole host like a power cut; with --keep-host, or if the host has no " +
         "watchdog device, only pentad and its resources are killed",
     );
   }

@@ -65,10 +65,10 @@ export function scheduleFor(
   if (now !== null && what === undefined && day === undefined && at === undefined) return now;
   const every = what === "weekly" ? "week" : what === "monthly" ? "month" : now?.every ?? "month";
   const minute = at === undefined ? now?.minute ?? MINUTE : minuteOf(at);
-  if (minute === null) throw new ProblemError("cli.usage", `"${at}" is not a time such as 04:00`);
+  if (minute === null) throw new ProblemError("cli.usage", `"${at}" is not a valid time (HH:MM)`);
   const chosen = day ?? (now?.every === every ? now.day : 1);
   if (chosen > DAY_MAX[every]) {
-    const why = `--day must be at most ${DAY_MAX[every]}: the day of the ${every}`;
+    const why = `--day is the day of the ${every} and must be at most ${DAY_MAX[every]}`;
     throw new ProblemError("cli.usage", why);
   }
   return { every, day: chosen, minute, since: time, last: now?.last ?? null };

@@ -145,7 +145,7 @@ export class Timeline {
     if (moves.length > 0 && this.#detectedMs === null && !this.#hasRestarted) {
       return [{
         what: `${node} did not fail`,
-        fix: `find the reason with pentad events on ${node}`,
+        fix: `run pentad events on ${node} to find out why`,
       }];
     }
     if (resetMs !== null && ms > resetMs && this.#backMs !== null && !this.#hasRestarted) {

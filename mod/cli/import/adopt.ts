@@ -132,7 +132,7 @@ async function adoptServices(cli: Cli, plan: Plan): Promise<readonly string[]> {
 async function adoptGuests(cli: Cli, plan: Plan, folder: string): Promise<readonly string[]> {
   const file = `${folder}/${RESOURCES_FILE}`;
   if (!await Deno.stat(`${folder}/nodes`).then((found) => found.isDirectory, () => false)) {
-    const why = `"${folder}" is a copy, which does not show what the HA manager still manages; ` +
+    const why = `"${folder}" is a copy, so it does not show the HA manager's current state; ` +
       `specify /etc/pve on a Proxmox VE node`;
     throw new ProblemError("import.no-adoption", why);
   }

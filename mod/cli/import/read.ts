@@ -103,7 +103,7 @@ async function ofHosts(io: Io, paths: readonly string[]): Promise<Plan> {
     const text = textOf(path, await contentOf(io, path));
     if (KEEPALIVED.test(text)) return await hostOf({ path, name: path, text });
     throw unknown(
-      `only keepalived has a file for each host, and "${path}" is not a keepalived file`,
+      `multiple files are supported only for keepalived, and "${path}" is not a keepalived file`,
     );
   });
   return importKeepalived(await Promise.all(hosts));

@@ -144,7 +144,7 @@ export async function upgrade(cli: Cli, places: Places, file: string): Promise<v
   if (fault !== null) throw new ProblemError("install.format", fault);
   if (linkAt(places.unit) === null && linkAt(places.witnessUnit) !== null) {
     await upgradeWitness(file, places.root);
-    return cli.print.note(`pentad ${version} is in use for the witness`);
+    return cli.print.note(`the witness server now uses pentad ${version}`);
   }
   // The upgrade must check the health of the local node afterwards, so it needs the local daemon.
   if (places.root === "") cli.mustBeHere();

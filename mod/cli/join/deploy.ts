@@ -114,7 +114,7 @@ class FarHost {
         does: "let the host join with a one-time ticket",
         run: () => this.#member(),
       },
-      { name: "voter", does: "wait until the host has its vote", run: () => this.#voter() },
+      { name: "voter", does: "wait until the host is a voter", run: () => this.#voter() },
     ];
   }
 
@@ -126,7 +126,7 @@ class FarHost {
     const kind = await this.#run(["uname", "-sm"]);
     const wanted = `Linux ${Deno.build.arch}`;
     if (kind !== wanted) {
-      throw deployFault(`the host is "${kind}", but this program is for "${wanted}"`);
+      throw deployFault(`the host is "${kind}", but this program is built for "${wanted}"`);
     }
     return kind;
   }
@@ -230,7 +230,7 @@ class FarHost {
       await client.get<Description>("/v1/join/describe"),
     ];
     if (there.cluster?.id === here.cluster?.id && hasMember(here, there)) {
-      return `the host is already "${there.node}"`;
+      return `the host has already joined as "${there.node}"`;
     }
     const old = await this.#namesake(there.node);
     if (old === null) return `no member is called "${there.node}"`;
@@ -261,7 +261,7 @@ class FarHost {
       const { node } = await this.#describe();
       const { members } = await client.get<{ members: MemberRow[] }>("/v1/config-members");
       const row = members.find(({ name }) => name === node);
-      if (row?.role === "voter") return `"${node}" has its vote`;
+      if (row?.role === "voter") return `"${node}" is now a voter`;
       if (performance.now() > end) {
         throw new ProblemError("node.timeout", `"${node}" is still a learner: ${row?.note ?? "?"}`);
       }
@@ -271,7 +271,7 @@ class FarHost {
   async #describe(): Promise<Description> {
     const there = readDescription(await this.#work.far(["join", "describe"]));
     if (there === null) {
-      throw deployFault("the other host's description of itself cannot be parsed");
+      throw deployFault("cannot parse the system information from the other host");
     }
     return there;
   }

@@ -104,7 +104,7 @@ export const STEPS: readonly Step[] = [
   },
   {
     name: "member",
-    does: "get a one-time ticket and become a member with it",
+    does: "get a one-time ticket and use it to join the cluster",
     changes: true,
     async run(work) {
       if (work.here.cluster !== null) return "already a member";
@@ -123,13 +123,13 @@ export const STEPS: readonly Step[] = [
   },
   {
     name: "voter",
-    does: "wait until this node has caught up and has its vote",
+    does: "wait until this node has caught up and is a voter",
     changes: false,
     run: untilVoter,
   },
   {
     name: "trust",
-    does: "let sshd here accept the cluster's keys",
+    does: "make the local sshd accept the cluster's keys",
     changes: true,
     async run(work) {
       await work.look();
@@ -174,7 +174,8 @@ async function pinHostKey({ cli, order, pinned }: JoinWork): Promise<string> {
   const told = keys.find((key) => fingerprintOf(key) === fingerprint);
   if (fingerprint !== null && told === undefined) {
     const has = keys.map(fingerprintOf).join(", ");
-    throw new ProblemError("join.host-key", `"${target.host}" has ${has}, not ${fingerprint}`);
+    const why = `expected host key ${fingerprint}, but "${target.host}" has ${has}`;
+    throw new ProblemError("join.host-key", why);
   }
   const known = fingerprint === null ? await knownKey(cli, target, keys) : undefined;
   if (fingerprint === null && known === undefined) {
@@ -204,7 +205,7 @@ async function knownKey(
 async function askForKey(cli: JoinWork["cli"], host: string, shown: string): Promise<void> {
   if (!cli.io.inputTerminal) {
     const why =
-      `the host key of "${host}" is ${shown}; there is no terminal to ask on, so confirm it ` +
+      `the host key of "${host}" is ${shown}; cannot prompt without a terminal, so confirm it ` +
       `with --fingerprint ${shown}`;
     throw new ProblemError("join.host-key", why);
   }
@@ -241,7 +242,7 @@ async function mergeFiles(work: JoinWork): Promise<string> {
     // content is the same, or an earlier attempt has copied it.
     if (await existingVersion(cli, path, "quorum") > 0) continue;
     await makeFoldersAbove(cli, path);
-    const reason = `file that ${here.node} had before it joined`;
+    const reason = `copied from ${here.node} when it joined`;
     await writeTreeFile(cli, path, { bytes: Deno.readFileSync(source), version: 0, reason });
   }
   const moved = here.mount === null ? null : retireKept(here.mount);
@@ -256,7 +257,7 @@ async function untilVoter({ cli }: JoinWork): Promise<string> {
       "/v1/config-members",
     ).catch(() => ({ members: [] as readonly MemberRow[] }));
     const self = members.find((member) => member.self);
-    if (self?.role === "voter" && await isSettled(cli)) return "this node has its vote";
+    if (self?.role === "voter" && await isSettled(cli)) return "this node is now a voter";
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }
   throw new ProblemError("node.timeout", "this node has not caught up with the leader yet");

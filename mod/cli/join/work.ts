@@ -82,7 +82,7 @@ export class JoinWork {
     const started = performance.now();
     const there = readDescription(await this.far(["join", "describe"]));
     const took = performance.now() - started;
-    if (there === null) throw strange("the other host's description of itself cannot be parsed");
+    if (there === null) throw strange("cannot parse the system information from the other host");
     this.#there = there;
     const ask = () => this.cli.client.get<Description>("/v1/join/describe");
     this.#here = await patiently(this.cli, ask);

@@ -12,8 +12,8 @@ import { bold, ELLIPSIS, escape, listText, type ManPage, page, refer, section } 
 const SECTION = 8;
 
 const FILES: readonly (readonly [string, string])[] = [
-  ["/etc/pentad/settings.json", "the settings of this node"],
-  ["/etc/pve", "the replicated configuration, mounted"],
+  ["/etc/pentad/settings.json", "this node's settings"],
+  ["/etc/pve", "mount point of the replicated configuration"],
   ["/var/lib/pentad", "the node's identity, keys and database; private"],
   ["/run/pentad/api.sock", "the daemon's API"],
   ["/etc/pentad/witness.json", "a witness server's address and state directory"],

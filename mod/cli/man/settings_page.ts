@@ -38,7 +38,7 @@ const ABOUT = "The settings of one node, as a JSON object. The daemon reads the 
 
 /** The manual page about the settings file. */
 export function settingsPage(schema: SettingsSchema, version: string): ManPage {
-  const description = "the settings file of a node";
+  const description = "per-node settings file";
   return page({ name: "pentad-settings", section: 5, description, version }, [
     section("SYNOPSIS", `${bold("/etc/pentad/settings.json")}\n`),
     section("DESCRIPTION", `${escape(ABOUT)}\n`),

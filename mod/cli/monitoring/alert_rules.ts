@@ -101,7 +101,7 @@ const RULES: readonly Rule[] = [
     name: "PentadFenceDeviceFaulty",
     expression: "pentad_fence_device_faults > 0",
     ...{ lasts: "15m", severity: "warning" },
-    summary: "A fence device could not fence, as seen from {{ $labels.instance }}",
+    summary: "A fence device failed a test run from {{ $labels.instance }}",
     next: "pentad node fence-device show",
   },
   {

@@ -62,7 +62,7 @@ const PANELS: readonly Panel[] = [
     ...{ legend: "{{instance}} to {{node}}", unit: "s" },
   },
   {
-    ...{ title: "Time since last heard from", type: "timeseries", width: 12, height: 8 },
+    ...{ title: "Time since last contact", type: "timeseries", width: 12, height: 8 },
     expression: "pentad_node_silence_seconds",
     ...{ legend: "{{node}} as seen from {{instance}}", unit: "s" },
   },

@@ -126,7 +126,7 @@ function askedBy({ order, id, node }: Order): Asked | null {
   const there = typeof node === "string" ? node : null;
   if (there !== null && (order === "drain" || order === "resume")) {
     const on = order === "drain";
-    const said = on ? `"${there}" will be drained` : `"${there}" will be used again`;
+    const said = on ? `"${there}" will be drained` : `"${there}" will leave maintenance`;
     const path = `/v1/nodes/${encodeURIComponent(there)}/maintenance`;
     return { method: "POST", path, json: { on }, said };
   }

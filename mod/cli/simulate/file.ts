@@ -114,7 +114,7 @@ const SIMULATION_FILE = z.strictObject({
       description: "The node that the resource is on; default: the manager chooses one",
     }),
     home: NODE_NAME.optional()
-      .meta({ description: "The node that the resource was moved away from, and returns to" }),
+      .meta({ description: "The node that the resource was moved from and will return to" }),
     failed: z.string().optional()
       .meta({
         description: "Why the resource has already failed; if this is set, it is not retried",

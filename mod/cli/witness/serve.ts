@@ -54,7 +54,7 @@ export async function serveWitness(io: Io, options: WitnessOptions): Promise<num
     lock?.close();
     if (error instanceof ProblemError) throw error;
     const why = error instanceof Error ? error.message : String(error);
-    throw refuse(`it cannot listen on ${listen}, or cannot use "${state}": ${why}`);
+    throw refuse(`cannot listen on ${listen} or use the directory "${state}": ${why}`);
   }
   files.announce(lock, server.address);
   log(`pentad witness: ${files.ids().length} volumes in "${state}", on ${server.address}`);

@@ -51,5 +51,5 @@ export async function upgradeWitness(file: string, root: string): Promise<void> 
   const { success, stderr } = await new Deno.Command(file, { args, stdin: "null" }).output();
   if (success) return;
   const said = new TextDecoder().decode(stderr).trim();
-  throw new ProblemError("witness.no-server", `"${file}" cannot install itself: ${said}`);
+  throw new ProblemError("witness.no-server", `failed to install "${file}": ${said}`);
 }

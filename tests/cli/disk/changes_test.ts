@@ -78,8 +78,8 @@ Deno.test("a DRBD resource keeps its device, port and addresses", () => {
 
 Deno.test("parseResource() explains why a resource cannot be adopted", () => {
   const cases: readonly (readonly [string, RegExp])[] = [
-    ["", /does not describe/],
-    [dump().replaceAll("r0", "r1"), /does not describe/],
+    ["", /reports no resource/],
+    [dump().replaceAll("r0", "r1"), /reports no resource/],
     [dump({ file: "/etc/drbd.conf" }), /is defined in \/etc\/drbd.conf/],
     [dump({ metadata: "/dev/vg0/meta" }), /metadata is on another device/],
     [dump({ more: '<volume vnr="1"></volume>' }), /more than one volume/],

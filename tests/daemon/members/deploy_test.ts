@@ -51,7 +51,7 @@ Deno.test(
         const joined = await deploy();
         assert.equal(joined.code, 0, joined.err);
         assert.match(joined.err, note);
-        assert.match(joined.err, /voter: "nodeB" has its vote/);
+        assert.match(joined.err, /voter: "nodeB" is now a voter/);
       }
 
       // Now the new machine joins on its own. At first it has its own cluster, so it is refused.

@@ -108,7 +108,7 @@ Deno.test("what stands against a join is said, and nothing is changed", skip, as
     await refused(/has SHA256:/, "join.host-key", ["--fingerprint", "SHA256:wrong"]);
     const far = hosts.address(0);
     const unasked = await pentad(1, ["join", far]);
-    assert.match(unasked.stderr, /no terminal to ask on, so confirm it/);
+    assert.match(unasked.stderr, /cannot prompt without a terminal, so confirm it/);
 
     const deaf = await pentad(1, ["join", `${far}:1`, "--fingerprint", "SHA256:x"]);
     assert.ok(deaf.stderr.includes(`code   ${"join.no-way"}`), deaf.stderr);

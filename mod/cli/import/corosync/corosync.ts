@@ -12,7 +12,7 @@ const TIMES: Fate = [
   "built in",
   "the cluster's profile sets all timeouts: see pentad init --profile",
 ];
-const NO_MULTICAST: Fate = ["none", "pentad sends to the address of each node, not to a group"];
+const NO_MULTICAST: Fate = ["none", "pentad sends only unicast packets"];
 const LOG: Fate = [
   "built in",
   "pentad writes to the journal: see journalctl -u pentad and pentad events",
@@ -47,7 +47,7 @@ const FATES: readonly (readonly [pattern: RegExp, fate: Fate | ((value: string) 
   [/^totem\.interface\.(mcast|broadcast|ttl|bindnetaddr)/, NO_MULTICAST],
   [/^totem\.interface\.knet_link_priority$/, ["built in", "all links are used at the same time"]],
   [/^totem\.interface\.knet_(ping|pong)/, TIMES],
-  [/^quorum\.provider$/, ["built in", "a majority of the votes decides"]],
+  [/^quorum\.provider$/, ["built in", "quorum is a majority of the votes"]],
   [/^quorum\.expected_votes$/, ["built in", "pentad counts its members"]],
   [/^quorum\.two_node$/, (value) => value === "1" ? PAIR : ["built in", "the default"]],
   [/^quorum\.(wait_for_all|last_man_standing|auto_tie_breaker|allow_downscale)/, MAJORITY],

@@ -35,7 +35,7 @@ const INSTANCE: Fates = [
     "built in",
     "the priorities decide, and the node that already has the address wins a tie",
   ]],
-  [/^virtual_router_id$/, ["built in", "a resource has a name instead"]],
+  [/^virtual_router_id$/, ["built in", "resources are identified by name instead"]],
   [/^(advert_int|down_timer_adverts|preempt_delay)$/, TIMES],
   [/^authentication$/, ENCRYPTED],
   [/^(unicast_peer|unicast_src_ip|mcast_src_ip|version|native_ipv6|vrrp_)/, [
@@ -49,7 +49,7 @@ const INSTANCE: Fates = [
   ]],
   [/^(track_interface|dont_track_primary|linkbeat)/, [
     "built in",
-    "an address needs a link that is up",
+    "an address requires its network link to be up",
   ]],
   [/^virtual_(routes|rules)$/, [
     "by hand",
@@ -73,7 +73,7 @@ const TOP: Fates = [
   ]],
   [/^(virtual_server|virtual_server_group|real_server|SSL)$/, [
     "none",
-    "pentad does not balance load; run ipvsadm, HAProxy or nginx for it",
+    "pentad does not balance load; use ipvsadm, HAProxy or nginx instead",
   ]],
   [/^include/, ["built in", "no file matches"]],
 ];

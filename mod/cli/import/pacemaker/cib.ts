@@ -25,7 +25,7 @@ const OPTIONS: Readonly<Record<string, Fate | ((value: string) => Fate)>> = {
   // Pacemaker 3 renamed `stonith-enabled` to `fencing-enabled`, so accept both.
   "stonith-enabled": fencing,
   "fencing-enabled": fencing,
-  "startup-fencing": ["built in", "a node that was never heard from must also be proven dead"],
+  "startup-fencing": ["built in", "even a node that was never seen must be proven dead"],
   "concurrent-fencing": ["built in", "several nodes are fenced at the same time"],
   "start-failure-is-fatal": ["none", "max_restart counts failed starts, too"],
   "batch-limit": ["by hand", "set max_workers: NUMBER in datacenter.cfg"],

@@ -115,10 +115,10 @@ function importGroup(context: CibContext, element: CibElement): Target {
   // Express the group as an affinity rule and an ordering rule, like `pentad ha add group:NAME`.
   const resources = members.join();
   const name = `group-${id.replace(/[^A-Za-z0-9_-]/g, "-").slice(0, GROUP_NAME_MAX)}`;
-  writer.rule(place, `group ${id}: the same node`, {
+  writer.rule(place, `group ${id}: members run on the same node`, {
     ...{ id: name, kind: "resource-affinity", properties: { resources, affinity: "positive" } },
   });
-  writer.rule(place, `group ${id}: one after the other`, {
+  writer.rule(place, `group ${id}: members start one after the other`, {
     ...{ id: `${name}-order`, kind: "ordering", properties: { resources, strict: "1" } },
   });
   return { members, stickiness, isBound: true };
@@ -171,7 +171,7 @@ function importPrimitive(
   tellOptions(context, { id, element, own });
   const size = element.children.find((each) => each.name === "utilization");
   if (size !== undefined) {
-    const here = `if its size matters, run pentad ha set ${name} --memory 8G --cores 2`;
+    const here = `to set its size, run pentad ha set ${name} --memory 8G --cores 2`;
     writer.tell({ file, line: size.line }, `${id}: utilization`, "by hand", here);
   }
   const stickiness = scoreOf(options.get("resource-stickiness")?.value ?? "0");

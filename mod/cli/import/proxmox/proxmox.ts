@@ -106,7 +106,7 @@ function importDatacenter(writer: PlanWriter, text: string): void {
     if (line.trim() === "" || line.startsWith("#")) continue;
     const place = { file: DATACENTER, line: at + 1 };
     const [, name = "", value = ""] = /^([a-z][\w-]*):\s*(.*)$/i.exec(line) ?? [];
-    if (name === "") throw unreadableAt(place, 'the line is not "name: value"');
+    if (name === "") throw unreadableAt(place, 'expected a line of the form "name: value"');
     const found = setting(name, value, ": ");
     if (SHARED.includes(name)) {
       kept.push(line.trim());
