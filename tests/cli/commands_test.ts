@@ -351,7 +351,7 @@ Deno.test("node list, maintenance and confirm-dead", async () => {
     assert.match(list[0] ?? "", /^NODE\tSTATE\t/);
     assert.equal(list[1], "nodeA *\tonline\tvoter\tyes\tself\t–\t1 s ago\tarmed\texec:web");
     assert.equal(json(await cli(["node", "list", "--json"])).schema, "pentad.nodes/1");
-    assert.match(done(await cli(["node", "maintenance", "nodeB"])).err, /"nodeB" on; see/);
+    assert.match(done(await cli(["node", "maintenance", "nodeB"])).err, /on for "nodeB"; see/);
     done(await cli(["node", "standby", "nodeB", "off"]));
     assert.equal(node.text("ha/crm_commands"), "maintenance nodeB on\nmaintenance nodeB off\n");
     node.document = {
