@@ -10,7 +10,7 @@
 export const REASONS = {
   "heartbeat.started": "{node} has started sending heartbeats",
   "heartbeat.heard": "{node} is reachable on {links} of {all} links",
-  "heartbeat.silent": "no heartbeat from {node} for {ms} ms; more than {max} in a row are missing",
+  "heartbeat.silent": "no heartbeat from {node} for {ms} ms; more than {max} missed in a row",
   "heartbeat.isolated":
     "no heartbeat from {node} for {ms} ms, but it is still writing to the witness or shared disk",
   "heartbeat.heard-elsewhere":
@@ -32,7 +32,7 @@ export const REASONS = {
   "heartbeat.lossy":
     "{percent} % of the last {beats} heartbeats from {from} to {to} were lost; check the " +
     "cable, the switch and the MTU",
-  "heartbeat.loss-ended": "nearly all heartbeats from {from} to {to} are arriving again",
+  "heartbeat.loss-ended": "heartbeats from {from} to {to} are arriving reliably again",
   "heartbeat.view": "view {epoch}: {members}; {present} of {expected} votes, {needed} needed",
   "config.elected": "{node} won the election for term {term} with votes from {votes}",
   "config.deposed": "{node} is no longer the leader: the election for term {term} has begun",
@@ -44,7 +44,7 @@ export const REASONS = {
     "{set} may commit changes",
   "config.diverged": "{node} has checksum {theirs} at index {index}, but this node has {mine}",
   "config.odd":
-    "{node} has a different checksum than most other nodes, so it is no longer the leader",
+    "{node} has a checksum that differs from the majority's, so it is no longer the leader",
   "config.told-odd": "{node} differs from the majority at index {index}",
   "config.undecided":
     "{node} and {other} differ at index {index}; both pass verification, and there is no " +
@@ -105,7 +105,7 @@ export const REASONS = {
     "{id} → {node}, although it needs {needed} of memory and only {free} is free there; no " +
     "other node has more",
   "ha.power-low":
-    "{id} is stopping: no node has mains power, and the battery of {node} is low; it will " +
+    "{id} is stopping: no node has mains power, and the battery on {node} is low; it will " +
     "restart when power returns",
   "ha.rebalanced": "{id} is moving from {from} to {node} to balance the load: {gain}",
   "ha.sent": "{id} → {node}, as requested; scores: {candidates}",
@@ -113,14 +113,14 @@ export const REASONS = {
   "ha.barred":
     "{id} is staying on {node}: it failed on {others}, where it belongs; once that is fixed, " +
     "move it back with pentad ha relocate",
-  "ha.owned": "{id} → {node}, which has its definition",
+  "ha.owned": "{id} → {node}, where it is defined",
   "ha.owner-asked": "{id} will move to {to} as soon as {node} reports that it is not running there",
   "ha.given": "the definition of {id} is moving from {from} to {node}; the resource stays stopped",
   "ha.no-node": "no node can run {id}: {why}",
   "ha.requested": "the wanted state of {id} is {state}",
   "ha.file-fault": "{file} line {line}: {why}",
   "ha.misnamed-file": "{file} is ignored; it should probably be named {meant}",
-  "ha.files-sound": "every line is valid and in force",
+  "ha.files-sound": "all lines are valid and in effect",
   "ha.started": "{id} started on {node}",
   "ha.stopped": "{id} stopped on {node}",
   "ha.start-failed": "{id} failed to start on {node}: {why}",
@@ -175,9 +175,11 @@ export const REASONS = {
   "ha.thawed": "{node} is back, so {id} will stay there",
   "ha.waits-for": '{id} will start after {other}, as required by rule "{rule}"',
   "ha.perhaps-renamed":
-    "{id} may duplicate {other}, which was removed, so it will not start until {other} has stopped",
+    "{id} may be a duplicate of {other}, which was removed, so it will not start until " +
+    "{other} has stopped",
   "ha.renamed":
-    "{id} duplicates {other}, which was removed, so it will not start until {other} has stopped",
+    "{id} is a duplicate of {other}, which was removed, so it will not start until {other} " +
+    "has stopped",
   "ha.needs": '{id} may run only while {other} is running, as required by rule "{rule}"',
   "ha.stops-after": '{id} will stop after {other}, as required by rule "{rule}"',
   "ha.order-refused": "{id} is not moved to {node}: {why}",
@@ -187,7 +189,7 @@ export const REASONS = {
   "ha.disarmed-refused": 'the command "{order}" was ignored: HA is disarmed',
   "ha.disarm-refused": "HA cannot be disarmed now: {why}",
   "ha.arming": "HA will be armed again once every node reports that it holds its lease",
-  "ha.armed": "every node that is not dead reported that it holds its lease",
+  "ha.armed": "every live node reported that it holds its lease",
   "ha.guard-suspended": "HA is disarmed: resources on {node} keep running without a lease",
   "ha.fence-disarmed":
     "{node} went silent while HA was disarmed, so only an administrator or the shared disk can " +
@@ -201,8 +203,8 @@ export const REASONS = {
   "storage.pulse-seen": "{node} is writing its disk heartbeat",
   "storage.pulse-silent": "{node} has not written a disk heartbeat for {ms} ms",
   "storage.head-start":
-    "{node} holds {theirs} disk locks and this node {ours}, so {node} may claim the witness " +
-    "vote {ms} ms earlier",
+    "{node} holds {theirs} disk locks and this node holds {ours}, so {node} may claim the " +
+    "witness vote {ms} ms earlier",
   "storage.claimed": "this node has the witness vote: it removed {node} with PREEMPT AND ABORT",
   "storage.claimed-plain":
     "this node has the witness vote: it removed {node}, and then waited for writes that were " +
@@ -210,10 +212,10 @@ export const REASONS = {
   "storage.claim-alone": "this node has the witness vote: no other node is registered",
   "storage.claim-lost": "the claim failed: {why}",
   "storage.registration-lost":
-    "another host removed this node's registration from disk {disk}, which is what the " +
-    "winner of a tie-break does",
+    "another host removed this node's registration from disk {disk}, as happens when a node " +
+    "loses a tie-break",
   "storage.forgotten":
-    "disk {disk} lost every registration: it was reset, or the registrations were cleared",
+    "disk {disk} lost all its registrations: it was reset, or the registrations were cleared",
   "storage.unfence-waits":
     "this node is not registered on disk {disk}; it will register once no resources are " +
     "running here, or once the other nodes hear from it",

@@ -115,7 +115,7 @@ const ADDRESS = z.string().refine((text) => !/^\[fe[89ab]/i.test(text), {
   abort: true,
 }).refine(
   (text) => parseAddress(text) !== null,
-  "must be HOST:PORT, IPv6 as [ADDRESS]:PORT",
+  "must be HOST:PORT, or [ADDRESS]:PORT for IPv6",
 );
 /** An address that is passed on to peers, so it must not be a wildcard. */
 const REACHABLE = ADDRESS.refine(
@@ -131,8 +131,8 @@ const TOKEN = z.string().regex(/^[\x21-\x7e]*$/, "must be printable ASCII withou
   .min(TOKEN_CHARACTERS_MIN).max(TOKEN_CHARACTERS_MAX);
 
 const FILE = z.strictObject({
-  name: z.string().refine(isNodeName, "must be a DNS label: letters, digits and inner hyphens")
-    .describe("this node's name: a DNS label that no other member has"),
+  name: z.string().refine(isNodeName, "must be a DNS label: letters, digits and interior hyphens")
+    .describe("this node's name: a DNS label that is unique in the cluster"),
   state: PATH.default("/var/lib/pentad")
     .describe("private directory for the node's identity, keys and database"),
   run: PATH.default("/run/pentad")
@@ -189,13 +189,13 @@ const FILE = z.strictObject({
       "process that simulates a watchdog, for tests; none: nothing",
   ),
   softdog: z.boolean().default(true).describe(
-    "whether pentad loads the kernel's software watchdog if the host has no other and no other " +
-      "program uses one; it may fail to reset the host if the kernel itself hangs",
+    "whether pentad loads the kernel's software watchdog if the host has no watchdog and no " +
+    "other program uses one; it may fail to reset the host if the kernel itself hangs",
   ),
   history: z.strictObject({
     megabytes: z.int().min(HISTORY_MEGABYTES_MIN).max(4096).default(256)
       .describe(
-        "maximum size of the history in MiB, including the content that transactions replaced",
+        "maximum size of the history in MiB, including previous versions of files",
       ),
     days: z.int().min(1).max(3650).default(400).describe(
       "transactions older than this many days are deleted",

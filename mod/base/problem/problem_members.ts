@@ -46,13 +46,13 @@ export const MEMBER_PROBLEMS = {
     exit: EXIT.failed,
   },
   "config.needs-consent": {
-    title: "Cannot continue with this node alone without your consent",
+    title: "Cannot continue as a single node without your consent",
     remedy: "read the warnings; to accept them, rerun the command with --accept-risk=data-loss",
     status: 409,
     exit: EXIT.unsafe,
   },
   "config.force-refused": {
-    title: "Cannot continue with this node alone: that would not help, or would not be safe",
+    title: "Cannot continue as a single node: that would be unsafe or would not help",
     remedy: "see the reason above; pentad status shows which members are reachable",
     status: 409,
     exit: EXIT.unsafe,

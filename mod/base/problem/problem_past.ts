@@ -57,19 +57,20 @@ export const PAST_PROBLEMS = {
   "config.export-broken": {
     title: "Cannot complete the export",
     remedy:
-      "export again, into an empty directory; a marker file shows that the first export is incomplete",
+      "retry with an empty directory; a marker file identifies the failed export as incomplete",
     status: 502,
     exit: EXIT.failed,
   },
   "node.offline": {
     title: "Cannot do that without a daemon",
     remedy:
-      "omit --data; it works with explain, config ls, get, history, show, diff, export, verify and ha log",
+      "omit --data, which works only with explain, ha log and config ls, get, history, show, " +
+      "diff, export or verify",
     status: 409,
     exit: EXIT.usage,
   },
   "node.bad-data": {
-    title: "Cannot find a node's files there",
+    title: "Cannot find any node data at that path",
     remedy: "as root, specify a state directory (it contains config.db), a backup or a " +
       "support bundle",
     status: 409,

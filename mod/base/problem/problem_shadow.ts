@@ -8,7 +8,7 @@ import { EXIT, type ProblemKind } from "./exit.ts";
 
 export const SHADOW_PROBLEMS = {
   "shadow.journal": {
-    title: "Cannot use the journal of the other cluster manager's activity",
+    title: "Cannot use the activity journal of the other cluster manager",
     remedy: "specify a separate journal file for each host, or copy the journal again",
     status: 400,
     exit: EXIT.usage,

@@ -50,8 +50,8 @@ export function upgradeFault(now: Formats, next: Formats): string | null {
   }
   for (const name of OWN) {
     if (next[name] < now[name]) {
-      return `that version reads "${name}" up to format ${next[name]}, but this node has format ` +
-        `${now[name]}`;
+      return `that version supports "${name}" only up to format ${next[name]}, but this node ` +
+        `uses format ${now[name]}`;
     }
   }
   return null;

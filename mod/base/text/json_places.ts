@@ -76,7 +76,7 @@ class Scanner {
     const value = this.#value();
     this.#space();
     if (this.#at < this.#text.length) {
-      throw this.#fault("there is text after the end of the object");
+      throw this.#fault("unexpected text after the end of the object");
     }
     return value;
   }
@@ -104,7 +104,7 @@ class Scanner {
     for (;;) {
       this.#space();
       if (this.#text[this.#at] !== '"') {
-        throw this.#fault(this.#comment() ?? "a key in double quotes is missing");
+        throw this.#fault(this.#comment() ?? "expected a key in double quotes");
       }
       const key = this.#string();
       if (found.has(key)) throw this.#fault(`key ${JSON.stringify(key)} appears twice`);
@@ -144,7 +144,7 @@ class Scanner {
         throw this.#fault("a string contains a control character or an invalid escape");
       }
     }
-    throw this.#fault("a string has no closing quote");
+    throw this.#fault("unterminated string");
   }
 
   #word(): unknown {
@@ -160,8 +160,8 @@ class Scanner {
       throw this.#fault(
         this.#comment() ??
           (meant
-            ? `a value is not valid JSON; did you mean ${meant}?`
-            : "a value is not valid JSON; strings need double quotes"),
+            ? `invalid JSON value; did you mean ${meant}?`
+            : "invalid JSON value; strings need double quotes"),
       );
     }
     this.#at += word.length;
@@ -194,7 +194,7 @@ class Scanner {
   }
 
   #comment(): string | null {
-    return this.#text[this.#at] === "#" ? "a comment starts with //, not with #" : null;
+    return this.#text[this.#at] === "#" ? "comments must start with //, not #" : null;
   }
 
   /** Skips white space and comments. */

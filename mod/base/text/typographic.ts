@@ -23,7 +23,7 @@ export function typographicFault(words: readonly string[]): string | null {
   for (const word of words) {
     const mark = word.charAt(0);
     const typed = MARKS.get(mark);
-    if (typed !== undefined) return `has the typographic mark ${mark} where ${typed} is needed`;
+    if (typed !== undefined) return `has the typographic character ${mark} instead of ${typed}`;
     const code = INVISIBLE.exec(word)?.[0].codePointAt(0);
     if (code !== undefined) {
       return `has an invisible character (U+${code.toString(16).padStart(4, "0").toUpperCase()})`;

@@ -60,8 +60,8 @@ export async function tellReturning(
   const restarts = back.some(({ id }) => !id.startsWith("vm:"));
   const how = restarts ? "stopped and restarted there" : "migrated live where possible";
   cli.print.note(
-    `these resources return to "${node}" immediately, ${how}: ${names}; use --stay to leave ` +
-      `them where they are`,
+    `these resources will return to "${node}" immediately (${how}): ${names}; use --stay to ` +
+      `leave them where they are`,
   );
   await tellDependents(cli, back.map(({ id }) => id), "moves");
 }

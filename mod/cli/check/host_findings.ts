@@ -57,8 +57,8 @@ const FORBIDDEN = 'the settings contain "softdog": false';
  * The driver of a hardware watchdog must be loaded at boot, before softdog: otherwise /dev/watchdog
  * is already taken, in which case the IPMI driver fails to load.
  */
-const HARDWARE = "a hardware watchdog is more reliable: list its driver, or ipmi_watchdog, in " +
-  "/etc/modules-load.d, and reboot";
+const HARDWARE = "a hardware watchdog is more reliable: add its driver (or ipmi_watchdog) to " +
+  "/etc/modules-load.d and reboot";
 
 /** All findings, in the order in which an administrator would fix them. */
 export function hostFindings(facts: HostFacts, means: HostMeans): Finding[] {
@@ -79,7 +79,7 @@ export function hostFindings(facts: HostFacts, means: HostMeans): Finding[] {
 function ofUser({ root }: HostFacts): Finding {
   return root
     ? well("user", "this check is running as root")
-    : ill("warn", "user", "some checks need root", "run the command as root");
+    : ill("warn", "user", "some checks require root privileges", "run the command as root");
 }
 
 function ofKernel({ fuse, unifiedGroups, pressure }: HostFacts, { mount }: HostMeans): Finding[] {
@@ -95,10 +95,10 @@ function ofKernel({ fuse, unifiedGroups, pressure }: HostFacts, { mount }: HostM
     );
   }
   found.push(
-    unifiedGroups ? well("cgroup", "control groups v2 are in use") : ill(
+    unifiedGroups ? well("cgroup", "cgroup v2 is in use") : ill(
       "warn",
       "cgroup",
-      "control groups v2 are not in use: pentad cannot track a resource's processes as reliably",
+      "cgroup v2 is not in use: pentad cannot track a resource's processes as reliably",
       "boot with systemd.unified_cgroup_hierarchy=1",
     ),
     pressure ? well("pressure", "the kernel measures I/O pressure") : ill(
@@ -158,7 +158,7 @@ export function watchdogFinding(
       : "";
     const what = `${first.name} is "${identity}": ${first.idle}${instead}`;
     const fix = identity === "IPMI"
-      ? "add options ipmi_watchdog action=reset to a file in /etc/modprobe.d, and reload the module"
+      ? 'add "options ipmi_watchdog action=reset" to a file in /etc/modprobe.d, and reload the module'
       : "load the driver for the board's watchdog, or softdog";
     return ill("warn", name, what, fix);
   }
@@ -187,7 +187,7 @@ function noWatchdog(refusal: string | null, manager: string | null): Finding {
   }
   const what =
     `there is no watchdog (${refusal}): if this node dies, its resources stay down until an ` +
-    "administrator confirms its death";
+    `administrator confirms that it is dead`;
   const fix = manager === null
     ? "load the driver for the board's watchdog, or add one to the virtual machine (i6300esb); " +
       "without a watchdog, run pentad node confirm-dead NAME after a node failure"
@@ -236,7 +236,7 @@ function ofStore({ store, freeBytes, syncMs }: HostFacts, { state }: HostMeans):
   const moved = `set "state" in the settings to a directory on a local disk`;
   if (VOLATILE.includes(type)) {
     found.push(
-      ill("fail", "file-system", `"${state}" is in memory (${type}): a reboot deletes it`, moved),
+      ill("fail", "file-system", `"${state}" is in memory (${type}): it is lost on reboot`, moved),
     );
   } else if (REMOTE.test(type)) {
     found.push(

@@ -37,7 +37,7 @@ const MTU_MIN = 1500;
 /** Warns if the node has a default host name such as `localhost`, which does not identify it. */
 export function nameFindings(name: string, cluster: { readonly name: string } | null): Finding[] {
   if (!isAnybody(name)) return [];
-  const what = `this node is called "${name}", the default for any unnamed host`;
+  const what = `this node is called "${name}", which is a generic default host name`;
   const fix = cluster === null
     ? 'set "name" in the settings, then run systemctl restart pentad'
     : `run pentad node rename ${name} NAME`;
@@ -114,7 +114,7 @@ export function knownFindings(
   }
   if (settings.name !== known.name) {
     const what =
-      `the settings call this node "${settings.name}", but the cluster calls it "${known.name}"`;
+      `this node is named "${settings.name}" in the settings, but "${known.name}" in the cluster`;
     const fix = `set "name": "${known.name}" in the settings`;
     found.push(ill("warn", "known-name", what, fix));
   }
@@ -137,7 +137,7 @@ export function wayFindings(ways: readonly WayFacts[]): Finding[] {
     }
     if (wide) return well("way", `${way} responds to pings as large as the largest heartbeat`);
     if (!answers) {
-      const fix = "the host is off, or a firewall drops ping: see its links in pentad status";
+      const fix = "the host is off, or a firewall blocks ping; check its links in pentad status";
       return ill("warn", "way", `${way} does not answer ping`, fix);
     }
     const what = `${way} responds only to small packets: large heartbeats would be lost`;

@@ -108,11 +108,11 @@ export function upgradeFindings(
   return [
     ...(next === null ? [] : ofFile(here, next)),
     here.managed
-      ? well("install", `pentad ${here.version} is installed, and systemd restarts it`)
+      ? well("install", `pentad ${here.version} is installed and managed by systemd`)
       : ill(
         "warn",
         "install",
-        "pentad is not installed here under systemd: an upgrade would not restart the daemon",
+        "pentad is not installed as a systemd service: an upgrade would not restart the daemon",
         "run pentad install, or restart the daemon manually after the upgrade",
       ),
     ...(member
@@ -198,10 +198,10 @@ function ofResources(
 function ofBoot(enabled: boolean | null): Finding[] {
   if (enabled === null) return [];
   return [
-    enabled ? well("boot", "systemd starts pentad after a reboot") : ill(
+    enabled ? well("boot", "pentad is enabled to start at boot") : ill(
       "fail",
       "boot",
-      "systemd does not start pentad after a reboot: the node would stay offline",
+      "pentad is not enabled to start at boot: the node would stay offline",
       "run systemctl enable pentad",
     ),
   ];
@@ -260,7 +260,7 @@ function ofFile(here: Installed, next: NextProgram): Finding[] {
   const grows = next.formats.database > here.formats.database ||
     next.formats.identity > here.formats.identity;
   if (fault === null && grows) {
-    const what = "it stores data in a format that the version in use cannot read";
+    const what = "it stores data in a format that the installed version cannot read";
     found.push(ill(
       "warn",
       "formats",

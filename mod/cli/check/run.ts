@@ -202,7 +202,7 @@ async function ofWays({ cluster, node, nodes }: Description): Promise<Finding[]>
   for (let at = 0; at < ways.length; at += WAYS_AT_ONCE) {
     const tried = await Promise.all(ways.slice(at, at + WAYS_AT_ONCE).map(tryWay));
     if (tried.includes(null)) {
-      return [well("way", "not checked: this host has no ping (package iputils-ping)")];
+      return [well("way", "not checked: ping is not installed (package iputils-ping)")];
     }
     found.push(...tried.filter((each) => each !== null));
   }

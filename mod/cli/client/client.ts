@@ -275,7 +275,7 @@ function parse<T>(bytes: Uint8Array): T {
   try {
     return JSON.parse(new TextDecoder().decode(bytes)) as T;
   } catch (error) {
-    throw new ProblemError("node.strange-answer", "the answer is not JSON", { cause: error });
+    throw new ProblemError("node.strange-answer", "the response is not JSON", { cause: error });
   }
 }
 
@@ -297,7 +297,7 @@ function problemIn({ status, headers }: Head, bytes: Uint8Array): ProblemError {
     }
     return new ProblemError(
       "node.strange-answer",
-      `the daemon answered ${status} with the unknown code "${code}"`,
+      `the daemon returned status ${status} with the unknown code "${code}"`,
     );
   } catch {
     return new ProblemError("node.strange-answer", `${status}: ${text.slice(0, 200)}`);

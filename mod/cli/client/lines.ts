@@ -10,7 +10,7 @@ export async function* readLines(
 ): AsyncGenerator<string> {
   const within = (line: string) => {
     if (line.length <= charactersMax) return line;
-    const why = `a line has more than ${charactersMax} characters`;
+    const why = `a line is longer than ${charactersMax} characters`;
     throw new ProblemError("node.strange-answer", why);
   };
   let rest = "";

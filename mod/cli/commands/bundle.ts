@@ -30,7 +30,7 @@ Host names, addresses and paths are not removed.
 
 export function bundleCommand(cli: Cli): CommandUnknownOpts {
   return new Command("bundle")
-    .description("collect logs, settings and state for support in one file, without secrets")
+    .description("collect logs, settings and state into a support bundle, excluding secrets")
     .option("-w, --write <file>", "archive to write (.tar.gz); - for standard output")
     .addOption(settingsOption())
     .action(async ({ write, settings }) => {

@@ -28,8 +28,8 @@ export function captureCommand(cli: Cli): CommandUnknownOpts {
     });
   return new Command("capture")
     .description(
-      "show what this node exchanges with other nodes and with disks, until Ctrl-C: as lines on a " +
-        "terminal, otherwise as a pcapng file, as in pentad capture > FILE",
+      "capture this node's traffic with other nodes and disks until Ctrl-C; prints text on a " +
+      "terminal, and pcapng when redirected (pentad capture > FILE)",
     )
     .addOption(
       new Option("--stream <name>", "show only messages from this stream").choices(STREAMS),

@@ -89,7 +89,7 @@ Deno.test("node maintenance off lists the returning resources, and --stay keeps 
     const back = done(await cli(off)).err;
     assert.match(
       back,
-      /^these resources return to "nodeB" immediately, stopped and restarted there: exec:web; .*--stay/,
+      /^these resources will return to "nodeB" immediately \(stopped and restarted there\): exec:web; .*--stay/,
     );
     assert.match(
       done(await cli([...off, "--stay"])).err,

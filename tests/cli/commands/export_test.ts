@@ -121,7 +121,7 @@ Deno.test("writeExport() goes into an empty directory only, and through no link"
     Deno.symlinkSync(`${root}/real`, `${root}/link`);
     Deno.symlinkSync(`${root}/nowhere`, `${root}/dangling`);
     for (const path of ["file", "link", "dangling"]) {
-      const refusal = /is not a directory \(links are not accepted\)/;
+      const refusal = /is not a directory \(symbolic links are not allowed\)/;
       await refused(writeExport(good(), `${root}/${path}`), "config.export-place", refusal);
     }
     await refused(writeExport(good(), root), "config.export-place", /is not empty/);
@@ -161,7 +161,7 @@ Deno.test("no name leads out of the directory, and what is wrong leaves its mark
     for (const [at, line] of hostile.entries()) {
       const out = `${root}/out${at}`;
       const run = writeExport(stream({ ...HEAD, entries: 1 }, line, END), out);
-      await refused(run, "config.export-broken", /is not a valid path|comes before its directory/);
+      await refused(run, "config.export-broken", /is not a valid path|precedes its parent directory/);
       assert.deepEqual(names(out), [MARKER]);
     }
     const twice = stream({ ...HEAD, entries: 2 }, entry("f", "1"), entry("f", "2"), END);
@@ -207,6 +207,6 @@ Deno.test("an export that is truncated, has extra data or is malformed is reject
     const base64 = stream(head, entry("f", "", { data: "!!" }), END);
     await refused(writeExport(base64, `${root}/b`), "config.export-place", /base64/i);
     const endless = stream("x".repeat(EXPORT_LINE_MAX + 1) + "y");
-    await refused(writeExport(endless, `${root}/c`), "node.strange-answer", /a line has more/);
+    await refused(writeExport(endless, `${root}/c`), "node.strange-answer", /a line is longer/);
   });
 });

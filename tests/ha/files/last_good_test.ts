@@ -38,7 +38,7 @@ const CASES: readonly (readonly [string, string, readonly string[], string])[] =
     "a command with quotes from a chat is not run",
     GOOD.replace("command run", "command run “b c”"),
     [A, B],
-    '5 exec:b keeps its last good definition: "command" has the typographic mark “ where " is',
+    '5 exec:b keeps its last good definition: "command" has the typographic character “ instead of "',
   ],
   [
     "a line that belongs to nobody takes nothing away",

@@ -200,7 +200,7 @@ Deno.test("a resource that is renamed in the file starts only after it has stopp
   assert.equal(b.stopping.size, 1, "it is being stopped");
   assert.equal(places(), 0);
   const shown = desk.node(0).core.view().resources.find(({ id }) => id === renamed);
-  assert.match(shown?.reason ?? "", /duplicates exec:web, which was removed/);
+  assert.match(shown?.reason ?? "", /is a duplicate of exec:web, which was removed/);
   const other = desk.nodes.filter((node) => node.running.has(resourceId("exec:db"))).length;
   assert.equal(other, 1, "nothing else waits");
   b.holdStops = false;
@@ -220,7 +220,7 @@ Deno.test("a renamed resource waits for its old name to stop, even if the manage
   const all = () => desk.nodes.flatMap((node) => [...node.running]);
   assert.deepEqual(all(), [WEB]);
   const shown = desk.node(0).core.view().resources.find(({ id }) => id === "exec:wbe");
-  assert.match(shown?.reason ?? "", /may duplicate exec:web, which was removed/);
+  assert.match(shown?.reason ?? "", /may be a duplicate of exec:web, which was removed/);
   b.holdStops = false;
   desk.endStops(b);
   desk.run(2000);

@@ -36,7 +36,7 @@ export function backupCommand(cli: Cli): CommandUnknownOpts {
     )
     .argument(
       "[file]",
-      "path on the node's host; default: a new file in backup/ below its state directory",
+      "path on the node's host; default: a new file in backup/ under its state directory",
     )
     .action(async (file) => {
       const { sudoer } = cli;
@@ -60,7 +60,7 @@ export function restoreCommand(cli: Cli): CommandUnknownOpts {
   return new Command("restore")
     .description("create a new cluster from a backup, with this host as its only member")
     .argument("<file>", "backup file on the node's host")
-    .option("--yes", "confirm that all other members of the old cluster are permanently off")
+    .option("--yes", "confirm that all other members of the old cluster are permanently shut down")
     .option("--disarmed", "start no resources; for testing while the old cluster is still running")
     .action(async (file, { yes = false, disarmed = false }) => {
       const answer = await cli.client.change<RestoreReport>("POST", "/v1/restore", {

@@ -61,7 +61,7 @@ export async function writeExport(
   let head: ExportHead | null = null;
   let whole = false;
   for await (const line of readLines(source, EXPORT_LINE_MAX)) {
-    if (whole) throw broken("there is data after the end of the export");
+    if (whole) throw broken("unexpected data after the end of the export");
     const value = parse(line);
     if (head === null) head = headOf(value);
     else if (value.end === true) whole = true;
@@ -116,7 +116,7 @@ function prepare(root: string, sudoer: Account | null): number {
     if (fault !== null) throw refuse(`is not a safe location: ${fault}`);
     if (found === null) Deno.mkdirSync(root, { mode: PRIVATE_MODE });
     else {
-      if (!found.isDirectory) throw refuse("is not a directory (links are not accepted)");
+      if (!found.isDirectory) throw refuse("is not a directory (symbolic links are not allowed)");
       if (!Deno.readDirSync(root)[Symbol.iterator]().next().done) throw refuse("is not empty");
       mode = (found.mode ?? ROOT_MODE) & 0o7777;
       Deno.chmodSync(root, PRIVATE_MODE);
@@ -155,7 +155,7 @@ function writeEntry(
   // deno-lint-ignore no-control-regex -- the pattern matches control characters
   const good = names.every((name) => name !== "" && !/^\.{1,2}$|[\u0000-\u001f\u007f]/.test(name));
   if (!good) throw broken(`"${path}" is not a valid path`);
-  if (above !== "" && !made.has(above)) throw broken(`"${path}" comes before its directory`);
+  if (above !== "" && !made.has(above)) throw broken(`"${path}" precedes its parent directory`);
   const place = `${root}/${path}`;
   if (kind === "directory") return Deno.mkdirSync(place, { mode: PRIVATE_MODE });
   const file = Deno.openSync(place, { write: true, createNew: true, mode: 0o600 });
