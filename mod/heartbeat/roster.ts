@@ -117,7 +117,7 @@ export class Roster {
   }
 
   /**
-   * Logs that one of several links to a peer is down, or works again. The failure of the last
+   * Logs that one of several links to a peer is down, or is up again. The failure of the last
    * working link is not logged here, because it is logged as a change of the peer's state.
    */
   #sayLink({ member, links }: Peer, at: number, because: Reason): void {
@@ -127,7 +127,7 @@ export class Roster {
     if (!isOut && !link.toldOut) return;
     link.toldOut = isOut;
     if (!isOut && !link.up) return;
-    const word = isOut ? "is down" : "works again";
+    const word = isOut ? "is down" : "is up again";
     this.#context.say(`link ${at} to ${member.name} (${member.links[at]}) ${word}`, because);
   }
 
@@ -145,7 +145,7 @@ export class Roster {
     const because = link.lossy === null
       ? reason("heartbeat.loss-ended", { from, to })
       : reason("heartbeat.lossy", { from, to, percent, beats: LOSS_WINDOW });
-    const word = link.lossy === null ? "arrive again" : "are being lost";
+    const word = link.lossy === null ? "are arriving again" : "are being lost";
     this.#context.say(`heartbeats from ${from} over ${address} ${word}`, because);
   }
 

@@ -81,8 +81,8 @@ const ECHO = struct({
    */
   sign: bool,
   /**
-   * Time since the acknowledged node's newest sign of life or, if there was none, since the sender
-   * began to watch for one.
+   * Time since the sender last had a sign of life from the node that this echo refers to or, if it
+   * has had none, since it began to watch for one.
    */
   aliveMs: u32,
 });

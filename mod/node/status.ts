@@ -235,7 +235,7 @@ function someOf(faults: readonly FileFault[]): readonly FileFault[] {
   if (last === undefined) return faults;
   const why = `${
     faults.length - FAULTS_MAX
-  } more errors from this line on; run pentad ha list to see them`;
+  } more errors, starting at this line; run pentad ha list to see them`;
   return [...faults.slice(0, FAULTS_MAX), { ...last, why }];
 }
 

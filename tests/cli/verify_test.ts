@@ -61,7 +61,7 @@ Deno.test("config verify --data reads a dead node's files; one damaged transacti
     assert.equal(history.code, 0, history.err);
     const lines = history.out.trim().split("\n").slice(1).map((line) => line.split("\t"));
     assert.deepEqual(lines.map(([txn]) => Number(txn)), [third, second, first]);
-    assert.equal(lines[1]?.at(-1), `damaged: History entry ${second} fails its CRC-32`);
+    assert.equal(lines[1]?.at(-1), `damaged: History entry ${second} fails its CRC-32 check`);
     assert.match((await ask("show", String(second))).err, /History entry \d+ fails its CRC-32/);
     assert.equal((await ask("show", String(third))).code, 0);
     const seal = `${directory}/config.db-seal`;

@@ -49,7 +49,7 @@ Deno.test("three disks: winning a majority gives the vote, and a new epoch is st
     assert.deepEqual(storedOf(world, at).register.set, [1]);
   }
   assert.ok(a.told("storage.witness-heard").length >= 5);
-  assert.match(a.core.view().verdict, /2 of 3 witness disks decide, 3 answer$/);
+  assert.match(a.core.view().verdict, /2 of 3 witness disks needed, 3 responding$/);
 });
 
 Deno.test("three disks: one of two racing nodes wins a majority, whatever the interleaving", () => {
@@ -142,8 +142,8 @@ Deno.test("three disks: a node that is registered on only one disk claims nothin
   world.run(2 * SETTLE);
   assert.equal(a.held, false);
   assert.deepEqual(nodesOf(world, 2), [1, 2], "and ejects nobody from it");
-  assert.ok(a.said.includes("claim lost: 1 of 3 witness disks respond, but 2 are needed"));
-  assert.match(a.core.view().verdict, /^nodeA cannot continue alone: 1 of 3 witness disks respond/);
+  assert.ok(a.said.includes("claim lost: 1 of 3 witness disks are responding, but 2 are needed"));
+  assert.match(a.core.view().verdict, /^nodeA cannot continue alone: 1 of 3 witness disks are responding/);
 });
 
 Deno.test("three disks: the loss of one disk is shown, and decides nothing", () => {
@@ -154,7 +154,7 @@ Deno.test("three disks: the loss of one disk is shown, and decides nothing", () 
   assert.equal(a.core.view().degraded.length, 1);
   assert.match(a.core.view().degraded[0] ?? "", /^\/lun1 is lost: hung/);
   assert.deepEqual(b.core.view().degraded, []);
-  assert.match(a.core.view().verdict, /^nodeA goes first.*2 of 3 witness disks decide, 2 answer$/);
+  assert.match(a.core.view().verdict, /^nodeA goes first.*2 of 3 witness disks needed, 2 responding$/);
   b.dead = true;
   world.member(a, 2, "down");
   world.run(2 * TIMING.claimMs);

@@ -130,12 +130,13 @@ export class HaFiles {
     const own: FileFault[] = [];
     if (this.damaged) {
       const why =
-        "the file cannot be read, so the manager starts and moves nothing; running resources keep running";
+        "the file cannot be read, so the manager will not start or move anything; running " +
+        "resources keep running";
       own.push({ file: STATUS_FILE, line: 1, why });
     }
     if (this.outDamaged) {
       const why =
-        'a line does not have the form "ID NAME"; it may refer to any node, so no resource starts';
+        'a line is not of the form "ID NAME" and could refer to any node, so no resource can start';
       own.push({ file: OUT_FILE, line: 1, why });
     }
     const { sections, datacenter, fenceDevices } = this;

@@ -183,7 +183,7 @@ export function whyLost(
 export function sectionFault<Value>(format: Format<Value>, section: Section): string | null {
   const text = printSections({ head: [], sections: [section] });
   const [written] = parseSections(text, { keys: format.keys }).sections;
-  if (written === undefined) return `"${section.type}: ${section.id}" is not a header`;
+  if (written === undefined) return `"${section.type}: ${section.id}" is not a valid header`;
   const known = written.fault ?? written.doubt;
   if (known !== undefined) return known.why;
   const doubts: string[] = [];
@@ -265,8 +265,8 @@ class Reader<Value> {
   }
 
   /**
-   * Returns true, and reports an error, if a section is missing and the file looks as if that was a
-   * mistake: a header was mistyped or deleted, or a save failed. No section then counts as removed.
+   * Returns true, and reports an error, if a section seems to be missing by mistake (a mistyped or
+   * deleted header, or a failed save). In that case, no section is treated as removed.
    */
   reportSlip(content: SectionFile): boolean {
     const { head, sections } = content;

@@ -22,11 +22,11 @@ export function readGivenSize(
   const [memory, cores] = [properties.get("memory"), properties.get("cores")];
   const bytes = memory === undefined ? null : parseSize(memory);
   if (memory !== undefined && (bytes === null || bytes < MEMORY_MIN)) {
-    doubt(`memory "${memory}" is not a size of at least 1M, such as 512M or 4G`);
+    doubt(`memory "${memory}" must be a size of at least 1M (for example, 512M or 4G)`);
   }
   const count = cores === undefined || !/^\d{1,4}(\.\d{1,3})?$/.test(cores) ? 0 : Number(cores);
   if (cores !== undefined && (count <= 0 || count > CORES_MAX)) {
-    doubt(`cores "${cores}" is not a number such as 2 or 0.5, up to ${CORES_MAX}`);
+    doubt(`cores "${cores}" must be a positive number up to ${CORES_MAX} (for example, 2 or 0.5)`);
   }
   return {
     memory: bytes !== null && bytes >= MEMORY_MIN ? bytes : null,

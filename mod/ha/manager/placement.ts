@@ -266,7 +266,7 @@ export function noNode(
   if (put !== "") {
     return reason("ha.no-node", {
       id,
-      why: `it may still be running on ${put}: removed by force, but not confirmed dead`,
+      why: `it may still be running on ${put} (forcibly removed, but not confirmed dead)`,
     });
   }
   const all = [

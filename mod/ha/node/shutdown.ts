@@ -99,7 +99,7 @@ export class Departure {
     if (mine && !this.#rebooted && this.#phase === "none" && isEmpty && this.#leftOn(self) === "") {
       this.#rebooted = true;
       const because = reason("ha.reboot", { node: name });
-      this.#context.say(`the host of ${name} is being rebooted`, because);
+      this.#context.say(`${name} is being rebooted`, because);
       this.#context.tell({ fact: "ha.reboot", because });
     }
     if (this.#phase === "asking") {

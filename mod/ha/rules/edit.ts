@@ -159,7 +159,7 @@ function refusalOf(next: string, { ids, text, world }: Before): RuleRefusal | nu
   for (const id of ids) {
     const rule = rules.find((each) => each.id === id);
     if (rule === undefined) {
-      return { code: "ha.bad-rule", why: `with this change, rule "${id}" could not be read` };
+      return { code: "ha.bad-rule", why: `this change would make rule "${id}" unreadable` };
     }
     const stranger = strangerIn(rule, world.nodes, known);
     if (stranger !== null) return { code: "ha.bad-rule", why: stranger };

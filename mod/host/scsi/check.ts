@@ -76,7 +76,7 @@ export function* checkDisk(options: CheckOptions): Check<CheckResult> {
   }
   const end = yield { on: "first", call: "inspect" };
   const left = reportOf(end)?.state.keys ?? null;
-  steps.push(step("its registrations can be removed again", left?.length === 0, textOf(end)));
+  steps.push(step("its registrations can be removed", left?.length === 0, textOf(end)));
   return { verdict: verdictOf(steps), steps, shared };
 }
 

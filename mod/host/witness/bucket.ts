@@ -54,7 +54,7 @@ export function bucketPort(parts: BucketParts): DiskPort {
     open(path, done): void {
       const place = homeName(parts.home);
       if (path !== place) {
-        const detail = `The witness is ${place}, not ${path}`;
+        const detail = `The configured witness is ${place}, not ${path}`;
         return queueMicrotask(() => done({ failure: "absent", detail }));
       }
       open(parts, shared, done);

@@ -81,7 +81,7 @@ async function greet(socket: Deno.TcpConn, ask: ServerDialOptions): Promise<Dial
   if (hello.kind !== "open") return { failure: `${address} ${refusalOf(hello)}` };
   const { stream, server } = hello;
   if (server.machine === self) {
-    return { failure: `${address} is this host itself: a witness must run on another host` };
+    return { failure: `${address} is the local host; a witness must run on another host` };
   }
   await stream.send(encode(GREETING, greeting));
   const answer = await stream.receive();

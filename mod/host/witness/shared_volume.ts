@@ -215,8 +215,8 @@ function recognize(found: HomeAnswer, { sight, place }: Caller): Copy | DiskFail
   if (revision < seen) {
     const what = revision === 0
       ? "is empty"
-      : `was restored from an older copy (change ${revision})`;
-    const detail = `The witness at ${place} ${what}: this node saw change ${seen} there. ` +
+      : `was restored from an older copy (revision ${revision})`;
+    const detail = `The witness at ${place} ${what}, but this node last saw revision ${seen}. ` +
       "Mount the correct directory, or set the witness again";
     return { failure: "io", detail };
   }

@@ -340,7 +340,7 @@ class Stage {
     }
     if (fact.fact === "config.verified") {
       const [first] = fact.report?.damaged ?? [];
-      return `answers: ${first?.why ?? "everything is as it was written"}`;
+      return `answers: ${first?.why ?? "no damage found"}`;
     }
     if (fact.fact === "storage.distress") return `reads: ${decodeText(fact.words) ?? "?"}`;
     if (fact.fact !== "config.forced") return null;

@@ -119,7 +119,7 @@ export class Hands {
     const { store } = node.host;
     switch (command) {
       case "damage":
-        store.damage("log entry 3 fails its CRC-32");
+        store.damage("log entry 3 fails its CRC-32 check");
         return node.host.crashDaemon(), null;
       case "lie":
         if (argument !== "dropped" && argument !== "misdirected") return "dropped|misdirected";
@@ -127,7 +127,7 @@ export class Hands {
       case "io-error":
         return store.failOnce(), null;
       case "rot":
-        return store.damage(`tree row ${argument} fails its CRC-32`), null;
+        return store.damage(`tree row ${argument} fails its CRC-32 check`), null;
       case "trouble": {
         // Sets the message that the node writes to the shared disk before its lease expires, which
         // a real daemon builds from its recent events: `trouble NODE TEXT…`.

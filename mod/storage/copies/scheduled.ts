@@ -165,7 +165,7 @@ function judgeTakeover(copy: ScheduledCopy, { self, now, isSourceAlive }: CopySc
     if (isWhole || isAccepted || isPermitted) {
       const loss = isWhole
         ? "with all data"
-        : `from a snapshot that is ${ageText(age)} old, without later writes on ${source}`;
+        : `from a snapshot that is ${ageText(age)} old, losing any later writes on ${source}`;
       return store(takenOver(copy, self, own.id, isWhole), `${self} takes over ${loss}`, true);
     }
   }

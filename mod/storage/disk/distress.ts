@@ -161,7 +161,7 @@ export class DistressMessages {
     const bytes = encodeDistress(self, uuid, { boot, words });
     const result = yield { call: "write", offset: distressOffset(self), bytes };
     if (result.result !== "done") disk.written = null;
-    else if (isFirst) this.#context.say(`last words: left on ${lun.path}`, null);
+    else if (isFirst) this.#context.say(`wrote this node's last words to ${lun.path}`, null);
   }
 
   *#read(
@@ -194,7 +194,7 @@ export class DistressMessages {
   #tell({ path, isWitness }: Lun, node: NodeId, words: Uint8Array): void {
     const place = isWitness ? "witness" : "disk";
     this.#context.say(
-      `last words: read the message from ${this.#context.name(node)} on ${path}`,
+      `read ${this.#context.name(node)}'s last words from ${path}`,
       null,
     );
     this.#context.tell({ fact: "storage.distress", node, place, words });

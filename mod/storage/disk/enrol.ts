@@ -266,7 +266,7 @@ function* enter(
   return yield* settle(context, { key, state, refusal });
 }
 
-/** Builds a key of this node that is not registered on the disk. */
+/** Builds a key for this node that is not yet registered on the disk. */
 function freshKey(
   { spec, self }: StorageContext,
   { generation }: EnrolOptions,

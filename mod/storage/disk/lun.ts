@@ -1,6 +1,6 @@
 /**
  * One shared disk as this node sees it: its state (opening, ready, lost or unregistered) and the
- * pulse cycle that monitors it. It runs only one of its own sequences of disk calls at a time
+ * pulse cycle that monitors it. It runs only one sequence of disk calls at a time
  * (`#busy`).
  *
  * @module

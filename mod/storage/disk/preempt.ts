@@ -110,7 +110,7 @@ export function* eject(
   }
   return {
     end: "failed",
-    why: `the target keeps 0x${victim} registered, although this node preempted that key`,
+    why: `the key 0x${victim} is still registered, although this node preempted it`,
     pending: false,
   };
 }

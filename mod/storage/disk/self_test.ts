@@ -34,7 +34,8 @@ export const TEST_FIRST_BEATS = 10;
 const TEST_RETRY_BEATS = 50;
 
 const REFUSES = "it refuses writes from hosts that are not registered";
-const STRANGER_NEEDED = "only a node that joins a disk in use by other nodes can test this";
+const STRANGER_NEEDED =
+  "this can be tested only when a node first registers on a disk that others already use";
 const UNSEEN: TestStep = { what: REFUSES, seen: "unseen", detail: STRANGER_NEEDED };
 
 /**

@@ -211,7 +211,7 @@ export function decodeLabel(block: Uint8Array): Decoded<Label> {
   const { body, uuid } = opened.value;
   const label = { group: [], ...body as Partial<Label>, uuid } as unknown as Label;
   if (label.formattedBy === 0) {
-    return { found: "damaged", why: "the label names node 0, which does not exist" };
+    return { found: "damaged", why: "the label contains the invalid node id 0" };
   }
   const { group } = label;
   const alone = group.length === 0;

@@ -95,8 +95,8 @@ export function verdictText(
  * support PREEMPT AND ABORT.
  */
 export function slowText(path: string, ms: Millis): string {
-  return `, but running services stop first: ${path} has no PREEMPT AND ABORT, and the vote counts only ` +
-    `${ms} ms after a claim`;
+  return `, but running services will be stopped first: ${path} has no PREEMPT AND ABORT, ` +
+    `and the vote counts only ${ms} ms after a claim`;
 }
 
 /** The other voter, if this node is a voter and the witness has a vote; else null. */

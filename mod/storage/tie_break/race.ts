@@ -108,7 +108,7 @@ function* readAll(seats: readonly Seat[]): Procedure<SeatRegister[]> {
 
 /** Returns a message fragment saying that too few witness disks respond to form a majority. */
 export function shortText(count: number, { order, needed }: Panel): string {
-  return `${count} of ${order.length} witness disks respond, but ${needed} are needed`;
+  return `${count} of ${order.length} witness disks are responding, but ${needed} are needed`;
 }
 
 function failed(why: string): { readonly end: "failed"; readonly why: string } {

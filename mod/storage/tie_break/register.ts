@@ -190,7 +190,7 @@ export function* swap(ask: SwapRequest, place: SwapPlace): Procedure<SwapEnd> {
     return refused(`the register has version ${there.version}, not ${ask.expect}`, there);
   }
   if (ask.register.version !== ask.expect + 1) {
-    return refused("the new version of the register does not follow the current one", there);
+    return refused("the register's new version must be the current version plus 1", there);
   }
   if (ask.held && !place.isHeld()) return refused("the witness vote is not held", there);
   const ballot = ask.held && place.ballot !== null ? place.ballot : known.ballot;

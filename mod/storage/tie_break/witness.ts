@@ -286,7 +286,9 @@ export class Witness {
    */
   verdict(): string {
     const scales = this.#scales();
-    if (scales === null) return "no tie-break: the witness votes only between two voters";
+    if (scales === null) {
+      return "no tie-break: the witness votes only while the cluster has exactly two voters";
+    }
     const panel = this.panel();
     if (panel === null) return "no tie-break: this node does not have the witness disk";
     const name = this.#context.name(scales.self);
@@ -307,8 +309,8 @@ export class Witness {
     const text = verdictText(scales, { self: name, peer: this.#context.name(scales.peer) }) +
       (slow === undefined ? "" : slowText(slow.path, this.#context.timing.fenceWaitMs));
     if (panel.order.length === 1) return text;
-    return `${text}; ${panel.needed} of ${panel.order.length} witness disks decide, ` +
-      `${live.length} answer`;
+    return `${text}; ${panel.needed} of ${panel.order.length} witness disks needed, ` +
+    `${live.length} responding`;
   }
 
   /** The witness disks that are attached to this node, in the order in which they are claimed. */

@@ -86,7 +86,7 @@ export class Attendance {
       const seconds = ABSENT_MS / 1000;
       const disk = isOther ? named : home.path;
       this.#context.say(
-        `the witness no longer counts`,
+        `the witness's vote no longer counts`,
         reason("storage.witness-out", { disk, seconds }),
       );
     } else if (named === null && home.uuid !== null && this.#isBack()) {

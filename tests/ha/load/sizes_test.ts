@@ -37,7 +37,7 @@ Deno.test("an invalid size is an error in the file, and the message shows a vali
   for (const line of ["memory 4", "memory much", "cores 0", "cores many"]) {
     const { faults } = readResources(`exec: web\n\tcommand run\n\t${line}\n`);
     assert.equal(faults.length, 1, line);
-    assert.match(faults[0]?.why ?? "", /such as/);
+    assert.match(faults[0]?.why ?? "", /for example/);
   }
 });
 

@@ -97,7 +97,7 @@ Deno.test("a copy taken while open and restored after a clean close is detected"
     for (const suffix of ["", "-wal"]) Deno.renameSync(`${path}.kept${suffix}`, path + suffix);
     const loss = lossOf(path);
     assert.equal(loss.kind, "older");
-    assert.match(loss.damaged, /index 3 is applied, but the seal file records 4/);
+    assert.match(loss.damaged, /its applied index is 3, but the seal file records 4/);
   });
 });
 
@@ -359,7 +359,7 @@ Deno.test("a damaged seal of an intact database is reported, and kept until it i
     Deno.writeFileSync(seal, hurt);
     for (const how of ["crash", "close"]) {
       const opened = openFile(path);
-      assert.equal(opened.content.unproven, "the seal file fails its CRC-32");
+      assert.equal(opened.content.unproven, "the seal file fails its CRC-32 check");
       assert.deepEqual([opened.content.term, opened.content.applied.index], [4, 1]);
       assert.deepEqual(Deno.readFileSync(seal), hurt, "it says so as long as nobody has decided");
       if (how === "close") opened.file.close();

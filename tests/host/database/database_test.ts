@@ -193,7 +193,7 @@ Deno.test("every kind of damage is reported at startup, with the affected row", 
     ["UPDATE log SET body = x'0102' WHERE idx = 5", /log entry 5 fails its CRC-32/],
     ["DELETE FROM log WHERE idx = 5", /log entry 5 is missing/],
     ["DELETE FROM log WHERE idx = 4", /log entry 4 is missing/],
-    ["DELETE FROM log WHERE idx >= 5", /entry 6 is applied, but the log contains only 4 to 4/],
+    ["DELETE FROM log WHERE idx >= 5", /entry 6 was applied, but the log contains only entries 4 to 4/],
     ["UPDATE tree SET data = x'ff' WHERE ino = 7", /tree row 7 \("a"\) fails its CRC-32/],
     ["UPDATE request SET problem = 'x' WHERE idx = 2", /request 2 fails its CRC-32/],
     ["UPDATE locks SET body = x'00' WHERE key = 9", /lock row 9 fails its CRC-32/],
@@ -244,7 +244,7 @@ Deno.test("damage in the history is reported to the reader, and does not stop th
       };
       const page = read(true);
       assert.deepEqual(page.records.map(({ index }) => index), [4, 3, 1], "it hides no other");
-      assert.deepEqual(page.damaged, [{ index: 2, why: "History entry 2 fails its CRC-32" }]);
+      assert.deepEqual(page.damaged, [{ index: 2, why: "History entry 2 fails its CRC-32 check" }]);
       const bare = read(false);
       assert.equal(bare.damaged === undefined, column === "undo", "what is not read is not judged");
       // With paging, the damage is reported on the page that contains it, and counts as one of its
@@ -314,7 +314,7 @@ Deno.test("a batch whose entry is not in the log fails entirely", async () => {
     assert.ok(only);
     assert.throws(
       () => file.commit({ applied: only }),
-      /Entry 2 is applied, but is not in the log/,
+      /Entry 2 was applied but is not in the log/,
     );
     file.close();
     assert.equal(openFile(path).content.applied.index, 1);

@@ -263,7 +263,7 @@ Deno.test("a lost transaction is detected when newer entries exist", async () =>
     Deno.copyFileSync(node.crashed() + TAIL_SUFFIX, before + TAIL_SUFFIX);
     const opened = DatabaseFile.open(before);
     assert.ok("damaged" in opened);
-    assert.match(opened.damaged, /older than the file with its newest log entries/);
+    assert.match(opened.damaged, /older than its tail file/);
   });
 });
 

@@ -239,7 +239,7 @@ Deno.test("a node reports why it has no witness", async () => {
   await inWorld(async (world) => {
     const home = await world.home();
     const self = detailOf(await openHome(home, { self: ELSEWHERE }));
-    assert.match(self, /is this host itself/);
+    assert.match(self, /is the local host/);
     const wrong = { ...home, secret: "00".repeat(32) };
     assert.match(
       detailOf(await openHome(wrong)),

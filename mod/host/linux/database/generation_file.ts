@@ -57,7 +57,9 @@ export function readSeal(path: string): Seal | string | null {
   }
   const at = text.indexOf("\n");
   const body = text.slice(0, at);
-  if (at < 0 || text.slice(at + 1).trim() !== crcOf(body)) return "the seal file fails its CRC-32";
+  if (at < 0 || text.slice(at + 1).trim() !== crcOf(body)) {
+    return "the seal file fails its CRC-32 check";
+  }
   // The valid CRC-32 shows that pentad wrote this JSON, so its fields need no validation.
   const { format, sealed, ...rest } = JSON.parse(body);
   if (format !== FORMAT) {
@@ -116,7 +118,7 @@ export function staleness(seal: Seal, found: SealedState): string | null {
     return older(`its vote in term ${term} is ${vote}, but the seal file records ${seal.vote}`);
   }
   if (applied < seal.applied) {
-    return older(`index ${applied} is applied, but the seal file records ${seal.applied}`);
+    return older(`its applied index is ${applied}, but the seal file records ${seal.applied}`);
   }
   const sameOpen = opens === seal.opens && seal.closedAt !== null;
   if (sameOpen && last !== seal.closedAt) {

@@ -196,7 +196,7 @@ export class DatabaseHistory {
 
   #bodyOf(index: number): Uint8Array {
     const entry = this.#sql.body.get(index);
-    if (entry === undefined) throw new Error(`Entry ${index} is applied, but is not in the log`);
+    if (entry === undefined) throw new Error(`Entry ${index} was applied but is not in the log`);
     return bytesOf(entry.body);
   }
 

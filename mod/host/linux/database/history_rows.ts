@@ -129,7 +129,7 @@ export class HistoryReader {
   }
 }
 
-/** A transaction in the history that cannot be decoded or fails its CRC-32. */
+/** A transaction in the history that cannot be decoded or fails its CRC-32 check. */
 export interface DamagedRecord {
   readonly index: number;
   readonly why: string;
@@ -172,7 +172,7 @@ function recordOf(row: Row): HistoryRecord {
   };
   const whole = historyCrc(record, Number(row.stored_at)) === row.crc &&
     (row.undo_crc === undefined || crc32(bytesOf(row.undo)) === row.undo_crc);
-  if (!whole) throw new Error(`History entry ${record.index} fails its CRC-32`);
+  if (!whole) throw new Error(`History entry ${record.index} fails its CRC-32 check`);
   return record;
 }
 

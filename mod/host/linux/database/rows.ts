@@ -52,7 +52,7 @@ export const EMPTY_META: Meta = {
 
 /**
  * Reads the row of `meta`; null if the database is new. Throws {@link Damage} if the row fails its
- * CRC-32.
+ * CRC-32 check.
  */
 export function readMeta(database: DatabaseSync): Meta | null {
   const row = database.prepare("SELECT * FROM meta").get();
@@ -75,7 +75,7 @@ export function readMeta(database: DatabaseSync): Meta | null {
   };
   const crc = row.content === undefined ? metaCrcOfForm4(meta) : metaCrc(meta);
   if (crc !== row.crc) {
-    throw new Damage("the row that contains the term and the vote fails its CRC-32");
+    throw new Damage("the row that contains the term and the vote fails its CRC-32 check");
   }
   return meta;
 }
@@ -93,14 +93,14 @@ export function freshOrigin(recovery: StoredRecovery | null = null): Origin {
   return { uuid: toHex(crypto.getRandomValues(new Uint8Array(16))), opens: 0, recovery };
 }
 
-/** Reads the row of `origin`; throws {@link Damage} if it fails its CRC-32. */
+/** Reads the row of `origin`; throws {@link Damage} if it fails its CRC-32 check. */
 export function readOrigin(database: DatabaseSync): Origin {
   const row = database.prepare("SELECT * FROM origin").get() ?? {};
   const nonce = Number(row.nonce);
   const recovery = nonce === 0 ? null : { nonce, known: row.known === 1, why: String(row.why) };
   const origin = { uuid: String(row.uuid), opens: Number(row.opens), recovery };
   if (originCrc(origin) !== row.crc) {
-    throw new Damage("the row that identifies the database fails its CRC-32");
+    throw new Damage("the row that identifies the database fails its CRC-32 check");
   }
   return origin;
 }
@@ -121,16 +121,18 @@ export function readEntries(database: DatabaseSync, { base, applied }: Meta): St
   }
   if (applied < base || applied >= next) {
     throw new Damage(
-      `entry ${applied} is applied, but the log contains only ${base + 1} to ${next - 1}`,
+      `entry ${applied} was applied, but the log contains only entries ${base + 1} to ${next - 1}`,
     );
   }
   return entries;
 }
 
-/** Decodes a row of the log; throws {@link Damage} if it fails its CRC-32. */
+/** Decodes a row of the log; throws {@link Damage} if it fails its CRC-32 check. */
 export function entryFrom(row: Row): StoredEntry {
   const entry = { index: Number(row.idx), term: Number(row.term), body: bytesOf(row.body) };
-  if (entryCrc(entry) !== row.crc) throw new Damage(`log entry ${entry.index} fails its CRC-32`);
+  if (entryCrc(entry) !== row.crc) {
+    throw new Damage(`log entry ${entry.index} fails its CRC-32 check`);
+  }
   return entry;
 }
 
@@ -143,7 +145,7 @@ export function readTree(database: DatabaseSync): StoredRow[] {
   return rows;
 }
 
-/** Decodes a row of the tree; throws {@link Damage} if it fails its CRC-32. */
+/** Decodes a row of the tree; throws {@link Damage} if it fails its CRC-32 check. */
 export function rowFrom(each: Row): StoredRow {
   const row: StoredRow = {
     ino: Number(each.ino),
@@ -156,7 +158,7 @@ export function rowFrom(each: Row): StoredRow {
     data: bytesOf(each.data),
   };
   if (rowCrc(row) !== each.crc) {
-    throw new Damage(`tree row ${row.ino} ("${row.name}") fails its CRC-32`);
+    throw new Damage(`tree row ${row.ino} ("${row.name}") fails its CRC-32 check`);
   }
   return row;
 }
@@ -176,7 +178,7 @@ export function readRequests(
   return requests;
 }
 
-/** Decodes the stored outcome of a request; throws {@link Damage} if it fails its CRC-32. */
+/** Decodes the stored outcome of a request; throws {@link Damage} if it fails its CRC-32 check. */
 export function requestFrom(row: Row): StoredRequest {
   const each: StoredRequest = {
     index: Number(row.idx),
@@ -184,7 +186,9 @@ export function requestFrom(row: Row): StoredRequest {
     problem: String(row.problem),
     why: String(row.why),
   };
-  if (requestCrc(each) !== row.crc) throw new Damage(`request ${each.index} fails its CRC-32`);
+  if (requestCrc(each) !== row.crc) {
+    throw new Damage(`request ${each.index} fails its CRC-32 check`);
+  }
   return each;
 }
 
@@ -198,7 +202,7 @@ export function readLocks(database: DatabaseSync): StoredLocks[] {
 export function locksFrom(row: Row): StoredLocks {
   const each = { key: Number(row.key), body: bytesOf(row.body) };
   if (locksCrc(each) !== row.crc) {
-    throw new Damage(`lock row ${each.key} fails its CRC-32`);
+    throw new Damage(`lock row ${each.key} fails its CRC-32 check`);
   }
   return each;
 }
@@ -213,7 +217,7 @@ export function metaCrc(meta: Meta): number {
   return crcOf([meta.content ?? -1, metaCrcOfForm4(meta)]);
 }
 
-/** The CRC-32 of the row of `meta`, as schema versions 2 to 4 computed it. */
+/** The CRC-32 of the `meta` row, as computed by schema versions 2 to 4. */
 export function metaCrcOfForm4(meta: Meta): number {
   const { term, vote, diverged, applied, appliedTerm, stateCrc } = meta;
   const { base, baseTerm, baseChain, specIndex, spec, since } = meta;

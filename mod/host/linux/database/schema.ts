@@ -151,7 +151,7 @@ function fromForm1(database: DatabaseSync): void {
   if (meta !== null) {
     const { term, vote, applied, appliedTerm, stateCrc } = meta;
     if (crcOf([term, vote, applied, appliedTerm, stateCrc]) !== row?.crc) {
-      throw new Damage("the row that contains the term and the vote fails its CRC-32");
+      throw new Damage("the row that contains the term and the vote fails its CRC-32 check");
     }
   }
   const requests = readRequests(database, "history");

@@ -98,7 +98,7 @@ export function takeTail(database: DatabaseSync, path: string): void {
   // If the journal has records from the next epoch (generation), the transaction that began that
   // epoch was committed. The database lacks that transaction, so it must be an older copy.
   if (readTail(bytes, nextEpoch(epoch)).length > 0) {
-    throw new Damage("the database is older than the file with its newest log entries");
+    throw new Damage("the database is older than its tail file");
   }
   const end = Math.max(readMeta(database)?.base ?? 0, lastIndex(database));
   const entries = found.filter(({ index }) => index > end);
@@ -133,7 +133,7 @@ function bytesOf(path: string): Uint8Array {
     return Deno.readFileSync(path);
   } catch (error) {
     if (!(error instanceof Deno.errors.NotFound)) throw error;
-    throw new Damage(`the file with the newest log entries does not exist: ${path}`);
+    throw new Damage(`the database's tail file does not exist: ${path}`);
   }
 }
 

@@ -104,7 +104,7 @@ export function readTail(bytes: Uint8Array, epoch: number): StoredEntry[] | stri
   }
   for (let later = at; later < bytes.length; later += BLOCK_BYTES) {
     if (recordAt(bytes, later, epoch) === null) continue;
-    return `record ${number + 1} of the newest log entries is damaged, but is not the last one`;
+    return `record ${number + 1} of the tail file is damaged, but is not the last record`;
   }
   return entries;
 }

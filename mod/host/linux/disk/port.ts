@@ -68,7 +68,7 @@ export class DiskProcessPort implements DiskPort {
     if (stuck.length >= STUCK_MAX) {
       Promise.race(stuck.map(({ gone }) => gone)).then(() => {
         if (this.#closed) {
-          done({ failure: "io", detail: "The node is stopping, and no longer opens disks" });
+          done({ failure: "io", detail: "Cannot open the disk: the node is stopping" });
         } else this.open(path, done);
       });
       return;

@@ -389,7 +389,7 @@ export class ScsiWay implements ReservationWay {
       if (reach === "target") spare ??= path;
     }
     return spare ??
-      { failure: "io", detail: `No path to the disk works (${this.#paths.length} tried)` };
+      { failure: "io", detail: `No working path to the disk (${this.#paths.length} tried)` };
   }
 }
 

@@ -353,7 +353,7 @@ export class LinuxProcessPort implements ProcessPort {
       if (left.length === 0) return { state: "stopped" };
       return {
         state: "failed",
-        why: `The main process has exited, but others are still running (${left.length})`,
+        why: `The main process has exited, but other processes (${left.length}) are still running`,
       };
     }
     if (command === null) return { state: "running" };

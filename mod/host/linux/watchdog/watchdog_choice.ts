@@ -77,8 +77,8 @@ export function watchdogPaths(facts: readonly WatchdogFacts[], timeoutMs: Millis
 }
 
 /**
- * Recognises `softdog` on a kernel without CONFIG_WATCHDOG_SYSFS, which shows no identities: it is
- * a watchdog without a hardware device while that module is loaded.
+ * Detects `softdog` on kernels without CONFIG_WATCHDOG_SYSFS, where watchdogs report no identity. A
+ * watchdog with no hardware device is assumed to be `softdog` if that module is loaded.
  */
 function softwareAt(root: string, path: string): string | null {
   const isVirtual = (linkAt(path) ?? "").includes("/devices/virtual/");

@@ -45,7 +45,7 @@ export function watchdogClaim(root: string): string | null {
   if (seconds !== null) return `systemd uses the watchdog (RuntimeWatchdogSec=${seconds})`;
   const running = processNames(root);
   const there = CLAIMANTS.find(({ program }) => running.has(program));
-  if (there !== undefined) return `"${there.program}" is running and may use the watchdog`;
+  if (there !== undefined) return `"${there.program}" is running and may be using the watchdog`;
   const enabled = enabledUnits(root);
   const wanted = CLAIMANTS.find(({ program, units }) =>
     !isMasked(root, program) && units.some((unit) => enabled.has(unit) && !isMasked(root, unit))

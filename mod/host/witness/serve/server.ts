@@ -168,7 +168,7 @@ export class WitnessServer {
     }
     const { welcome, session } = await volume.open(greeting, () => this.#end(guest));
     if (welcome.kind === "refused" && welcome.why === "copy") {
-      this.#log(`volume ${met.id} is an older copy: it is not used until a node accepts it`);
+      this.#log(`volume ${met.id} is an older copy and will not be used until a node accepts it`);
     }
     if (session === null) return await say(welcome);
     try {
