@@ -41,8 +41,8 @@ function ofStandstill({ name, waits, current }: DiskStatus, self: string): Warni
     }];
   }
   const what =
-    `disk ${name}: writes are blocked, because the other copy is not responding and no ` +
-    "majority has recorded that it is old";
+    `disk ${name}: writes are blocked, because the other copy is not responding and has not ` +
+    `been marked as old by a majority`;
   const fix =
     "bring back the other node, the witness or another voter; writes then resume, and none " +
     "are lost";
@@ -109,7 +109,8 @@ function ofScheduledCopy(
     ...{ grade: "warn", code: "storage.copy-fault" },
     what: `disk ${name}: ${node} has ${has}${fault === null ? "" : ` (${fault})`}${cost}`,
     fix: fault === null
-      ? `bring ${source} back; if it is up, run pentad events there to see why it sends no snapshots`
+      ? `bring ${source} back; if it is up, run pentad events there to see why it is not ` +
+        "sending snapshots"
       : "fix the problem; pentad retries every 30 seconds",
   }];
 }

@@ -148,8 +148,8 @@ function ofBatteries({ nodes }: StatusDocument): Warning[] {
   const hasMains = nodes.some(({ state, battery }) => state === "online" && battery === undefined);
   const what = `power failure: ${names.join(", ")} on battery; ` +
     (hasMains
-      ? "if a battery gets low, its node's resources will be moved"
-      : "if a battery gets low, all resources will be stopped");
+      ? "if a battery runs low, that node's resources will be moved"
+      : "if a battery runs low, all resources will be stopped");
   const fix = "restore power if you can; resources restart automatically";
   return [{ grade: "warn", code: "ha.power-low", what, fix }];
 }
@@ -340,7 +340,7 @@ function ofFenceDevices({ ha: { fence_devices: ill = [] }, nodes }: StatusDocume
       grade: "warn",
       code: "ha.fence-device",
       what: `fence device ${name} cannot control power to ${node}: ${why}`,
-      fix: `fix it before it is needed, with pentad node fence-device set ${name}`,
+      fix: `fix the device with pentad node fence-device set ${name} before it is needed`,
     }));
 }
 
@@ -431,7 +431,7 @@ function ofResource(
     return [{ grade: "warn", code: "ha.restarts", what, fix: log }];
   }
   if (state === "started" && detail.includes(UNSTARTABLE)) {
-    const fix = "correct the resource's definition before it has to move or its node fails";
+    const fix = "correct the definition before the resource next has to move or fail over";
     return [{ grade: "warn", code: "ha.bad-file", what: `${id}: ${detail}`, fix }];
   }
   if (state === "started" && detail.includes(UNCHECKED)) {
@@ -455,7 +455,7 @@ function ofResource(
     ? `that node is no longer a member; if it is off for good, run pentad node confirm-dead ` +
       `${wordOf(node)}`
     : state === "recovery"
-    ? `make a node available for the resource: the warning shows why none can run it now; ${log}`
+    ? `make a node available for the resource; the warning explains why none can run it now; ${log}`
     : ofDeathOf(nodes.find(({ name }) => name === node)) +
       `if you know that ${node} is off, run pentad node confirm-dead ${node}`;
   const grade = state === "error" ? "bad" : "warn";
@@ -488,8 +488,8 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
   }
   if (state === "isolated" && node.one_way === true) {
     const fix =
-      `this host cannot send, or ${name} cannot receive: check the cable, the switch port and ` +
-      "the firewall, on this host first";
+      `this host cannot send, or ${name} cannot receive: check the cable, the switch port ` +
+      `and the firewall, starting with this host`;
     return warn(
       "heartbeat.isolated",
       "is sending heartbeats, but is not receiving any from this node",
@@ -672,7 +672,7 @@ function ofPaths({ narrow_paths = [] }: StatusDocument): Warning[] {
     grade: "warn",
     code: "heartbeat.narrow-path",
     what: `the path to ${node} over ${link} drops packets larger than ${takes} bytes, but this ` +
-      `host sends up to ${sends}`,
+      `host sends packets of up to ${sends} bytes`,
     fix: "set the same MTU on both hosts and on every switch between them; until then, SSH, " +
       "storage and migrations hang on that path",
   }));

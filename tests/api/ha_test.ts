@@ -339,7 +339,7 @@ Deno.test("resources are validated as the manager would, and errors list the kno
   assert.match(await why({ id: "ip:web" }), /"web" is not an IPv4 or IPv6 address/);
   assert.match(await why({ id: "ip:10.0.0.5", cidr: 64 }), /not a prefix length from 1 to 32/);
   assert.match(await why({ id: "ocf:x", agent: "Dummy" }), /must be PROVIDER:TYPE/);
-  assert.match(await why({ id: "ocf:x", agent: "a:b", params: "x" }), /is not NAME=VALUE/);
+  assert.match(await why({ id: "ocf:x", agent: "a:b", params: "x" }), /of the form NAME=VALUE/);
   assert.match(
     await why({ id: "exec:x", command: "a", address: "10.0.0.5" }),
     /"address" applies only to resources of kind ip/,

@@ -20,11 +20,11 @@ export const OTHERS: Explanations = {
     "a script that makes changes is using the monitoring token",
   ],
   "api.no-such-route": [
-    "the API has nothing at that path",
+    "the API has no endpoint at that path",
     "a mistyped path, or a different version of pentad",
   ],
   "api.method-not-allowed": [
-    "the path exists, but not for this method",
+    "the path exists, but does not support this HTTP method",
     "GET instead of POST, for example",
   ],
   "api.not-acceptable": [
@@ -66,7 +66,7 @@ export const OTHERS: Explanations = {
   ],
   "replay.unreadable": ["the file is not a recording, or is damaged", "the wrong file"],
   "replay.differs": [
-    "this program makes different decisions than the version that created the recording",
+    "this version makes different decisions from the one that created the recording",
     "a different version of pentad, or else a bug",
   ],
   "settings.invalid": [
@@ -87,7 +87,7 @@ export const OTHERS: Explanations = {
   ],
   "install.not-root": ["nothing was changed", "the command was run as a normal user"],
   "install.no-packages": [
-    "the source code alone cannot run from the location where it would be installed",
+    "without its packages, the source code could not run once installed",
     "a copy of the source code without its packages",
   ],
   "install.disk-full": ["nothing was changed", "logs or old files on the system disk"],
@@ -127,7 +127,7 @@ export const OTHERS: Explanations = {
     "pentad was installed with apt, dnf or npm",
   ],
   "install.no-previous": [
-    "only the version before the last upgrade is kept, and there is none",
+    "there is no version to roll back to; only the version before the last upgrade is kept",
     "pentad was never upgraded on this host, or has already been rolled back",
   ],
   "install.still-member": [

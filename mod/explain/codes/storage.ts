@@ -61,7 +61,7 @@ export const STORAGE: Explanations = {
   ],
   "storage.copy-unready": [
     "the change was not made, or was made only in part; the copy in use is not affected",
-    "a node lacks the space or the device, or the nodes cannot reach each other",
+    "a node is out of space or its device is missing, or the nodes cannot reach each other",
   ],
   "storage.no-adoption": [
     "nothing was changed",
@@ -92,8 +92,9 @@ export const STORAGE: Explanations = {
     "run pentad storage show on that node to see whether it can reach the disk",
   ],
   "storage.head-start": [
-    "the nodes of a pair cannot reach each other; the node whose resources depend more on shared " +
-    "disks may claim the witness vote first, because it would have more resources to stop",
+    "the nodes of a pair cannot reach each other; the node whose resources rely more on " +
+    "shared disks gets the first chance to claim the witness vote, because it would have " +
+    "more resources to stop",
     "the network between the two nodes has failed, or the other node is down",
     "repair the network between the two nodes",
   ],
@@ -160,7 +161,7 @@ export const STORAGE: Explanations = {
   "storage.tested": [
     "the disk refuses hosts that are not registered, so pentad can use it to prove that a " +
     "node can no longer write",
-    "the disk is tested after each start, and every day",
+    "the disk is tested at startup and once a day",
     NORMAL,
   ],
   "storage.tested-short": [
@@ -181,8 +182,8 @@ export const STORAGE: Explanations = {
     "bring the node back; it then registers on the disk again automatically",
   ],
   "storage.pill-left": [
-    "if the silent node is alive and still reading the disk, it will find a command there to " +
-    "stop its resources",
+    "if the silent node is alive and still reading the disk, it will find a message there " +
+    "telling it to stop its resources",
     "a node was silent, and the other nodes decided to take over its resources",
     "bring the node back, or repair its network",
   ],
@@ -216,7 +217,7 @@ export const STORAGE: Explanations = {
   "storage.witness-unfit": [
     "a witness must be reachable from every voter and able to lock out the loser of a tie-break; " +
     "this one was not accepted, and nothing was changed",
-    "one of the nodes cannot reach the witness, or the disk cannot fence",
+    "one of the nodes cannot reach the witness, or the disk does not support fencing",
   ],
   "storage.needs-consent": [
     "the command would let other hosts write to the disk, or would prevent them from " +
@@ -256,7 +257,7 @@ export const STORAGE: Explanations = {
     "the command was run on a cluster node",
   ],
   "witness.no-server": [
-    "other clusters cannot use this host as their witness now",
+    "other clusters cannot currently use this host as their witness",
     "the witness server's port or directory cannot be used",
   ],
   "witness.no-such-volume": [

@@ -284,7 +284,7 @@ function readIp(name: string, properties: ReadonlyMap<string, string>): IpAction
   const [text = "", suffix, more] = given.split("/");
   const bytes = parseIp(text);
   if (bytes === null || more !== undefined) return `"${given}" is not an IPv4 or IPv6 address`;
-  if (!isHostAddress(bytes)) return `"${text}" is not an address for a single host`;
+  if (!isHostAddress(bytes)) return `"${text}" is not a valid host address`;
   const cidr = properties.get("cidr") ?? suffix;
   const prefix = cidr === undefined ? null : Number(cidr);
   const fine = cidr === undefined || /^\d{1,3}$/.test(cidr);
@@ -314,7 +314,7 @@ function readOcf(properties: ReadonlyMap<string, string>): OcfAction | string {
     const [, name, value = ""] = /^((?!__)[A-Za-z_]\w{0,63})=([^]*)$/.exec(word) ?? [];
     // Do not quote the invalid word in the error: it may be part of a password with a space in it.
     if (name === undefined) {
-      return `word ${at + 1} of params is not NAME=VALUE; a value with spaces needs quotes`;
+      return `word ${at + 1} of params is not of the form NAME=VALUE; quote values with spaces`;
     }
     if (Object.hasOwn(parameters, name)) return `params contains "${name}" twice`;
     // deno-lint-ignore no-control-regex
@@ -340,5 +340,5 @@ function readSystemd(
 const VMID = /^[1-9]\d{2,8}$/;
 
 function guestFault(name: string): string {
-  return `"${name}" is not a guest number from 100 to 999999999`;
+  return `"${name}" is not a valid guest ID (100 to 999999999)`;
 }

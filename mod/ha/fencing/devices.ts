@@ -95,7 +95,7 @@ export function deviceOf(section: Section): FenceDevice | string {
     return `line ${odd.line} of "${name}" cannot be read, or repeats a property`;
   }
   if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(name)) {
-    return "a name must be at most 64 characters from A-Z a-z 0-9 _ . -";
+    return "a name must be at most 64 characters long and contain only A-Z a-z 0-9 _ . -";
   }
   const properties = propertiesOf(section);
   const odds = [...properties.keys()].filter((key) => !KEYS.has(key));
@@ -144,7 +144,7 @@ export function parametersIn(line: string): Readonly<Record<string, string>> | s
   for (const [at, word] of words.entries()) {
     const [, name, value = ""] = /^([A-Za-z][\w-]{0,63})=([^]*)$/.exec(word) ?? [];
     if (name === undefined) {
-      return `word ${at + 1} is not NAME=VALUE; a value with spaces needs quotes`;
+      return `word ${at + 1} is not of the form NAME=VALUE; quote values with spaces`;
     }
     if (name === "action" || name === "option") return `"${name}" is set by pentad itself`;
     if (parameters.has(name)) return `"${name}" appears twice`;

@@ -177,7 +177,7 @@ function shareOf(word: string): number | null {
 function idleLine(line: string, key: string): string | null {
   const text = line.trim();
   if (text === "" || text.startsWith("#")) return null;
-  if (!line.includes(":")) return `${quoted(text)} has no effect: a line must be "key: value"`;
+  if (!line.includes(":")) return `${quoted(text)} has no effect: expected "key: value"`;
   if (nearest(key, ["shutdown_policy"]) !== null) {
     return `${quoted(text)} has no effect; ${POLICY_HINT}`;
   }

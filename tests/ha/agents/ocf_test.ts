@@ -52,7 +52,7 @@ for (
     ["text outside", "oops<a/>", /there is text outside/],
     ["an attribute twice", '<a x="1" x="2"/>', /"x" appears twice/],
     ["an attribute without quotes", "<a x=1/>", /<a> cannot be read/],
-    ["entities of its own", '<!DOCTYPE a [<!ENTITY b "c">]><a/>', /contains definitions/],
+    ["entities of its own", '<!DOCTYPE a [<!ENTITY b "c">]><a/>', /in a DOCTYPE/],
     ["a comment without end", "<a/><!--", /"<!--" is not closed/],
     ["depth without end", "<a>".repeat(40), /nested too deep/],
     ["elements without end", `<a>${"<b/>".repeat(20_001)}</a>`, /too many elements/],

@@ -154,7 +154,7 @@ Deno.test("a definition names a replicated disk like any other, and QEMU gets it
       ["scsi0: disk:data,format=qcow2", /a replicated disk must use the raw format/],
       ["scsi0: disk:data\nscsi1: disk:data", /disk:data is used twice/],
       [Array.from({ length: 17 }, (_, at) => `scsi${at}: disk:d${at}`).join("\n"), /more than 16/],
-      ["scsi0: disk:100/vm-100-disk-0.raw", /is a volume of a Proxmox VE storage/],
+      ["scsi0: disk:100/vm-100-disk-0.raw", /is a Proxmox VE storage volume/],
     ] as const
   ) assert.match(readVmConfig(line).faults[0]?.why ?? "", why);
 });

@@ -146,7 +146,7 @@ for (const family of [4, 6] as const) {
     const address = family === 4 ? stage.network.address(0) : "fd00:1::1";
     const [a] = stage.nodes;
     const { failure, scope } = await a.start(VIP, { ...stage.action(family), address });
-    assert.match(failure ?? "", /"eth0" already has .*, but not from this resource/);
+    assert.match(failure ?? "", /"eth0" already has .*, but this resource did not add it/);
     assert.equal(scope, "once");
     await a.stop(VIP);
     assert.ok(await stage.has(0, address));
@@ -251,7 +251,7 @@ test("an address outside all local networks is refused, unless an interface is s
   const [a] = stage.nodes;
   const strange = stage.action(4, { address: "192.0.2.7" });
   const { failure, scope } = await a.start(VIP, strange);
-  assert.match(failure ?? "", /no interface of this node is in the network of 192\.0\.2\.7/);
+  assert.match(failure ?? "", /no interface on this node is in the same subnet as 192\.0\.2\.7/);
   assert.equal(scope, "node");
   const absent = await a.start(VIP, { ...strange, interface: "eth9" });
   assert.match(absent.failure ?? "", /this host has no interface "eth9"/);

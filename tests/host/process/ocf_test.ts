@@ -273,7 +273,7 @@ for (
     [
       "no meta-data",
       "#!/bin/sh\nexit 3\n",
-      /reports no meta-data: the agent exited with 3/,
+      /returned no meta-data: the agent exited with 3/,
       "node",
     ],
     ["endless meta-data", "#!/bin/sh\nexec yes\n", /printed more than/, "node"],

@@ -152,7 +152,7 @@ test("a machine is not started without the guard, a definition, or ownership of 
   const action = machine(node, "deaf");
   const fails = async (more: Partial<VmAction>) => await node.start(VM, { ...action, ...more });
   const text = action.file?.text ?? "";
-  assert.match((await fails({ file: null })).failure ?? "", /no definition; write nodes\/nodeA\//);
+  assert.match((await fails({ file: null })).failure ?? "", /no definition; create nodes\/nodeA\//);
   const foreign = await fails({ file: { node: "nodeB", text } });
   assert.match(foreign.failure ?? "", /belongs to "nodeB"/);
   assert.equal(foreign.scope, "node");
@@ -164,7 +164,7 @@ test("a machine is not started without the guard, a definition, or ownership of 
   });
   assert.match(apart.failure ?? "", /net0: this host has no bridge "br77"/);
   const odd = await fails({ file: { node: "nodeA", text: `${text}args: -no-such-option\n` } });
-  assert.match(odd.failure ?? "", /QEMU exited before the virtual machine ran/);
+  assert.match(odd.failure ?? "", /QEMU exited before the virtual machine started/);
   assert.match(node.log(VM), /no-such-option/);
   assert.equal((await node.stop(VM)).failure, null);
   await node.lease(0);

@@ -124,19 +124,23 @@ function readSingle(
   const volumes = list("volumes");
   const relative = volumes.find((each) => !/^\/[^:]*:\/[^:]*(:[\w,]+)?$/.test(each));
   if (relative !== undefined) {
-    return `volume "${relative}" is not /PATH/ON/THE/HOST:/PATH/IN/THE/CONTAINER; a named ` +
-      `volume would exist on only one node`;
+    return `volume "${relative}" is not of the form /PATH/ON/THE/HOST:/PATH/IN/THE/CONTAINER; ` +
+      `a named volume would exist on only one node`;
   }
   const ports: string[] = [];
   for (const each of list("publish")) {
     const published = readPublished(each);
-    if (published === null) return `"${each}" in publish is not [ADDRESS:]HOST_PORT:CONTAINER_PORT`;
+    if (published === null) {
+      return `"${each}" in publish is not of the form [ADDRESS:]HOST_PORT:CONTAINER_PORT`;
+    }
     ports.push(...published);
   }
   const env = list("env");
   // Do not quote an invalid word in the error: it may be part of a password with a space in it.
   const bad = env.findIndex((each) => !/^[A-Za-z_][\w.-]*=/.test(each));
-  if (bad >= 0) return `word ${bad + 1} of env is not NAME=VALUE; a value with spaces needs quotes`;
+  if (bad >= 0) {
+    return `word ${bad + 1} of env is not of the form NAME=VALUE; quote values with spaces`;
+  }
   const options = [
     ...volumes.flatMap((each) => ["--volume", each]),
     ...list("publish").flatMap((each) => ["--publish", each]),

@@ -52,7 +52,7 @@ export class IpDriver implements KindDriver<IpAction> {
       // The interface has the address, but pentad did not add it. Do not remove it automatically:
       // the other nodes may be using it to reach this node.
       const why =
-        `"${place.interface}" already has ${place.address}, but not from this resource; ` +
+        `"${place.interface}" already has ${place.address}, but this resource did not add it; ` +
         "remove the address there first";
       return done(once(why));
     }
@@ -101,7 +101,7 @@ export class IpDriver implements KindDriver<IpAction> {
     const note = this.#ports.process.note(id);
     if (note === null) return done({ state: "stopped" });
     const place = placeIn(note);
-    if (place === null) return unknown("the address that was recorded at its start cannot be read");
+    if (place === null) return unknown("cannot read the saved address of this resource");
     const seen = this.#ports.address.look(place);
     if (seen !== true) {
       return seen.present === null ? unknown(seen.why) : done({ state: "failed", why: seen.why });
@@ -147,8 +147,8 @@ export class IpDriver implements KindDriver<IpAction> {
       return { address, interface: on, prefix: prefix ?? same };
     }
     if (found !== null) return { address, ...found, prefix: prefix ?? found.prefix };
-    const why = `no interface of this node is in the network of ${address}; ` +
-      'name an interface with "interface"';
+    const why = `no interface on this node is in the same subnet as ${address}; ` +
+      'set the "interface" property';
     return { why, scope: "node" };
   }
 }

@@ -180,7 +180,7 @@ export class OcfDriver implements KindDriver<OcfAction> {
       }
       if (status !== 0) {
         const why = failure?.why ?? `the agent exited with ${status}`;
-        return tell({ why: `"${name}" reports no meta-data: ${why}`, scope: "node" });
+        return tell({ why: `"${name}" returned no meta-data: ${why}`, scope: "node" });
       }
       const metadata = parseMetadata(output);
       if (typeof metadata === "string") {

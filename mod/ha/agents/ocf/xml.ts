@@ -109,7 +109,7 @@ class Reader {
     if (cdata !== null && open !== undefined) open.text += cdata;
     if (cdata !== null || skip("<!--", "-->") !== null || skip("<?", "?>") !== null) return true;
     const type = skip("<!DOCTYPE", ">");
-    if (type?.includes("[")) throw new XmlFault("the document type contains definitions");
+    if (type?.includes("[")) throw new XmlFault("declarations in a DOCTYPE are not supported");
     return type !== null;
   }
 

@@ -198,7 +198,9 @@ class Reader {
     if (text.length > LINE_MAX || /[\u0000-\u0008\u000b-\u001f\u007f]/.test(text)) {
       return this.fault(line, "the line is too long, or contains a control character");
     }
-    if (key === "") return this.fault(line, `"${text.slice(0, 60)}" is not "key: value"`);
+    if (key === "") {
+      return this.fault(line, `"${text.slice(0, 60)}" is not in the form "key: value"`);
+    }
     const before = this.#seen.get(key);
     if (before !== undefined) {
       return this.fault(
@@ -275,7 +277,7 @@ class Reader {
           return "the guest's disks are being copied; remove this line when the copy is complete";
         }
         return VOID_LOCKS.has(value) ||
-          `the guest is locked by "${value}"; wait until that has finished, or unlock the guest`;
+          `the guest is locked (${value}); wait for that operation to finish, or unlock the guest`;
       case "template":
         return value === "0" || "pentad cannot start a template; clone the template instead";
       default:

@@ -84,7 +84,7 @@ export function readOneOf<Word extends string>(text: string, words: readonly Wor
 export function readName(text: string): Read<string> {
   return /^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,253}[A-Za-z0-9])?$/.test(text)
     ? { value: text }
-    : { why: `"${text.slice(0, 60)}" is not a DNS name` };
+    : { why: `"${text.slice(0, 60)}" is not a valid DNS name` };
 }
 
 /** Parses the memory size in MiB: a number, or `current=N`. */
@@ -108,7 +108,7 @@ export function readCpu(text: string): Read<VmCpu> {
   if (type.startsWith("custom-")) {
     return { why: `"${type}" exists only in Proxmox VE; use a QEMU processor type` };
   }
-  if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(type)) return { why: `"${type}" is not a processor type` };
+  if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(type)) return { why: `"${type}" is not a valid CPU type` };
   const flags = (properties.get("flags") ?? "").split(";").filter((flag) => flag !== "");
   // `nested-virt` is Proxmox VE's name for the processor's support for nested virtual machines.
   const nested = flags.findIndex((flag) => /^[+-]nested-virt$/.test(flag));
@@ -122,7 +122,9 @@ export function readCpu(text: string): Read<VmCpu> {
     }
   }
   const odd = flags.find((flag) => !/^[+-][a-z0-9][a-z0-9_.-]{0,31}$/.test(flag));
-  if (odd !== undefined) return { why: `"${odd}" is not a flag like +aes or -pcid` };
+  if (odd !== undefined) {
+    return { why: `"${odd}" is not a valid CPU flag (for example, +aes or -pcid)` };
+  }
   const level = LEVELS.get(type);
   return level === undefined
     ? { value: { type, flags } }
@@ -148,7 +150,7 @@ export function readBoot(text: string): Read<BootWish | null> {
   const odd = devices.find((device) => !DEVICE.test(device));
   return odd === undefined
     ? { value: { by: "order", devices } }
-    : { why: `"${odd}" is not a device like scsi0 or net0` };
+    : { why: `"${odd}" is not a valid boot device (for example, scsi0 or net0)` };
 }
 
 /**

@@ -122,12 +122,12 @@ export function readDisk(
   if ("why" in cache) return `cache ${cache.why}`;
   if ("why" in read) return `ro ${read.why}`;
   if (serial !== null && !/^[\w.-]{1,36}$/.test(serial)) {
-    return `"${serial}" is not a serial number`;
+    return `"${serial}" is not a valid serial number`;
   }
   const volume = readVolume(properties);
   if (typeof volume === "string") return volume;
   const isCdrom = media.value === "cdrom";
-  if (volume.path === null && !isCdrom) return 'only a drive with media=cdrom can have "none"';
+  if (volume.path === null && !isCdrom) return '"none" is valid only for a drive with media=cdrom';
   for (const name of properties.keys()) {
     if (!DISK_KNOWN.has(name) && !DISK_NOTES.has(name)) warn(`"${name}" has no effect here`);
   }
@@ -181,7 +181,7 @@ function readVolume(
   if (!file.startsWith("/")) {
     return `"${
       file.slice(0, 80)
-    }" is a volume of a Proxmox VE storage, which only a host with qm ` +
+    }" is a Proxmox VE storage volume, which only a host with qm ` +
       "can open; name a device or a file by its path, or a replicated disk as disk:NAME";
   }
   const odd = file.length > PATH_MAX || file.split("/").includes("..");
@@ -201,7 +201,7 @@ export function readNet(
   const named = [...properties.keys()].find((name) => MODELS.has(name));
   const model = MODELS.get(named ?? properties.get("model") ?? "");
   if (model === undefined) {
-    return `the model is missing (like virtio=MAC); known models are ${names()}`;
+    return `the model is missing or unknown; use MODEL=MAC, where MODEL is one of ${names()}`;
   }
   const mac = (properties.get(named ?? "macaddr") ?? "").toLowerCase();
   if (!/^[0-9a-f]{2}(:[0-9a-f]{2}){5}$/.test(mac)) {

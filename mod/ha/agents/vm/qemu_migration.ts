@@ -153,7 +153,7 @@ export class QemuMigration {
         if ("why" in result) return failed(once(result.why));
         const { port } = migrationIn(result.answers.at(-1));
         if (port === 0) {
-          return failed(once("QEMU's monitor does not report the port of the migration"));
+          return failed(once("QEMU's monitor did not report the migration port"));
         }
         done(null, { port, build: this.#start.buildOf(begun.start) });
       });
@@ -324,7 +324,7 @@ export class QemuMigration {
       if (statusIn(status) === "paused" && loaded === "completed") return done(null);
       if (this.#ports.clock.now() >= end) {
         return done(
-          once(`the guest's memory is incomplete: the state of the migration is "${loaded}"`),
+          once(`the guest's memory is incomplete: the migration status is "${loaded}"`),
         );
       }
       this.#start.later(() => this.#awaitLoaded(id, end, done));

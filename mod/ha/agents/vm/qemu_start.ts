@@ -301,7 +301,7 @@ export class QemuStart {
   #unlessEnded(id: ResourceId, done: Done, then: () => void): void {
     this.#ports.process.monitor({ id, command: null, timeoutMs: ANSWER_MS }, ({ state }) => {
       if (state === "running") return then();
-      done(once("QEMU exited before the virtual machine ran; see the resource's output"));
+      done(once("QEMU exited before the virtual machine started; see the resource's output"));
     });
   }
 }

@@ -52,11 +52,11 @@ export function ownershipFailure(
 ): Failure | null {
   const guest = `${kind.toUpperCase()} ${vmid}`;
   if (file === null) {
-    const why = `${guest} has no definition; write ${definitionPath(node, vmid, kind)}`;
+    const why = `${guest} has no definition; create ${definitionPath(node, vmid, kind)}`;
     return { why, scope: "everywhere" };
   }
   if (file.node === node) return null;
-  const why = `${guest} belongs to "${file.node}", which has its definition`;
+  const why = `${guest} belongs to "${file.node}", the node that holds its definition`;
   return { why, scope: "node" };
 }
 

@@ -58,7 +58,7 @@ export class VmDriver implements KindDriver<VmAction> {
     if (failure !== null) return done(failure);
     this.#qm.look(spec, (state) => {
       if (state !== null) {
-        return done(once("Proxmox VE's qm runs the virtual machines of this node"));
+        return done(once("virtual machines on this node are managed by Proxmox VE (qm)"));
       }
       this.#migration.receive(spec, on, done);
     });
