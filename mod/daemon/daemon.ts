@@ -164,8 +164,8 @@ export class Daemon implements RunningNode {
     this.#belonging = new Belonging(settings.state);
     this.#space = new FreeSpace(settings.state, (isLow) => {
       const text = isLow
-        ? "little space is left on the disk of the state directory"
-        : "the disk of the state directory has enough space again";
+        ? "the state directory is running out of disk space"
+        : "the state directory has enough disk space again";
       this.#recorder.write({ stream: "node", text, routine: false, code: "node.low-disk" });
     });
     this.#paths = new PathWatch({

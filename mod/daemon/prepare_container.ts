@@ -102,10 +102,10 @@ async function composeFault(look: Look, file: string): Promise<string | null> {
 async function checkedImage(look: Look, image: string, digest: string): Promise<Prepared> {
   const name = pinnedName(image);
   if ((await look.run(["image", name, digest])).status === 0) return { image };
-  if (isLocal(image)) return { why: `there is no image "${image}": it is not on this node` };
+  if (isLocal(image)) return { why: `the image "${image}" is unavailable: it is not on this node` };
   const pull = await look.run(["pull", name], FETCH_MS, "all");
   if (pull.status === 0) return { image };
-  return { why: `there is no image "${image}": ${engineFailure("pull", pull).why}` };
+  return { why: `the image "${image}" is unavailable: ${engineFailure("pull", pull).why}` };
 }
 
 /**
@@ -118,7 +118,7 @@ async function pinned(look: Look, image: string): Promise<Prepared> {
   const { status, output } = await look.run(["names", name]);
   if (status !== 0) {
     const why = pull === null ? "it is not on this node" : engineFailure("pull", pull).why;
-    return { why: `there is no image "${name}": ${why}` };
+    return { why: `the image "${name}" is unavailable: ${why}` };
   }
   const [digests = "[]", id = ""] = output.trim().split(" ");
   const known = (JSON.parse(digests) as readonly string[] | null) ?? [];

@@ -185,7 +185,7 @@ function headline(
   if (cluster === null) return "not a member of a cluster; run pentad init or pentad join";
   const name = node?.name ?? "";
   if (starting_ms !== null) {
-    return `${name}: ${cluster.name}, has been starting for ${formatMillis(starting_ms)}`;
+    return `${name}: ${cluster.name}, still starting after ${formatMillis(starting_ms)}`;
   }
   const words = [
     cluster.name,

@@ -201,7 +201,7 @@ export class Demo {
     const before = await this.#visitUntil(() => true);
     const dead = this.#nodeNamed(before.node);
     const survivor = this.#otherThan(dead);
-    this.#title(`SIGKILL to every process of ${dead.name}, which runs the web server`);
+    this.#title(`sending SIGKILL to every process on ${dead.name}, which runs the web server`);
     const cut = performance.now();
     await dead.powerCut();
     const frozen = await survivor.until(

@@ -22,8 +22,8 @@ const OTHERS: Readonly<Record<string, string>> = {
   ...STATES,
   "config.not-mounted": "the configuration files are not mounted on this host",
   "ha.boot-test": "whether a virtual machine would start from its copy on another node",
-  "ha.down": "a resource may not be running, and HA is disarmed, so pentad will not start it",
-  "ha.drill": "a drill is starting: the coming failure of this node is intentional",
+  "ha.down": "a resource might be down, and HA is disarmed, so pentad will not start it",
+  "ha.drill": "a drill is starting: the upcoming failure of this node is intentional",
   "ha.drill-over": "the result of a drill",
   "ha.error": "a resource failed on every node that may run it; pentad will retry later",
   "ha.fence":
@@ -68,9 +68,9 @@ const OTHERS: Readonly<Record<string, string>> = {
     "this one",
   "storage.copy-fault": "a node cannot create or receive snapshots of a scheduled copy",
   "storage.copy-kept":
-    "a node had data that was missing on the node that took over; the data has been preserved",
+    "a node had data that never reached the node that took over; that data has been preserved",
   "storage.copy-refused":
-    "a node may not use its scheduled copy, because too much data would be lost",
+    "a node is not allowed to use its scheduled copy, because too much data would be lost",
   "storage.copy-taken-over": "a node has taken over using its scheduled copy",
   "storage.database-alone": "one more node failure would stop a database",
   "storage.database-current": "the set of nodes that have every confirmed transaction has changed",

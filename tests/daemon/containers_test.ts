@@ -156,7 +156,7 @@ Deno.test("an invalid container definition is refused before anything is written
     await using registry = await ImageRegistry.of(engineOf(node));
     const missingTag = registry.name.replace("shop:1", "shop:2");
     const refused = await node.cli("ha", "add", ID, "--image", missingTag);
-    assert.match(refused.stderr, /there is no image "127.*(404|unknown)/);
+    assert.match(refused.stderr, /the image "127.* is unavailable.*(404|unknown)/);
     const command = ["--command", "sleep 1000"];
     await node.run("ha", "add", "container:pinned", "--image", registry.name, ...command);
     const { stdout: shown } = await node.cli("ha", "show", "container:pinned");

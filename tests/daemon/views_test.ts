@@ -159,7 +159,7 @@ test("a backup is refused where other users could read it, such as on the mount"
   const node = cluster.node(0);
   const { code, stderr } = await node.cli("config", "backup", `${node.mount}/b.db`);
   assert.equal(code, 1, stderr);
-  assert.match(stderr, /other users could read ".*b\.db"/);
+  assert.match(stderr, /other users would be able to read ".*b\.db"/);
   assert.doesNotMatch(await run(cluster, "ls -a $A"), /b\.db/);
 });
 

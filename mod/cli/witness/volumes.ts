@@ -42,7 +42,7 @@ export function newTicket(
   }
   cli.print.line(ticket);
   cli.print.note(
-    `next, on a node of the cluster, which must be able to reach ${addresses.join(" or ")}:`,
+    `next, run this on a cluster node that can reach ${addresses.join(" or ")}:`,
   );
   cli.print.note("  pentad storage witness set TICKET");
   cli.print.note(`valid for one cluster; expires in ${minutes} minutes`);
@@ -70,7 +70,7 @@ function addressesOf(given: readonly string[] | undefined, port: number): string
     if (parseAddress(host) !== null) return host;
     const address = formatAddress({ hostname: host.replace(/^\[(.*)\]$/, "$1"), port });
     if (parseAddress(address) !== null) return address;
-    throw new ProblemError("cli.usage", `"${host}" is not HOST or HOST:PORT`);
+    throw new ProblemError("cli.usage", `"${host}" is not of the form HOST or HOST:PORT`);
   });
 }
 

@@ -123,8 +123,8 @@ function touchedSince(
     const transaction = transactionOf(record);
     if (transaction === null) {
       return cannot(
-        `a newer version of pentad wrote transaction ${txnText(record.index)}, which may have ` +
-          "changed the same files later",
+        `a later transaction (${txnText(record.index)}) was written by a newer version of ` +
+          "pentad and may have changed the same files",
       );
     }
     for (const named of pathsNamed(transaction)) {
@@ -133,7 +133,8 @@ function touchedSince(
       );
       if (path === undefined) continue;
       const { index } = record;
-      const why = `transaction ${txnText(index)} by ${transaction.author} changed "${named}" later`;
+      const why =
+        `transaction ${txnText(index)} by ${transaction.author} has since changed "${named}"`;
       if (path !== named) return cannot(why);
       const known = changes.get(path) ?? { first: index, last: index, why };
       known.first = Math.min(known.first, index);

@@ -206,7 +206,7 @@ export class Force {
       return this.#end(problem("config.force-refused", why));
     }
     if (this.#without.size > 0) {
-      const why = `the cluster has continued without this node on ${names(this.#without)}: ` +
+      const why = `the cluster has continued on ${names(this.#without)} without this node: ` +
         "on this node, run pentad leave, then join again; if this node should continue instead, " +
         "permanently power off the others first";
       return this.#end(problem("config.force-refused", why));

@@ -89,7 +89,8 @@ export class Unheard {
     this.#tried = next;
     this.#tries++;
     const node = raft.name(raft.self);
-    raft.say(`${node} is not heard by a majority`, reason("config.unheard", { node, ms }));
+    const text = `${node}'s heartbeats are not reaching a majority`;
+    raft.say(text, reason("config.unheard", { node, ms }));
     startTransfer(raft, next, () => {
       if (this.#since !== null) this.#since = raft.now;
     });

@@ -198,7 +198,7 @@ export class Standing {
     const stuck = !this.viewQuorate || blocked !== null;
     const frozen = role === "leader" ? !canCommit(this.#raft) : stuck;
     if (!frozen && (leader !== null || this.viewQuorate)) return null;
-    return blocked ?? "no majority of votes is present";
+    return blocked ?? "too few votes are present for a majority";
   }
 
   /** True if this node currently accepts writes. */

@@ -28,7 +28,8 @@ export function witnessFault(raft: Raft, next: ClusterSpec): Problem | null {
   );
   if (before === after) return null;
   if (before !== null && after !== null) {
-    const why = "a new witness is a new voter: remove the old witness first, then set the new one";
+    const why = "a witness cannot be replaced in one step: " +
+      "remove the old witness first, then set the new one";
     return problem("config.unsafe-membership", why);
   }
   if (after === null) {

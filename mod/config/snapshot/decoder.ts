@@ -92,7 +92,7 @@ export class SnapshotReader {
       if (fault !== null) return fault;
     }
     this.#next++;
-    return last === this.#ended ? null : "the snapshot ends too early or too late";
+    return last === this.#ended ? null : "the snapshot's end marker is missing or misplaced";
   }
 
   /**
@@ -152,7 +152,7 @@ export class SnapshotReader {
       return `the content of inode ${open.row.ino} is longer than its stated size`;
     }
     this.#bytes += data.length;
-    if (this.#bytes > BYTES_MAX) return `the snapshot has more than ${BYTES_MAX} bytes`;
+    if (this.#bytes > BYTES_MAX) return `the snapshot is larger than ${BYTES_MAX} bytes`;
     open.missing -= data.length;
     // `data` is a view into a received frame, so it is copied if it must wait for the rest of the
     // file.

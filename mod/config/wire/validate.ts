@@ -176,7 +176,7 @@ function entryFault(body: Uint8Array): string | null {
   if (entry.kind === "locks") return locksFault(entry);
   if (entry.kind === "forced") {
     const odd = entry.out.some(({ id, name }) => id < 1 || !isNodeName(name));
-    if (odd) return "a removed node is invalid";
+    if (odd) return "the id or name of a removed node is invalid";
   }
   return entry.kind === "spec" || entry.kind === "forced" ? specFault(entry.spec) : null;
 }

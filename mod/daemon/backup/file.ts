@@ -83,7 +83,7 @@ export function makeBackup(
     // ever open it.
     Deno.openSync(temporary, { write: true, createNew: true, mode: 0o600 }).close();
     if (((Deno.statSync(temporary).mode ?? 0) & 0o077) !== 0) {
-      const why = `other users could read "${target}", which contains the cluster key`;
+      const why = `other users would be able to read "${target}", which contains the cluster key`;
       throw new ProblemError("config.backup-failed", why);
     }
     vacuumInto(database, temporary);

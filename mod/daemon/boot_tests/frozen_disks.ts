@@ -89,7 +89,9 @@ export async function freeze(
   const { name, copy } = copied;
   const id = copy.snapshots[self]?.id;
   const file = `${snapshotFolder(name, copy)}/${id}/data${path.slice(copy.path.length)}`;
-  if (id === undefined || !isThere(file)) throw new Error(`"${path}" is missing from its copy`);
+  if (id === undefined || !isThere(file)) {
+    throw new Error(`"${path}" is missing from this node's copy`);
+  }
   // The btrfs snapshot needs no lock, so `release` does nothing: even if the snapshot is removed
   // during the test, btrfs keeps its data as long as QEMU has the file open.
   return { file, release: () => Promise.resolve() };

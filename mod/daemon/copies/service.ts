@@ -182,7 +182,7 @@ export class ReplicatedDisks {
     const old = nodes.filter((node) => !current.includes(node));
     const [text, code] = old.length === 0
       ? ["both copies are current", "storage.copies-current"]
-      : [`the copy on ${old.join()} is old; only ${said} has all data`, "storage.copy-old"];
+      : [`the copy on ${old.join()} is old; only ${said} has all the data`, "storage.copy-old"];
     this.#say(`disk ${name}: ${text}`, code);
   }
 

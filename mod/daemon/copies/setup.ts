@@ -153,7 +153,7 @@ async function volumeOf(
   const bytes = await bytesOf(device);
   if (bytes >= volumeBytes(size)) return { place, device };
   const needed = `${formatBytes(size)} and DRBD's metadata`;
-  throw new Error(`"${place}" has ${formatBytes(bytes)}, which is too small for ${needed}`);
+  throw new Error(`"${place}" is only ${formatBytes(bytes)}, too small for ${needed}`);
 }
 
 /**

@@ -190,7 +190,7 @@ export class DatabaseKeeper {
       await server.waitFor([]);
       return (await server.look()).run === instance.run;
     }
-    throw new Error("Other nodes keep changing its record");
+    throw new Error("Other nodes keep changing the database's record");
   }
 
   /**

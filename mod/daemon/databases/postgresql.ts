@@ -138,7 +138,7 @@ export class PostgreSql implements DatabaseServer {
       /checksum version: +[1-9]/.test(settings);
     return isRewindable
       ? null
-      : "it could not rejoin after a crash: set wal_log_hints=on and restart it";
+      : "it would be unable to rejoin after a crash: set wal_log_hints=on and restart it";
   }
 
   async prepare(): Promise<void> {

@@ -111,7 +111,8 @@ export class Redis implements DatabaseServer {
       return `there is no "${config}": specify the correct file with config=PATH`;
     }
     if (!/^\s*(replicaof|slaveof)\s+\S/mi.test(smallText(config, CONFIG_BYTES_MAX))) {
-      return `it would accept writes after each start: add "replicaof no-such-master 6379" to ${config}`;
+      return `it would accept writes as soon as it starts: ` +
+        `add "replicaof no-such-master 6379" to ${config}`;
     }
     if (config === CONFIG && isThere(UNIT)) {
       return "systemd also starts it at boot: run systemctl disable --now redis-server";

@@ -66,7 +66,7 @@ export async function formatDisk(
         continue;
       }
       if (paths.length === 1) return { uuid: known, found: "this cluster's label" };
-      const why = `"${each}" already has a label; a witness of several disks needs empty ones`;
+      const why = `"${each}" already has a label; all disks of a multi-disk witness must be empty`;
       throw new ProblemError("storage.unusable", why);
     }
     const group = disks.length === 1 ? [] : disks.map(({ uuid }) => uuid).sort();
@@ -98,7 +98,7 @@ export async function formatHere(
 async function ours(disk: Disk, path: string, ask: FormatRequest): Promise<string | null> {
   if (disk.sizeBytes < DISK_BYTES_MIN) {
     const why =
-      `"${path}" has ${disk.sizeBytes} bytes, but pentad needs at least ${DISK_BYTES_MIN}`;
+      `"${path}" is only ${disk.sizeBytes} bytes, but pentad needs at least ${DISK_BYTES_MIN}`;
     throw new ProblemError("storage.unusable", why);
   }
   const content = await look(disk, path);

@@ -110,7 +110,7 @@ export class DiskTests {
   }
 
   #fail(why: string): void {
-    if (this.#failed !== why) this.#say(`self-test: its result could not be stored: ${why}`);
+    if (this.#failed !== why) this.#say(`self-test: could not store the result: ${why}`);
     this.#failed = why;
   }
 }

@@ -35,7 +35,7 @@ export async function prepareWitness(
     if (disk.kind !== "witness") {
       throw new ProblemError(
         "storage.witness-unfit",
-        `"${name}" is not a directory, bucket or server for a witness`,
+        `"${name}" is not a witness directory, bucket or server`,
       );
     }
     const offset = LABEL_BLOCK * BLOCK_BYTES;

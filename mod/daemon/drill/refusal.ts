@@ -28,7 +28,7 @@ export interface Circumstances {
 export function refusalOf(drill: Drill, now: Circumstances): string | null {
   const { quorate, ha, nodes } = now.overview;
   if (Math.abs(now.now - drill.at) > AGE_MS) {
-    return "the order is more than a minute old, or the nodes' clocks differ";
+    return "the drill request is more than a minute old, or the nodes' clocks differ";
   }
   if (now.isBusy) return "another drill is under way on this node";
   if (!quorate) return "this node has no quorum";

@@ -111,7 +111,7 @@ export class Drills {
       // Check again that the drill is safe: another node may have failed since it was accepted.
       const late = refusal();
       if (late === null) this.#begin(answer);
-      else this.#say(`the drill is called off: ${late}`, "ha.drill-over");
+      else this.#say(`the drill was cancelled: ${late}`, "ha.drill-over");
     }, DRILL_NOTICE_MS);
   }
 

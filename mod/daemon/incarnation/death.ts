@@ -60,7 +60,7 @@ function causeOf(
 ): string {
   if (kernel !== now && why === null) {
     return panic !== null
-      ? `the kernel of its host crashed: ${panic}`
+      ? `its host's kernel crashed: ${panic}`
       : wasReset
       ? "its watchdog reset the host"
       : UNKNOWN_END;

@@ -197,7 +197,7 @@ export class IncarnationRecord {
     // Include the keeper's own timestamps, because the daemon reads these lines only seconds later,
     // or after a restart.
     for (const { at, text } of fresh) {
-      this.#say(`the keeper, at ${new Date(at).toISOString()}: ${text}`, "node.keeper");
+      this.#say(`the keeper reported at ${new Date(at).toISOString()}: ${text}`, "node.keeper");
     }
   }
 

@@ -148,7 +148,7 @@ export async function leaveCluster(
  */
 function mustBeLetGo({ spec, self, node, board }: NodeRuntime): void {
   if (!node.config.view().quorate) {
-    const why = "there is no majority that could remove this node; no resource was stopped";
+    const why = "this node cannot be removed without a quorum; no resource was stopped";
     const removed = "if the others removed this node while it was away, run pentad leave --removed";
     throw new ProblemError("config.no-quorum", `${why}; ${removed}`);
   }

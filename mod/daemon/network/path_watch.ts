@@ -73,7 +73,7 @@ export class PathWatch {
     }
     for (const { node, link } of before.values()) {
       if (wide.includes(link)) {
-        tell(`the path to ${node} over ${link} carries this host's largest packets again`);
+        tell(`the path to ${node} over ${link} can carry full-size packets again`);
       }
     }
   }

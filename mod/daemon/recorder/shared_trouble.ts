@@ -194,7 +194,8 @@ export class SharedTrouble {
       const ms = Math.round(Math.min(Math.max(at, now - NEWS_MS), now));
       this.#parts.record({
         ...{ stream, code, because: null, from: { node, ms, args: values } },
-        text: `this node's last words, on the ${place === "disk" ? "shared disk" : place}: ${said}`,
+        text: `this node's final report, saved on the ` +
+          `${place === "disk" ? "shared disk" : place}: ${said}`,
       });
     }
     this.#words.set(id, { run, seq: Math.max(0, ...events.map(({ seq }) => seq)) });

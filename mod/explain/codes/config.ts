@@ -230,7 +230,7 @@ export const CONFIG: Explanations = {
     "the path is mistyped, or was removed",
   ],
   "config.exists": [
-    "pentad does not overwrite the existing path; nothing was changed",
+    "the path already exists and will not be overwritten; nothing was changed",
     "the command was run twice, or another client created the path first",
   ],
   "config.not-a-directory": [
@@ -239,7 +239,7 @@ export const CONFIG: Explanations = {
   ],
   "config.is-a-directory": ["the path refers to a directory, not a file", "a mistyped path"],
   "config.not-empty": ["nothing was removed", "the directory still contains files"],
-  "config.bad-path": ["the path is not valid in the configuration", "a mistyped path"],
+  "config.bad-path": ["the path is not a valid configuration path", "a mistyped path"],
   "config.too-large": [
     "all nodes keep the configuration in memory, so it can hold only small files; nothing " +
     "was written",
@@ -312,7 +312,7 @@ export const CONFIG: Explanations = {
     "a mistyped number, or history that was deleted",
   ],
   "config.backup-failed": [
-    "there is no new backup; older ones are untouched",
+    "no backup was created; older ones are untouched",
     "a full disk, or a directory that other users can write to",
   ],
   "config.backup-exists": [

@@ -157,7 +157,7 @@ export class Seat {
   }
 
   setFrozen(frozen: boolean): void {
-    this.frozen = frozen ? "no majority of votes is present" : null;
+    this.frozen = frozen ? "too few votes are present for a majority" : null;
     this.leader = frozen ? null : 9;
     this.tick();
   }

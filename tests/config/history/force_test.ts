@@ -190,7 +190,7 @@ Deno.test("a forcibly removed node cannot force itself back while a node that co
   desk.run(2000);
   const { problem } = force(desk, 2, true);
   assert.equal(problem?.code, "config.force-refused");
-  assert.match(problem?.why ?? "", /the cluster has continued without this node on node1/);
+  assert.match(problem?.why ?? "", /the cluster has continued on node1 without this node/);
   assert.equal(written(desk, 2, 2), false);
 });
 

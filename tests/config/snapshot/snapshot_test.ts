@@ -174,7 +174,7 @@ Deno.test("SnapshotReader validates all sizes, counts, numbers, names and specs"
     [/number of rows or requests/, [rowPart({}), { ...end, rows: 4_000_000_000 }]],
     [/number of rows or requests/, [{ ...noRows, requests: 9 }]],
     [/has data after its end/, [noRows, noRows]],
-    [/ends too early or too late/, []],
+    [/end marker is missing or misplaced/, []],
     [/cluster spec in the snapshot is invalid/, [{ kind: "spec", index: 1, body: data }, noRows]],
     [/out of order/, [{ ...request, index: INDEX + 1 }, { ...noRows, requests: 1 }]],
     [/out of order/, [{ ...request, index: 3 }, { ...request, index: 3 }, noRows]],

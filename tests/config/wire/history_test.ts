@@ -231,7 +231,7 @@ Deno.test("undoOf() explains a refusal: a later change, a refused transaction, o
     assert.ok("code" in undo);
     return `${undo.code} ${undo.why}`;
   };
-  assert.match(why(1), /cannot-undo transaction 0x4 by test changed "d\/a" later/);
+  assert.match(why(1), /cannot-undo transaction 0x4 by test has since changed "d\/a"/);
   assert.match(why(3), /cannot-undo transaction 0x3 was refused/);
   assert.match(why(4), /cannot-undo the transaction's changes have already been undone/);
   const [, , record] = keeper.records;
@@ -242,7 +242,7 @@ Deno.test("undoOf() explains a refusal: a later change, a refused transaction, o
   assert.ok(first);
   const newer = { ...record, index: 9, problem: "", body: new Uint8Array([255, 1]) };
   const blind = undoOf(first, { tree: keeper.replica.tree, later: [newer] });
-  assert.match("why" in blind ? blind.why : "", /newer version of pentad wrote transaction 0x9/);
+  assert.match("why" in blind ? blind.why : "", /\(0x9\) was written by a newer version of pentad/);
 });
 
 Deno.test("undoOf() restores neither the manager's decisions nor commands that it has carried out", () => {

@@ -44,7 +44,10 @@ Deno.test("the newest snapshot of a scheduled copy is used as it is", async () =
   try {
     const all = records(["n1"], folder);
     const place = `${folder}/.pentad/shop-1/1-4/data`;
-    await assert.rejects(freeze(`${folder}/shop/vm.raw`, all, "n2"), /is missing from its copy/);
+    await assert.rejects(
+      freeze(`${folder}/shop/vm.raw`, all, "n2"),
+      /is missing from this node's copy/,
+    );
     Deno.mkdirSync(place, { recursive: true });
     Deno.writeTextFileSync(`${place}/vm.raw`, "x");
     assert.equal((await freeze(`${folder}/shop/vm.raw`, all, "n2")).file, `${place}/vm.raw`);

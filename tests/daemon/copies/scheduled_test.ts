@@ -49,7 +49,7 @@ onHosts("a node takes over from its copy; the other one returns with newer data"
   assert.equal(await hosts.must("a", `cat ${kept}/orders`), "1\n2\n3");
   assert.match(await hosts.must("a", `btrfs property get -ts ${kept} ro`), /ro=true/);
   assert.ok(
-    hosts.said.some((text) => text.startsWith("data written on a that b did not take over")),
+    hosts.said.some((text) => text.startsWith("data that was written on a but never reached b")),
   );
 
   // In an orderly move, nothing is lost.

@@ -30,7 +30,7 @@ Deno.test("deathOf() infers the cause from what the previous incarnation left be
   assert.equal(why({}, { kernel: "k2", wasReset: true }), "its watchdog reset the host");
   assert.equal(
     why({}, { kernel: "k2", wasReset: true, panic: "Fatal exception" }),
-    "the kernel of its host crashed: Fatal exception",
+    "its host's kernel crashed: Fatal exception",
   );
   const bite = "bit daemon 5: it sent no keepalive in time; 0 processes are left";
   const stuck = 'cannot end all resources: "exec:web" is not cleaned up: no engine';

@@ -61,7 +61,7 @@ Deno.test("the other nodes record last words that they had not received, exactly
   await a.find(2, found);
   await a.find(2, found);
   assert.deepEqual(a.recorded.slice(1).map(({ text, code, from }) => [text, code, from?.node]), [[
-    "this node's last words, on the shared disk: no heartbeat from nodeA",
+    "this node's final report, saved on the shared disk: no heartbeat from nodeA",
     "heartbeat.silent",
     "nodeB",
   ]]);
@@ -116,7 +116,7 @@ Deno.test("the first node to start reads the last survivor's last words from the
     });
     await b.powerCut();
     await a.start();
-    const found = /nodeB's last words, on the shared disk: no contact with a leader/;
+    const found = /nodeB's final report, saved on the shared disk: no contact with a leader/;
     let said = "";
     for (const end = Date.now() + LIMIT_MS; Date.now() < end && !found.test(said);) {
       // deno-lint-ignore no-await-in-loop -- polls until the node has read them

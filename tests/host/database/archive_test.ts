@@ -212,7 +212,7 @@ Deno.test("planUndo() reverts files that are unchanged since, and recognizes its
       const touched = () => planUndo(view, changed, request);
       assert.throws(
         touched,
-        refusedWith("config.cannot-undo", /transaction 0x5 .* changed "f" later/),
+        refusedWith("config.cannot-undo", /transaction 0x5 .* has since changed "f"/),
       );
       const nothing = () => planUndo(view, refused, request);
       assert.throws(nothing, refusedWith("config.cannot-undo", /changed nothing/));

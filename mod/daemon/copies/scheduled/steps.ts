@@ -239,7 +239,7 @@ export class CopySteps {
   #tellKept({ source }: ScheduledCopy, place: string): void {
     const { self, say } = this.#parts;
     say(
-      `data written on ${self} that ${source} did not take over is kept in ${place}`,
+      `data that was written on ${self} but never reached ${source} has been saved in ${place}`,
       "storage.copy-kept",
     );
   }
