@@ -36,8 +36,7 @@ export function checkDatabase(
   const own = databases.find((each) => each.id === id);
   if (own === undefined) return;
   if (isNew && own.nodes.length === 0) {
-    const why =
-      `"${id}" uses a promotable agent, but there is no record of its instances`;
+    const why = `"${id}" uses a promotable agent, but there is no record of its instances`;
     throw new ProblemError("ha.database-unreplicated", why);
   }
   if (isNew && own.nodes.length > own.instancesMax) {

@@ -190,7 +190,7 @@ const FILE = z.strictObject({
   ),
   softdog: z.boolean().default(true).describe(
     "whether pentad loads the kernel's software watchdog if the host has no watchdog and no " +
-    "other program uses one; it may fail to reset the host if the kernel itself hangs",
+      "other program uses one; it may fail to reset the host if the kernel itself hangs",
   ),
   history: z.strictObject({
     megabytes: z.int().min(HISTORY_MEGABYTES_MIN).max(4096).default(256)

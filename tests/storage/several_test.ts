@@ -143,7 +143,10 @@ Deno.test("three disks: a node that is registered on only one disk claims nothin
   assert.equal(a.held, false);
   assert.deepEqual(nodesOf(world, 2), [1, 2], "and ejects nobody from it");
   assert.ok(a.said.includes("claim lost: 1 of 3 witness disks are responding, but 2 are needed"));
-  assert.match(a.core.view().verdict, /^nodeA cannot continue alone: 1 of 3 witness disks are responding/);
+  assert.match(
+    a.core.view().verdict,
+    /^nodeA cannot continue alone: 1 of 3 witness disks are responding/,
+  );
 });
 
 Deno.test("three disks: the loss of one disk is shown, and decides nothing", () => {
@@ -154,7 +157,10 @@ Deno.test("three disks: the loss of one disk is shown, and decides nothing", () 
   assert.equal(a.core.view().degraded.length, 1);
   assert.match(a.core.view().degraded[0] ?? "", /^\/lun1 is lost: hung/);
   assert.deepEqual(b.core.view().degraded, []);
-  assert.match(a.core.view().verdict, /^nodeA goes first.*2 of 3 witness disks needed, 2 responding$/);
+  assert.match(
+    a.core.view().verdict,
+    /^nodeA goes first.*2 of 3 witness disks needed, 2 responding$/,
+  );
   b.dead = true;
   world.member(a, 2, "down");
   world.run(2 * TIMING.claimMs);

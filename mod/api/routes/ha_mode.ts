@@ -39,8 +39,7 @@ export const haModeRoutes: readonly Route[] = [
   route({
     method: "POST",
     path: "/v1/ha/arm",
-    summary:
-      "Re-arms HA after maintenance: leases and watchdogs are enabled again, and " +
+    summary: "Re-arms HA after maintenance: leases and watchdogs are enabled again, and " +
       "the manager resumes its work",
     body: NOTHING,
     answer: { status: 202, content: DONE },

@@ -50,8 +50,7 @@ export const heartbeatRoutes: readonly Route[] = [
   route({
     method: "GET",
     path: "/v1/heartbeat/timing",
-    summary:
-      "Lists every timeout with its formula, and the takeover time for each method of " +
+    summary: "Lists every timeout with its formula, and the takeover time for each method of " +
       "proving a node dead",
     answer: {
       status: 200,

@@ -112,8 +112,7 @@ export const NODE_PROBLEMS = {
   },
   "node.disk-read-only": {
     title: "Cannot write the database: its file system is read-only",
-    remedy:
-      "find the cause in dmesg, then run mount -o remount,rw on the file system (the node " +
+    remedy: "find the cause in dmesg, then run mount -o remount,rw on the file system (the node " +
       "resumes automatically); if the remount fails, either reboot the host, or stop " +
       "pentad, unmount the file system, run fsck, mount it again and start pentad",
     status: 503,

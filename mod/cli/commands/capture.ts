@@ -29,7 +29,7 @@ export function captureCommand(cli: Cli): CommandUnknownOpts {
   return new Command("capture")
     .description(
       "capture this node's traffic with other nodes and disks until Ctrl-C; prints text on a " +
-      "terminal, and pcapng when redirected (pentad capture > FILE)",
+        "terminal, and pcapng when redirected (pentad capture > FILE)",
     )
     .addOption(
       new Option("--stream <name>", "show only messages from this stream").choices(STREAMS),

@@ -133,8 +133,9 @@ function touchedSince(
       );
       if (path === undefined) continue;
       const { index } = record;
-      const why =
-        `transaction ${txnText(index)} by ${transaction.author} has since changed "${named}"`;
+      const why = `transaction ${
+        txnText(index)
+      } by ${transaction.author} has since changed "${named}"`;
       if (path !== named) return cannot(why);
       const known = changes.get(path) ?? { first: index, last: index, why };
       known.first = Math.min(known.first, index);

@@ -310,7 +310,7 @@ export class Witness {
       (slow === undefined ? "" : slowText(slow.path, this.#context.timing.fenceWaitMs));
     if (panel.order.length === 1) return text;
     return `${text}; ${panel.needed} of ${panel.order.length} witness disks needed, ` +
-    `${live.length} responding`;
+      `${live.length} responding`;
   }
 
   /** The witness disks that are attached to this node, in the order in which they are claimed. */

@@ -161,7 +161,11 @@ Deno.test("no name leads out of the directory, and what is wrong leaves its mark
     for (const [at, line] of hostile.entries()) {
       const out = `${root}/out${at}`;
       const run = writeExport(stream({ ...HEAD, entries: 1 }, line, END), out);
-      await refused(run, "config.export-broken", /is not a valid path|precedes its parent directory/);
+      await refused(
+        run,
+        "config.export-broken",
+        /is not a valid path|precedes its parent directory/,
+      );
       assert.deepEqual(names(out), [MARKER]);
     }
     const twice = stream({ ...HEAD, entries: 2 }, entry("f", "1"), entry("f", "2"), END);

@@ -179,9 +179,7 @@ function readVolume(
     return isRaw ? { path: file, format: "raw" } : "a replicated disk must use the raw format";
   }
   if (!file.startsWith("/")) {
-    return `"${
-      file.slice(0, 80)
-    }" is a Proxmox VE storage volume, which only a host with qm ` +
+    return `"${file.slice(0, 80)}" is a Proxmox VE storage volume, which only a host with qm ` +
       "can open; name a device or a file by its path, or a replicated disk as disk:NAME";
   }
   const odd = file.length > PATH_MAX || file.split("/").includes("..");
