@@ -403,7 +403,7 @@ export class ClientRequests {
     return raft.applied >= raft.termStart && known?.incarnation === incarnation && !known.gone;
   }
 
-  /** Called when another node forwards a request of its client. */
+  /** Called when another node forwards a request from one of its clients. */
   onForward(from: NodeId, { id, ask }: MessageOf<"forward">): void {
     const raft = this.#parts.raft;
     // If this node is not the leader, ignore the request: the sender will discover the new leader

@@ -165,7 +165,7 @@ function hunk(
 }
 
 /**
- * Formats a range of a hunk's header. Lines are numbered from 1; an empty range names the line
+ * Formats a line range for a hunk header. Lines are numbered from 1; an empty range names the line
  * before it.
  */
 function range(from: number, upTo: number): string {

@@ -80,7 +80,9 @@ function references({ node: { ha, config } }: NodeRuntime, node: NodeId, name: s
     }
   }
   const disk = disksWith(config, name)[0];
-  if (disk !== undefined) found.push(`the disk ${disk} has a copy on "${name}": remove it first`);
+  if (disk !== undefined) {
+    found.push(`the disk ${disk} has a copy on "${name}": move that copy, or remove the disk`);
+  }
   return found;
 }
 

@@ -178,7 +178,7 @@ export class SectionFiles {
     if (this.#faultsOf(file).length > 0) this.#changed.add(file);
   }
 
-  /** Reads the section files that have changed. */
+  /** Parses the HA files, such as `ha/resources.cfg`, that have changed since the last call. */
   read(): void {
     finish(this.readInSlices());
   }

@@ -52,7 +52,7 @@ export class FolderDisk implements WorkerDisk {
     this.#caller = { nexus, sight, place: path, model: "a folder", fraction: Math.random };
   }
 
-  /** Opens a folder. It may be missing if its parent exists; the first change then creates it. */
+  /** Opens a folder. Only its parent must exist: the first change creates the folder itself. */
   static open(path: string, parts: FolderDiskParts): FolderDisk | DiskFailure {
     const refused = placeFault(path);
     if (refused !== null) return refused;

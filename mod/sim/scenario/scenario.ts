@@ -49,7 +49,7 @@ export function readScenario(text: string): ScenarioFile {
   return { story: text.slice(0, at + 1), log: text.slice(at + DASHES.length + 2) };
 }
 
-/** Joins scenario and log into the text of a file. */
+/** Serializes a scenario and its log. */
 export function printScenario({ story, log }: ScenarioFile): string {
   return `${story}${DASHES}\n${log}`;
 }

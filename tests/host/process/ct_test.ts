@@ -115,7 +115,7 @@ test(
     assert.match((await node.start(ID, elsewhere)).failure ?? "", /belongs to "nodeB"/);
     assert.match(
       (await node.start(ID, { ...ACTION, file: null })).failure ?? "",
-      /write .*\/lxc\//,
+      /create .*\/lxc\//,
     );
     Deno.writeTextFileSync(`${pct}.mode`, "hands");
     assert.match((await node.start(ID, ACTION)).failure ?? "", /pve-ha-manager also manages it/);

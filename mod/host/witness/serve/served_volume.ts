@@ -43,7 +43,10 @@ export interface Session {
   end(): void;
 }
 
-/** The result of a call, and the revision that is saved on disk. */
+/**
+ * The result of a node's call to a volume, and the volume's newest durable revision, by which the
+ * node can later tell that the volume was restored from an older copy.
+ */
 export interface Answered {
   readonly revision: number;
   readonly result: DiskAnswer["result"];
