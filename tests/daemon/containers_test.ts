@@ -133,7 +133,11 @@ Deno.test("an invalid container definition is refused before anything is written
     const [wrong, unfit] = [/ha\.bad-resource/, /ha\.cannot-run-container/];
     for (
       const [options, code, why] of [
-        [["--image", "localhost/shpo:1"], unfit, /image "localhost\/shpo:1": it is not on this/],
+        [
+          ["--image", "localhost/shpo:1"],
+          unfit,
+          /image "localhost\/shpo:1" is unavailable: it is not on this/,
+        ],
         [[...image, "--volume", `${data}/none:/data`], unfit, /none" does not exist here/],
         [
           [...image, "--publish", `${port}:80`],

@@ -191,7 +191,7 @@ Deno.test("SnapshotReader validates all sizes, counts, numbers, names and specs"
     const [chunk] = lie(parts);
     assert.ok(chunk);
     // Also check a chunk that claims to be the last without ending the snapshot.
-    const result = read([why.source.startsWith("ends") ? { ...chunk, last: true } : chunk]);
+    const result = read([parts.length === 0 ? { ...chunk, last: true } : chunk]);
     assert.match(String(result), why);
   }
 });
@@ -266,7 +266,7 @@ Deno.test("SnapshotReader accepts a full tree plus the force-single list, and no
     whole = crc32(body, whole);
     const fault = reader.take({ at, last: false, crc: crc32(body), whole, body });
     if (fault === null) continue;
-    assert.match(fault, /more than 135266304 bytes/);
+    assert.match(fault, /larger than 135266304 bytes/);
     assert.equal(at, (TREE_BYTES_MAX + FILE_BYTES_MAX) / data.length);
     return;
   }
