@@ -10,7 +10,7 @@ import type { Completion } from "../scsi/outcome.ts";
 import { IGNORE_KEY, PR_IOCTL, type PrEnd, prEnd, prType } from "../scsi/pr_ioctl.ts";
 import type { ReservationType } from "../ports.ts";
 import { HERE } from "./abi.ts";
-import { errno, openLibc } from "./libc.ts";
+import { cString, errno, openLibc } from "./libc.ts";
 import { CStruct } from "./struct.ts";
 
 const SG_IO = BigInt(HERE.SG_IO);
@@ -102,7 +102,7 @@ export class CommandFile {
   /** Opens a disk; returns an errno on failure. */
   static open(path: string, flags = OPEN_FLAGS): CommandFile | number {
     const libc = loaded ??= openLibc(SYMBOLS);
-    const name = new TextEncoder().encode(`${path}\0`);
+    const name = cString(path);
     const fd = libc.open(name, flags, 0);
     return fd < 0 ? errno() : new CommandFile(path, libc, fd);
   }

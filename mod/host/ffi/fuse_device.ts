@@ -7,7 +7,7 @@
  * @module
  */
 import { HERE } from "./abi.ts";
-import { errno, openLibc } from "./libc.ts";
+import { cString, errno, openLibc } from "./libc.ts";
 
 const { O_RDWR, O_CLOEXEC, O_NONBLOCK, POLLIN } = HERE;
 /** Flags for mount(2). */
@@ -66,10 +66,6 @@ function library(): Library {
   return loaded;
 }
 
-function text(value: string): Uint8Array<ArrayBuffer> {
-  return new TextEncoder().encode(`${value}\0`);
-}
-
 /**
  * Buffers whose address another thread is using, kept here so that they are not garbage-collected.
  */
@@ -89,7 +85,7 @@ async function aside<T>(buffer: Uint8Array, call: Promise<T>): Promise<T> {
  * passed to umount2(2).
  */
 export async function unmount(target: string, flags: number): Promise<boolean> {
-  const path = text(target);
+  const path = cString(target);
   return await aside(path, library().umount2(path, flags)) === 0;
 }
 
@@ -100,7 +96,7 @@ export async function unmount(target: string, flags: number): Promise<boolean> {
  */
 export async function setImmutable(directory: string, on: boolean): Promise<boolean> {
   const { openAside, ioctl, close } = library();
-  const path = text(directory);
+  const path = cString(directory);
   const fd = await aside(path, openAside(path, O_CLOEXEC | O_NONBLOCK, 0));
   if (fd < 0) return false;
   try {
@@ -157,7 +153,7 @@ export class FuseDevice {
   /** Opens the device at `path`; returns an errno on failure. */
   static open(path: string, bufferBytes: number): FuseDevice | number {
     const libc = library();
-    const fd = libc.open(text(path), O_RDWR | O_CLOEXEC | O_NONBLOCK, 0);
+    const fd = libc.open(cString(path), O_RDWR | O_CLOEXEC | O_NONBLOCK, 0);
     if (fd < 0) return errno();
     const bell = libc.eventfd(0, EFD_FLAGS);
     if (bell >= 0) return new FuseDevice(libc, { fd, bell, bufferBytes });
@@ -174,8 +170,8 @@ export class FuseDevice {
     ask: { source: string; target: string; type: string; flags: bigint; data: string },
   ): number {
     const { source, target, type, flags, data } = ask;
-    const whole = text(`fd=${this.#fd},${data}`);
-    const code = this.#libc.mount(text(source), text(target), text(type), flags, whole);
+    const whole = cString(`fd=${this.#fd},${data}`);
+    const code = this.#libc.mount(cString(source), cString(target), cString(type), flags, whole);
     return code === 0 ? 0 : errno();
   }
 

@@ -6,7 +6,7 @@
  */
 import type { IpmiRequest } from "../ipmi/event_log.ts";
 import { HERE } from "./abi.ts";
-import { openLibc } from "./libc.ts";
+import { cString, openLibc } from "./libc.ts";
 import { CStruct } from "./struct.ts";
 
 /** struct ipmi_system_interface_addr from linux/ipmi.h; `channel` is a short. */
@@ -60,7 +60,7 @@ export class IpmiDevice {
   static open(path = "/dev/ipmi0"): IpmiDevice | null {
     const libc = openLibc(SYMBOLS);
     const flags = HERE.O_RDWR | HERE.O_CLOEXEC | HERE.O_NONBLOCK;
-    const fd = libc.open(new TextEncoder().encode(`${path}\0`), flags, 0);
+    const fd = libc.open(cString(path), flags, 0);
     return fd < 0 ? null : new IpmiDevice(libc, fd);
   }
 

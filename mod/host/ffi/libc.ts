@@ -47,3 +47,8 @@ function load<Symbols extends Deno.ForeignLibraryInterface>(
   }
   throw new Error("Cannot load the C library", { cause });
 }
+
+/** Encodes a text as a C string: UTF-8, followed by a NUL. */
+export function cString(text: string): Uint8Array<ArrayBuffer> {
+  return new TextEncoder().encode(`${text}\0`);
+}

@@ -6,7 +6,7 @@
  */
 import type { NvmeCommand } from "../nvme/command.ts";
 import { HERE } from "./abi.ts";
-import { errno, openLibc } from "./libc.ts";
+import { cString, errno, openLibc } from "./libc.ts";
 import { CStruct } from "./struct.ts";
 
 /** struct nvme_passthru_cmd from linux/nvme_ioctl.h */
@@ -80,7 +80,7 @@ export class NvmeFile {
    */
   static open(path: string, flags = OPEN_FLAGS): NvmeFile | number {
     const libc = loaded ??= openLibc(SYMBOLS);
-    const fd = libc.open(new TextEncoder().encode(`${path}\0`), flags, 0);
+    const fd = libc.open(cString(path), flags, 0);
     if (fd < 0) return errno();
     const namespace = libc.ioctl(fd, BigInt(HERE.NVME_IOCTL_ID), new Uint8Array(0));
     if (namespace > 0) return new NvmeFile(path, libc, { fd, namespace });

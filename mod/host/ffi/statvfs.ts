@@ -4,8 +4,7 @@
  *
  * @module
  */
-import { encodeText } from "../../base/codec/bytes.ts";
-import { openLibc } from "./libc.ts";
+import { cString, openLibc } from "./libc.ts";
 import { CStruct } from "./struct.ts";
 
 /** The beginning of `struct statvfs`, which is the same in glibc and musl. */
@@ -52,10 +51,6 @@ export async function capacity(path: string): Promise<Capacity | null> {
   // The buffers must stay referenced until the call has returned.
   const buffers = [cString(path), new Uint8Array(STATVFS_BYTES)] as const;
   return decode(await (library ??= openLibc(SYMBOLS)).statvfsLater(...buffers), buffers[1]);
-}
-
-function cString(text: string): Uint8Array<ArrayBuffer> {
-  return encodeText(`${text}\0`) as Uint8Array<ArrayBuffer>;
 }
 
 function decode(code: number, result: Uint8Array): Capacity | null {

@@ -4,7 +4,7 @@
  * @module
  */
 import { HERE } from "./abi.ts";
-import { openLibc } from "./libc.ts";
+import { cString, openLibc } from "./libc.ts";
 
 /** WDIOC_SETTIMEOUT takes seconds, and returns the timeout that was set. */
 const { WDIOC_GETSUPPORT, WDIOC_KEEPALIVE, WDIOC_SETTIMEOUT, WDIOC_GETTIMEOUT } = HERE;
@@ -60,7 +60,7 @@ export class WatchdogFile {
   /** Opens the device, which usually arms it. Returns null if it is missing or in use. */
   static open(path: string): WatchdogFile | null {
     const libc = openLibc(SYMBOLS);
-    const fd = libc.open(new TextEncoder().encode(`${path}\0`), O_WRONLY | O_CLOEXEC, 0);
+    const fd = libc.open(cString(path), O_WRONLY | O_CLOEXEC, 0);
     return fd < 0 ? null : new WatchdogFile(libc, fd);
   }
 

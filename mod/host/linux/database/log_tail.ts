@@ -8,6 +8,7 @@
  */
 import type { DatabaseBatch, StoredEntry } from "../../ports.ts";
 import { fileLibrary, O_CLOEXEC, O_DSYNC, O_RDWR } from "../../ffi/file.ts";
+import { cString } from "../../ffi/libc.ts";
 import {
   nextEpoch,
   RECORD_BYTES_MAX,
@@ -52,7 +53,7 @@ export class LogTail {
    * index of the last log entry.
    */
   static open(path: string, epoch: number, last: number): LogTail | null {
-    const name = new TextEncoder().encode(`${path}${TAIL_SUFFIX}\0`);
+    const name = cString(`${path}${TAIL_SUFFIX}`);
     const file = fileLibrary().open(name, O_RDWR | O_DSYNC | O_CLOEXEC, 0);
     return file < 0 ? null : new LogTail(file, epoch, last);
   }

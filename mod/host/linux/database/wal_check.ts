@@ -17,7 +17,7 @@
  */
 
 import { EDQUOT, ENOSPC, fileLibrary, O_CLOEXEC, O_RDWR } from "../../ffi/file.ts";
-import { errno } from "../../ffi/libc.ts";
+import { cString, errno } from "../../ffi/libc.ts";
 import { mustBeFile } from "../fs/files.ts";
 
 /** Suffix of SQLite's write-ahead log, beside the database. */
@@ -73,7 +73,7 @@ export function reserveWal(database: string): void {
  */
 export function reserveIndex(database: string): void {
   const { open, fallocate } = fileLibrary();
-  const path = new TextEncoder().encode(`${database}${INDEX_SUFFIX}\0`);
+  const path = cString(`${database}${INDEX_SUFFIX}`);
   const file = open(path, O_RDWR | O_CLOEXEC, 0);
   if (file < 0) return;
   if (fallocate(file, 0, 0n, BigInt(INDEX_BYTES)) === 0) return;

@@ -18,7 +18,7 @@ import {
   O_RDWR,
   SEEK_END,
 } from "../../ffi/file.ts";
-import { errno } from "../../ffi/libc.ts";
+import { cString, errno } from "../../ffi/libc.ts";
 import { failureOfErrno } from "./errno.ts";
 
 /** Offset and length of each transfer must be multiples of this number of bytes. */
@@ -46,7 +46,7 @@ export class DirectFile {
   /** Opens `path` for reading and writing. */
   static open(path: string): DirectFile | DiskFailure {
     const libc = fileLibrary();
-    const name = new TextEncoder().encode(`${path}\0`);
+    const name = cString(path);
     let fd = libc.open(name, O_RDWR | O_CLOEXEC | O_DIRECT, 0);
     const direct = fd >= 0;
     if (!direct && errno() === EINVAL) fd = libc.open(name, O_RDWR | O_CLOEXEC, 0);
