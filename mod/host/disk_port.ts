@@ -16,7 +16,7 @@ export interface OpenHow {
    * which case it is accepted whatever it contains. If false, a witness that was restored from an
    * older copy is rejected, because another node may have won its vote since that copy was made.
    */
-  readonly anew: boolean;
+  readonly acceptsRollback: boolean;
 }
 
 /**

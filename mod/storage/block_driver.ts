@@ -77,7 +77,11 @@ export class DiskDriver {
     for (const each of [this.#disks, this.#late, this.#openings]) each.clear();
   }
 
-  #open(disk: number, tag: number, { path, anew }: Extract<DiskCall, { call: "open" }>): void {
+  #open(
+    disk: number,
+    tag: number,
+    { path, acceptsRollback }: Extract<DiskCall, { call: "open" }>,
+  ): void {
     const late = this.#late.get(disk);
     this.#late.delete(disk);
     if (late?.path === path) return this.#opened(disk, tag, late.opened);
@@ -98,7 +102,7 @@ export class DiskDriver {
       if (!wanted) return result.close();
       if (this.#pending.has(opening.tag)) return this.#opened(disk, opening.tag, result);
       this.#late.set(disk, { path, opened: result });
-    }, { anew });
+    }, { acceptsRollback });
   }
 
   #opened(disk: number, tag: number, opened: Disk): void {

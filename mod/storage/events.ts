@@ -7,7 +7,7 @@ import type { CommonEffect, CommonEvent, LastWords } from "../streams.ts";
 
 /** One call on one disk. Every call is answered by exactly one `disk` event with its tag. */
 export type DiskCall =
-  | { readonly call: "open"; readonly path: string; readonly anew: boolean }
+  | { readonly call: "open"; readonly path: string; readonly acceptsRollback: boolean }
   | { readonly call: "read"; readonly offset: number; readonly length: number }
   | { readonly call: "write"; readonly offset: number; readonly bytes: Uint8Array }
   | {

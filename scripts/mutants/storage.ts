@@ -45,8 +45,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "a witness restored from a copy is trusted",
     file: "storage/disk/enrol.ts",
-    find: "const anew = context.spec.witness === null && context.peers().length > 0;",
-    put: "const anew = true;",
+    find: "const acceptsRollback = context.spec.witness === null && context.peers().length > 0;",
+    put: "const acceptsRollback = true;",
     shape: "tests/sim/remote_witness_test.ts",
     seeds: 1,
   },

@@ -39,7 +39,7 @@ class Bench {
   }
 
   open(tag: number): void {
-    this.call(tag, { call: "open", path: "/lun", anew: false });
+    this.call(tag, { call: "open", path: "/lun", acceptsRollback: false });
     this.opens.at(-1)?.(this.disk());
   }
 
@@ -108,7 +108,7 @@ Deno.test("DiskDriver closes the old disk and fails its calls when it is opened 
   const bench = new Bench();
   bench.open(1);
   bench.call(2, READ);
-  bench.call(3, { call: "open", path: "/lun", anew: false });
+  bench.call(3, { call: "open", path: "/lun", acceptsRollback: false });
   assert.equal(bench.closed, 1);
   const result = bench.answers[1]?.[1];
   assert.ok(result?.result === "failed" && result.failure.failure === "io");
@@ -116,7 +116,7 @@ Deno.test("DiskDriver closes the old disk and fails its calls when it is opened 
   assert.equal(bench.answers.length, 2);
 });
 
-const OPEN: DiskCall = { call: "open", path: "/lun", anew: false };
+const OPEN: DiskCall = { call: "open", path: "/lun", acceptsRollback: false };
 const OPENED: DiskResult = { result: "opened", kind: "file", sizeBytes: 8192 };
 
 Deno.test("DiskDriver hands a disk that opened after the deadline to the next open call", () => {
@@ -149,7 +149,7 @@ Deno.test("DiskDriver starts no second open while one hangs, however often it is
 Deno.test("DiskDriver closes a disk that opens after the driver has closed or changed paths", () => {
   const bench = new Bench();
   bench.call(1, OPEN);
-  bench.call(2, { call: "open", path: "/other", anew: false });
+  bench.call(2, { call: "open", path: "/other", acceptsRollback: false });
   bench.opens[0]?.(bench.disk());
   assert.equal(bench.closed, 1);
   bench.pass(100);

@@ -41,12 +41,16 @@ function wanted(host: Host): (string | null)[] {
 
 Deno.test("openDisk() accepts an older copy of a witness only for a cluster that could give it a vote", () => {
   for (
-    const [nodes, votes, anew] of [[2, false, true], [2, true, false], [1, false, false]] as const
+    const [nodes, votes, acceptsRollback] of [[2, false, true], [2, true, false], [
+      1,
+      false,
+      false,
+    ]] as const
   ) {
     const ids = { self: nodeId(1), boot: bootId("0123456789abcdef") };
     const context = new StorageContext({ ...ids, spec: specOf(nodes, votes) });
     const { value } = openDisk("witness", context).next();
-    assert.deepEqual(value, { call: "open", path: "witness", anew }, `${nodes} nodes`);
+    assert.deepEqual(value, { call: "open", path: "witness", acceptsRollback }, `${nodes} nodes`);
   }
 });
 
@@ -185,7 +189,7 @@ Deno.test("StorageCore: a witness whose vote was removed does not get it back im
   assert.equal(wanted(a)[0], UUID);
 });
 
-Deno.test("StorageCore: a witness that no node has any longer is replaced by the one that both reach", () => {
+Deno.test("StorageCore: a witness that both nodes have lost is replaced by the one that both reach", () => {
   const { world, a, b } = pair(9);
   // An older file with the location of the witness was restored.
   for (const host of [a, b]) describe(world, host, "f".repeat(32));

@@ -78,7 +78,7 @@ export class Draft {
     return this.#extents.bytes + this.#tail.bytes;
   }
 
-  /** The file's length with the uncommitted changes applied; `base` is its length without them. */
+  /** Returns the length after applying the uncommitted changes to a file of `base` bytes. */
   length(base: number): number {
     return this.#size ?? Math.max(base, this.#extents.end) + this.#tail.bytes;
   }
@@ -139,7 +139,7 @@ export class Draft {
   }
 
   /**
-   * The file's content with the uncommitted changes applied; `base` is its content without them.
+   * Applies the uncommitted changes to the content `base`, and returns the result.
    */
   view(base: Uint8Array): Uint8Array {
     if (this.empty) return base;

@@ -60,7 +60,7 @@ export class WitnessPlaces implements DiskPort {
     // This node remembers the newest revision of the witness that it has seen, and rejects older
     // content. When the witness is reinitialized, forget that revision, unless the witness is a
     // server, which decides for all nodes whether older content is accepted.
-    const forgets = how?.anew === true && home.kind !== "server";
+    const forgets = how?.acceptsRollback === true && home.kind !== "server";
     if (forgets && this.#forget(path)) this.#port = this.portOf(home);
     this.#port ??= this.portOf(home);
     this.#port.open(path, (result) => {

@@ -30,7 +30,10 @@ export async function prepareWitness(
   ask: { readonly spec: ClusterSpec; readonly self: NodeId; readonly commit: boolean },
 ): Promise<PreparedWitness> {
   const { spec, self, commit } = ask;
-  const disk = await diskCall<Disk>(name, (done) => port.open(name, done, { anew: true }));
+  const disk = await diskCall<Disk>(
+    name,
+    (done) => port.open(name, done, { acceptsRollback: true }),
+  );
   try {
     if (disk.kind !== "witness") {
       throw new ProblemError(

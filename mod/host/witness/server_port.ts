@@ -46,8 +46,9 @@ export interface WitnessServerPortOptions {
 let connections = 0;
 
 /**
- * Opens a {@link ServerHome} by the path that {@link homeName} returns. With `anew`, a volume that
- * was restored from an older copy is accepted as it is, and all nodes accept it from then on.
+ * Opens a {@link ServerHome} by the path that {@link homeName} returns. With `acceptsRollback`, a
+ * volume that was restored from an older copy is accepted as it is, and all nodes accept it from
+ * then on.
  */
 export function witnessServerPort(options: WitnessServerPortOptions): DiskPort {
   const shared: Shared = { ...options, highest: null, line: null };
@@ -61,7 +62,7 @@ export function witnessServerPort(options: WitnessServerPortOptions): DiskPort {
       // disks would keep displacing each other's connection.
       shared.line?.end();
       const line = shared.line = new ServerLine(shared);
-      line.connect(how?.anew === true ? "yes" : "no").then((opened) => {
+      line.connect(how?.acceptsRollback === true ? "yes" : "no").then((opened) => {
         if ("failure" in opened) line.end();
         done("failure" in opened ? opened : new ServerDisk(line, opened));
       });

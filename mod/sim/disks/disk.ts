@@ -126,12 +126,12 @@ export class SimDisk {
 
   /**
    * Returns false if the witness was rolled back, so that its revision is lower than the last one
-   * that `host` has seen. Otherwise remembers the current revision for `host`, and returns true. If
-   * `anew` is true, the check for a rollback is skipped.
+   * that `host` has seen. Otherwise remembers the current revision for `host`, and returns true.
+   * With `acceptsRollback`, always returns true.
    */
-  isCurrent(host: number, anew = false): boolean {
+  isCurrent(host: number, acceptsRollback = false): boolean {
     if (this.idleMs === null) return true;
-    if (!anew && this.revision < (this.#known.get(host) ?? 0)) return false;
+    if (!acceptsRollback && this.revision < (this.#known.get(host) ?? 0)) return false;
     this.#known.set(host, this.revision);
     return true;
   }

@@ -46,9 +46,9 @@ export class SimDiskPort implements DiskPort {
       incarnation: this.#incarnation,
     });
     this.#incarnation.onEnd(() => opening.orphan());
-    // The daemon sets the option `anew` while the witness has no vote. The host then accepts the
+    // The daemon sets `acceptsRollback` while the witness has no vote. The host then accepts the
     // witness's current content, even if it was restored from an older backup.
-    if (how?.anew === true) disk.isCurrent(this.#host, true);
+    if (how?.acceptsRollback === true) disk.isCurrent(this.#host, true);
     opening.call({
       execute: () => () => done(new OpenDisk(opening)),
       fail: (failure) => {

@@ -88,7 +88,7 @@ export async function write(at: number, load: Load): Promise<void> {
     args: ["-u", "postgres", "--", `${BIN}/psql`, "-XAtq", "-v", "ON_ERROR_STOP=1", connection],
     ...{ stdin: "piped", stdout: "piped", stderr: "null", cwd: "/" },
   }).spawn();
-  // Each insert is its own transaction, so the number is returned only once it is confirmed.
+  // Each insert commits separately, so psql prints its number only after the commit.
   const insert = (number: number) => `insert into numbers values (${number}) returning number;`;
   await writeThrough(child, insert, load);
 }

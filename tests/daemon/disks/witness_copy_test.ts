@@ -23,10 +23,12 @@ Deno.test("a witness that was rolled back to an older copy is reinitialized only
     } as const;
     const fact = { fact: "config.applied", index: 1, whole: false, changes: [change] } as const;
     assert.equal(places.onFact(fact, assert.fail), homeName(home));
-    const open = (anew: boolean) =>
-      new Promise<Disk | DiskFailure>((done) => places.open(homeName(home), done, { anew }));
-    const must = async (anew: boolean) => {
-      const disk = await open(anew);
+    const open = (acceptsRollback: boolean) =>
+      new Promise<Disk | DiskFailure>((done) =>
+        places.open(homeName(home), done, { acceptsRollback })
+      );
+    const must = async (acceptsRollback: boolean) => {
+      const disk = await open(acceptsRollback);
       assert.ok(!("failure" in disk), JSON.stringify(disk));
       return disk;
     };

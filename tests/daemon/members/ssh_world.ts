@@ -111,7 +111,7 @@ export async function runAt(
     stderr += DECODER.decode(chunk, { stream: true });
     if (then !== undefined && happened === null && until?.test(stderr)) happened = then();
     else if (then === undefined && until?.test(stderr)) {
-      // nsenter and env replace themselves with the program, so this is its process id.
+      // nsenter and env both exec the program, so the signal reaches the program itself.
       child.kill("SIGKILL");
       break;
     }

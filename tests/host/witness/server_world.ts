@@ -73,7 +73,7 @@ export async function openHome(
   const port = witnessServerPort({ home, nexus, self, memory: seen });
   const opened = await answer<Disk | DiskFailure>(
     (reply) => reply,
-    (done) => port.open(homeName(home), done, { anew: accepts }),
+    (done) => port.open(homeName(home), done, { acceptsRollback: accepts }),
   );
   return "failure" in opened ? opened : new Hand((reply) => reply, opened);
 }

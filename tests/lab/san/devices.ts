@@ -132,7 +132,7 @@ lab("lio", "a hung target is reported as hung, and blocks nothing else", async (
     kind: "disk",
     disk: 0,
     tag: 1,
-    call: { call: "open", path: placeA, anew: false },
+    call: { call: "open", path: placeA, acceptsRollback: false },
   });
   await until("the disk opens", 30, () => told(1) !== null);
   await array.freeze();
