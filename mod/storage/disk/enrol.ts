@@ -75,9 +75,9 @@ export type Opening =
 
 /** Opens the disk at `path` and reads its label. */
 export function* openDisk(path: string, context: StorageContext): Procedure<Opening> {
-  // This node may accept a witness that was rolled back or replaced
-  // only while the witness has no vote and this node has peers. A lone node needs no witness, and
-  // after a restore from a backup it may still point to the witness of another cluster.
+  // This node may accept a witness that was rolled back or replaced only while the witness has no
+  // vote and this node has peers. A lone node needs no witness, and after a restore from a backup
+  // it may still point to the witness of another cluster.
   const acceptsRollback = context.spec.witness === null && context.peers().length > 0;
   const opened = yield { call: "open", path, acceptsRollback };
   if (opened.result !== "opened") return failed(failureText(opened));
