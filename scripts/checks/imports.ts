@@ -10,8 +10,8 @@
 /** What the directory of each core in `mod/` may import. */
 const STREAM_MAY = ["base", "streams.ts", "host/ports.ts"];
 /**
- * What each directory of `mod/`, or a single file, may import. If a file has its own entry, the
- * entry of its directory does not apply to the file.
+ * What each directory of `mod/`, or a single file, may import. If a file or a subdirectory has its
+ * own entry, the entry of the directory above does not apply to it.
  */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: [],
@@ -30,6 +30,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "host/guest_port.ts": ["base", "host/tcp_port.ts"],
   "host/tcp_port.ts": ["base"],
   "host/database_failure.ts": ["base"],
+  "host/tail": ["base", "host/ports.ts"],
   heartbeat: STREAM_MAY,
   config: STREAM_MAY,
   ha: STREAM_MAY,
@@ -51,9 +52,10 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "host/address_port.ts",
     "host/guest_port.ts",
     "host/fence_port.ts",
+    "host/tail",
   ],
   sim: [
-    ...["base", "streams.ts", "host/ports.ts", "node", "runtime"],
+    ...["base", "streams.ts", "host/ports.ts", "host/tail", "node", "runtime"],
     ...["heartbeat", "config", "ha", "storage", "join"],
   ],
   daemon: [
@@ -88,7 +90,8 @@ function isDriver(path: string): boolean {
 }
 
 function rowOf(path: string): string {
-  return path in MAY_IMPORT ? path : path.split("/")[0] ?? "";
+  const [top = "", below] = path.split("/");
+  return [path, `${top}/${below}`].find((row) => row in MAY_IMPORT) ?? top;
 }
 
 /** One file's imports, all relative to `mod/`. */

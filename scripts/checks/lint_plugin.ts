@@ -8,10 +8,15 @@
 /** Directories of `mod/` that may do I/O. */
 export const OUTSIDE: readonly string[] = ["host", "daemon", "api", "cli", "demo"];
 /**
- * Parts of these directories that must still be pure: interfaces, and the encoding of SCSI
- * commands.
+ * Parts of these directories that must still be pure: interfaces, the encoding of SCSI commands,
+ * and the logic of the log's tail file.
  */
-export const PURE_INSIDE: readonly string[] = ["host/ports.ts", "host/disk_port.ts", "host/scsi/"];
+export const PURE_INSIDE: readonly string[] = [
+  "host/ports.ts",
+  "host/disk_port.ts",
+  "host/scsi/",
+  "host/tail/",
+];
 /** The two files through which pure code reaches the runtime's hashes and ciphers. */
 export const DOORS: readonly string[] = ["base/codec/checksum.ts", "base/codec/seal.ts"];
 

@@ -104,7 +104,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "entries that were removed from the log come back from its tail",
-    file: "host/linux/database/log_tail.ts",
+    file: "host/tail/log_tail.ts",
     find: "const restart = truncateFrom !== undefined || install",
     put: "const restart = install",
     shape: "tests/host/database/log_tail_test.ts",
@@ -112,7 +112,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a damaged record of the log's tail treated as its end",
-    file: "host/linux/database/tail_format.ts",
+    file: "host/tail/tail_format.ts",
     find: "if (recordAt(bytes, later, epoch) === null) continue;",
     put: "if (recordAt(bytes, later, epoch) !== undefined) continue;",
     shape: "tests/host/database/log_tail_test.ts",

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { failureCode } from "../../../mod/host/database_failure.ts";
 import { DATABASE_NAME, linuxDatabase } from "../../../mod/host/linux/database/port.ts";
 import { DatabaseFile } from "../../../mod/host/linux/database/store.ts";
-import { TAIL_BYTES, TAIL_SUFFIX } from "../../../mod/host/linux/database/tail_format.ts";
+import { TAIL_BYTES, TAIL_SUFFIX } from "../../../mod/host/tail/tail_format.ts";
 import type { Database } from "../../../mod/host/ports.ts";
 import { applied, entry } from "../../contract/database_suite.ts";
 

@@ -12,7 +12,7 @@ import {
   recordSize,
   TAIL_SUFFIX,
   writeRecord,
-} from "../../../mod/host/linux/database/tail_format.ts";
+} from "../../../mod/host/tail/tail_format.ts";
 import type { Database, DatabaseBatch, StoredEntry } from "../../../mod/host/ports.ts";
 import { Prng } from "../../../mod/base/prng.ts";
 import { applied, entry } from "../../contract/database_suite.ts";

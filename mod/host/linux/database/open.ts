@@ -33,7 +33,7 @@ import {
 } from "./rows.ts";
 import { readSeal, type Seal, SEAL_SUFFIX, staleness, writeSeal } from "./generation_file.ts";
 import { takeTail } from "./tail_epoch.ts";
-import { TAIL_SUFFIX } from "./tail_format.ts";
+import { TAIL_SUFFIX } from "../../tail/tail_format.ts";
 import { mustHold, syncDirectory } from "../fs/atomic_write.ts";
 import {
   INDEX_SUFFIX,

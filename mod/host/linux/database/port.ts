@@ -16,12 +16,14 @@ import type {
   StoredLocks,
   VerifyDone,
 } from "../../ports.ts";
+import { type CommitDone, CommitRouter } from "../../tail/commit_router.ts";
+import { LogTail, type Transaction } from "../../tail/log_tail.ts";
 import { HISTORY_LIMITS, type HistoryLimits } from "./history.ts";
-import { LogTail, type Transaction } from "./log_tail.ts";
 import { packBatch, type PackedBatch } from "./packed_batch.ts";
 import { type PackedState, packRequests, packRows } from "./packed_state.ts";
 import { failureCode, stateFailureCode } from "../../database_failure.ts";
 import { DatabaseFile } from "./store.ts";
+import { LinuxTailFile } from "./tail_file.ts";
 import { buffersOf, type DatabaseAnswer, type DatabaseRequest } from "./worker_messages.ts";
 
 /** Name of the database in the state directory; SQLite's `-wal` and `-shm` files are beside it. */
@@ -69,7 +71,6 @@ export interface LinuxDatabasePort extends DatabasePort {
 }
 
 type HistoryDone = Parameters<Database["history"]>[1];
-type CommitDone = Parameters<Database["commit"]>[1];
 
 /** Options for opening a database. */
 export interface LinuxDatabaseOptions {
@@ -120,28 +121,14 @@ class WorkerDatabase implements Database {
   readonly #done: DatabaseOpened;
   readonly #commits = new Map<number, CommitDone>();
   readonly #reads = new Map<number, HistoryDone>();
+  readonly #router = new CommitRouter((transaction, done) => this.#send(transaction, done));
   #worker: Worker | null = null;
   #verify: VerifyDone | null = null;
   /**
    * The tail file, which holds the newest log entries; null if every commit goes directly to the
    * database.
    */
-  #tail: LogTail | null = null;
-  /**
-   * Commits that wait for the current write to the tail file, which holds the newest log entries;
-   * null if no write is in progress.
-   */
-  #behind: { readonly batch: DatabaseBatch; readonly done: CommitDone }[] | null = null;
-  /**
-   * Number of database transactions in progress that change the log or invalidate the journal of
-   * its newest entries (`config.db-tail`). Later log entries must wait for these transactions.
-   */
-  #ordered = 0;
-  /**
-   * Resolves when the last write to the tail file, which holds the newest log entries, has
-   * completed.
-   */
-  #written = Promise.resolve();
+  #tailFile: LinuxTailFile | null = null;
   #number = 0;
   #opened = false;
   #closed = false;
@@ -155,47 +142,7 @@ class WorkerDatabase implements Database {
 
   commit(batch: DatabaseBatch, done: CommitDone): void {
     assert(this.#opened && !this.#closed, "A batch is committed only while the database is open");
-    if (this.#behind !== null) return void this.#behind.push({ batch, done });
-    const written = this.#ordered === 0 ? this.#tail?.append(batch) ?? null : null;
-    if (written === null) return this.#transact(batch, done);
-    this.#behind = [];
-    this.#written = written.then((ok) => this.#appended(ok, done));
-  }
-
-  #appended(ok: boolean, done: CommitDone): void {
-    if (this.#closed) return this.#dropTail();
-    const behind = this.#behind ?? [];
-    this.#behind = null;
-    if (!ok && this.#tail !== null) {
-      // Writing the log entries to the journal (`config.db-tail`) failed, so commit them to the
-      // database instead. If that fails too, the database reports what is wrong with the disk.
-      this.#send(this.#tail.retire(), done);
-      this.#dropTail();
-    }
-    for (const next of behind) this.commit(next.batch, next.done);
-    if (ok) done(null);
-  }
-
-  #dropTail(): void {
-    this.#tail?.close();
-    this.#tail = null;
-  }
-
-  /**
-   * Commits a batch to the database itself, along with all log entries that so far exist only in
-   * the journal (`config.db-tail`).
-   */
-  #transact(batch: DatabaseBatch, done: CommitDone): void {
-    const all = this.#tail?.transactions(batch) ?? [{ batch, epoch: null }];
-    const isOrdered = !isDerived(batch) || all.some(({ epoch }) => epoch !== null);
-    if (isOrdered) this.#ordered++;
-    const onDone: CommitDone = (failure) => {
-      if (isOrdered) this.#ordered--;
-      done(failure);
-    };
-    for (const [at, each] of all.entries()) {
-      this.#send(each, at === all.length - 1 ? onDone : () => {});
-    }
+    this.#router.commit(batch, done);
   }
 
   #send({ batch, epoch }: Transaction, done: CommitDone): void {
@@ -232,11 +179,7 @@ class WorkerDatabase implements Database {
    */
   close(): void {
     if (this.#closed) return;
-    // Commit the log entries that exist only in the journal (`config.db-tail`), and the batches
-    // that are queued behind a write to that file.
-    if (this.#tail?.isAhead) this.#transact({}, () => {});
-    for (const { batch, done } of this.#behind ?? []) this.#transact(batch, done);
-    if (this.#behind === null) this.#dropTail();
+    this.#router.close();
     this.#closed = true;
     this.#commits.clear();
     this.#reads.clear();
@@ -244,7 +187,7 @@ class WorkerDatabase implements Database {
     if (this.#worker === null) return;
     const { path } = this.#opening;
     const gone = new Promise<void>((resolve) => this.#gone = resolve);
-    const closing = Promise.all([gone, this.#written]).then(() => {
+    const closing = Promise.all([gone, this.#tailFile?.written]).then(() => {
       if (CLOSING.get(path) === closing) CLOSING.delete(path);
     });
     CLOSING.set(path, closing);
@@ -299,7 +242,10 @@ class WorkerDatabase implements Database {
   #onOpened({ content, epoch }: Extract<DatabaseAnswer, { readonly kind: "opened" }>): void {
     this.#opened = true;
     const last = content.entries.at(-1)?.index ?? content.base.index;
-    if (epoch !== null) this.#tail = LogTail.open(this.#opening.path, epoch, last);
+    if (epoch !== null) {
+      this.#tailFile = LinuxTailFile.open(this.#opening.path);
+      if (this.#tailFile !== null) this.#router.use(new LogTail(this.#tailFile, epoch, last));
+    }
     this.#done(content);
   }
 
@@ -359,12 +305,4 @@ function* bytesIn(
 ): Iterable<{ readonly buffer: ArrayBufferLike }> {
   if (packed !== null) yield* [packed.numbers, packed.data];
   if (state !== null) yield* [state.rows.numbers, state.rows.data, state.requests.indexes];
-}
-
-/**
- * True for a batch that only stores applied changes or compacts the log. It changes neither the end
- * of the log nor anything that this node's Raft vote depends on.
- */
-function isDerived(batch: DatabaseBatch): boolean {
-  return Object.keys(batch).every((part) => part === "applied" || part === "compact");
 }

@@ -16,19 +16,13 @@
 import type { DatabaseSync } from "node:sqlite";
 import { crc32 } from "../../../base/codec/checksum.ts";
 import type { StoredEntry } from "../../ports.ts";
+import { BLOCK_BYTES, EPOCH_MAX, TAIL_BYTES, TAIL_SUFFIX } from "../../tail/tail_format.ts";
+import { recoverTail } from "../../tail/tail_recovery.ts";
 import { syncDirectory } from "../fs/atomic_write.ts";
 import { folderOf } from "../fs/files.ts";
 import { pragma } from "./disk_reserve.ts";
 import { Damage, entryCrc, readMeta } from "./rows.ts";
 import { FORM, FORM_TAIL } from "./schema.ts";
-import {
-  BLOCK_BYTES,
-  EPOCH_MAX,
-  nextEpoch,
-  readTail,
-  TAIL_BYTES,
-  TAIL_SUFFIX,
-} from "./tail_format.ts";
 
 /**
  * Prepares the tail file (a journal of the newest log entries) for the database at `path`. Returns
@@ -93,28 +87,18 @@ export function takeTail(database: DatabaseSync, path: string): void {
   if (pragma(database.prepare("PRAGMA user_version")) !== FORM_TAIL) return;
   const epoch = pragma(database.prepare("PRAGMA application_id"));
   const bytes = bytesOf(`${path}${TAIL_SUFFIX}`);
-  const found = readTail(bytes, epoch);
-  if (typeof found === "string") throw new Damage(found);
-  // If the journal has records from the next epoch (generation), the transaction that began that
-  // epoch was committed. The database lacks that transaction, so it must be an older copy.
-  if (readTail(bytes, nextEpoch(epoch)).length > 0) {
-    throw new Damage("the database is older than its tail file");
-  }
   const end = Math.max(readMeta(database)?.base ?? 0, lastIndex(database));
-  const entries = found.filter(({ index }) => index > end);
+  const entries = recoverTail(bytes, epoch, end);
+  if (typeof entries === "string") throw new Damage(entries);
   inTransaction(database, () => {
-    putEntries(database, entries, end);
+    putEntries(database, entries);
     endTail(database);
   });
 }
 
-function putEntries(database: DatabaseSync, entries: readonly StoredEntry[], end: number): void {
+function putEntries(database: DatabaseSync, entries: readonly StoredEntry[]): void {
   const put = database.prepare("INSERT INTO log VALUES (?, ?, ?, ?)");
-  for (const [at, entry] of entries.entries()) {
-    const next = end + 1 + at;
-    if (entry.index !== next) throw new Damage(`log entry ${next} is missing`);
-    put.run(next, entry.term, entry.body, entryCrc(entry));
-  }
+  for (const entry of entries) put.run(entry.index, entry.term, entry.body, entryCrc(entry));
 }
 
 function inTransaction(database: DatabaseSync, body: () => void): void {

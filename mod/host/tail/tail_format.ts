@@ -15,8 +15,8 @@
  *
  * @module
  */
-import { crc32 } from "../../../base/codec/checksum.ts";
-import type { StoredEntry } from "../../ports.ts";
+import { crc32 } from "../../base/codec/checksum.ts";
+import type { StoredEntry } from "../ports.ts";
 
 /** Suffix of the file with the newest log entries, which is beside the database. */
 export const TAIL_SUFFIX = "-tail";

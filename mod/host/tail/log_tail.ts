@@ -1,22 +1,32 @@
 /**
  * Appends the newest Raft log entries to the tail file, a journal beside the database that avoids
- * the cost of a database transaction for every commit. The node's own thread starts each write,
- * which then waits for the disk on a background thread; such a thread wakes up much faster than a
- * Worker. `tail_format.ts` describes the file.
+ * the cost of a database transaction for every commit. This module decides what is
+ * written where, and when a new epoch begins; a {@link TailFile} does the I/O. `tail_format.ts`
+ * describes the file.
  *
  * @module
  */
-import type { DatabaseBatch, StoredEntry } from "../../ports.ts";
-import { fileLibrary, O_CLOEXEC, O_DSYNC, O_RDWR } from "../../ffi/file.ts";
-import { cString } from "../../ffi/libc.ts";
-import {
-  nextEpoch,
-  RECORD_BYTES_MAX,
-  recordSize,
-  TAIL_BYTES,
-  TAIL_SUFFIX,
-  writeRecord,
-} from "./tail_format.ts";
+import type { DatabaseBatch, StoredEntry } from "../ports.ts";
+import { nextEpoch, RECORD_BYTES_MAX, recordSize, writeRecord } from "./tail_format.ts";
+
+/** A write of the first `length` bytes of `buffer` to the file offset `at`. */
+export interface TailWrite {
+  readonly buffer: Uint8Array<ArrayBuffer>;
+  readonly length: number;
+  readonly at: number;
+}
+
+/** The preallocated file that a {@link LogTail} writes to. */
+export interface TailFile {
+  /** Size of the file, in bytes. */
+  readonly size: number;
+  /**
+   * Starts a write, and later calls `done` with true if it is durable, or false if it failed. The
+   * buffer does not change until then.
+   */
+  write(write: TailWrite, done: (ok: boolean) => void): void;
+  close(): void;
+}
 
 /** A database transaction that the caller must commit. */
 export interface Transaction {
@@ -30,7 +40,7 @@ export interface Transaction {
 
 /** The tail file, which holds the newest log entries until they are committed to the database. */
 export class LogTail {
-  readonly #file: number;
+  readonly #file: TailFile;
   readonly #buffer = new Uint8Array(RECORD_BYTES_MAX);
   #epoch: number;
   #number = 0;
@@ -41,45 +51,31 @@ export class LogTail {
   /** Log entries that are in the journal (`config.db-tail`) but not yet in the database. */
   #pending: StoredEntry[] = [];
 
-  private constructor(file: number, epoch: number, last: number) {
+  /** `last` is the index of the last log entry. */
+  constructor(file: TailFile, epoch: number, last: number) {
     this.#file = file;
     this.#epoch = epoch;
     this.#last = last;
   }
 
   /**
-   * Opens the tail file, a journal of the newest log entries, for the database at `path`. Returns
-   * null on failure, in which case every commit must use a database transaction. `last` is the
-   * index of the last log entry.
-   */
-  static open(path: string, epoch: number, last: number): LogTail | null {
-    const name = cString(`${path}${TAIL_SUFFIX}`);
-    const file = fileLibrary().open(name, O_RDWR | O_DSYNC | O_CLOEXEC, 0);
-    return file < 0 ? null : new LogTail(file, epoch, last);
-  }
-
-  /**
    * Writes a batch of changes to the journal (`config.db-tail`) if it only appends log entries.
-   * Returns null if the batch needs a database transaction instead. Otherwise resolves to true once
-   * the entries are durable, or to false if the write failed. Only one write may be in progress at
-   * a time.
+   * Returns false if the batch needs a database transaction instead. Otherwise `done` is called
+   * with true once the entries are durable, or with false if the write failed. Only one write may
+   * be in progress at a time.
    */
-  append({ entries = [], ...rest }: DatabaseBatch): Promise<boolean> | null {
-    if (entries[0]?.index !== this.#last + 1 || Object.keys(rest).length > 0) return null;
+  append({ entries = [], ...rest }: DatabaseBatch, done: (ok: boolean) => void): boolean {
+    if (entries[0]?.index !== this.#last + 1 || Object.keys(rest).length > 0) return false;
     const size = recordSize(entries);
-    if (size > RECORD_BYTES_MAX || this.#end + size > TAIL_BYTES) return null;
+    if (size > RECORD_BYTES_MAX || this.#end + size > this.#file.size) return false;
     writeRecord(this.#buffer, { epoch: this.#epoch, number: this.#number }, entries);
-    const at = BigInt(this.#end);
+    const at = this.#end;
     this.#number++;
     this.#end += size;
     this.#last += entries.length;
     for (const entry of entries) this.#pending.push(entry);
-    return this.#write(size, at);
-  }
-
-  async #write(size: number, at: bigint): Promise<boolean> {
-    const { pwriteLater } = fileLibrary();
-    return Number(await pwriteLater(this.#file, this.#buffer, BigInt(size), at)) === size;
+    this.#file.write({ buffer: this.#buffer, length: size, at }, done);
+    return true;
   }
 
   /** True if the journal (`config.db-tail`) has log entries that the database still lacks. */
@@ -109,7 +105,7 @@ export class LogTail {
     // Entries that are removed from the log must not be restored from the tail file after a crash,
     // so begin a new epoch (generation) of that file, which invalidates all its records.
     const restart = truncateFrom !== undefined || install !== undefined ||
-      this.#end > TAIL_BYTES / 2;
+      this.#end > this.#file.size / 2;
     const epoch = restart ? this.#restart() : null;
     if (pending.length === 0) return [{ batch, epoch }];
     // Installing another replica's state replaces the log, so it needs a separate transaction.
@@ -131,12 +127,12 @@ export class LogTail {
 
   /** Closes the file. Must not be called while a write is in progress. */
   close(): void {
-    fileLibrary().close(this.#file);
+    this.#file.close();
   }
 }
 
 /** Returns the index of the last log entry after a batch. */
-function lastAfter(last: number, { truncateFrom, entries, install }: DatabaseBatch): number {
+export function lastAfter(last: number, { truncateFrom, entries, install }: DatabaseBatch): number {
   const kept = truncateFrom === undefined ? last : Math.min(last, truncateFrom - 1);
   const added = entries?.at(-1)?.index ?? kept;
   if (install === undefined) return added;
