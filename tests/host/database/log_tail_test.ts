@@ -133,6 +133,12 @@ class Running {
     assert.equal(await promise, null);
   }
 
+  /** Resolves to true if the database has failed, once it has handled all earlier requests. */
+  hasFailed(): Promise<boolean> {
+    const ask = { below: 1, from: 0, limit: 1, undo: false };
+    return new Promise((done) => this.#database?.history(ask, (page) => done("failure" in page)));
+  }
+
   async stop(): Promise<void> {
     this.#database?.close();
     await this.#port.settled();
@@ -196,6 +202,17 @@ Deno.test("a crash after any commit preserves every acknowledged entry", async (
       wanted.push(entry(index));
       assert.deepEqual(entriesIn(node.crashed()), wanted);
     }
+  });
+});
+
+Deno.test("an entry that is acknowledged after the seal could not be written survives", async () => {
+  await running(async (node) => {
+    // As on a full disk, no new seal can be created, but the preallocated files still take writes.
+    Deno.mkdirSync(`${node.folder}/${DATABASE_NAME}-seal.new`);
+    let index = 1;
+    while (!await node.hasFailed()) await node.commit(applied(index++));
+    await node.commit({ entries: [entry(index)] });
+    assert.deepEqual(entriesIn(node.crashed()).at(-1), entry(index));
   });
 });
 

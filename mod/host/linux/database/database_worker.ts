@@ -122,6 +122,7 @@ function tendSeal(): void {
 
 function fail(error: unknown): string {
   whyClosed = whyFailed(filePath, error);
+  file?.markFailed();
   closeFile();
   return whyClosed;
 }

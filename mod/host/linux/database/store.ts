@@ -82,7 +82,7 @@ export class DatabaseFile {
    * an older copy. That file is not rewritten until the node has decided whether data was lost.
    */
   #unproven: boolean;
-  /** True after a failed commit, when the state cached in memory may differ from that on disk. */
+  /** True after a failure, when the state cached in memory may differ from that on disk. */
   #broken = false;
 
   private constructor(
@@ -239,9 +239,16 @@ export class DatabaseFile {
   }
 
   /**
-   * Closes the database, which must contain all log entries. Unless a commit has failed, the last
-   * log index is also recorded in a second file (the seal file), so that a rollback can be
-   * detected.
+   * Keeps {@link close} from recording a clean shutdown. After a failure the node may still append
+   * entries to the tail file and acknowledge them, so the next daemon must read that file.
+   */
+  markFailed(): void {
+    this.#broken = true;
+  }
+
+  /**
+   * Closes the database. Unless it has failed, it must contain all log entries, and the last log
+   * index is also recorded in a second file (the seal file), so that a rollback can be detected.
    */
   close(): void {
     if (this.#broken) return this.#database.close();
