@@ -88,6 +88,8 @@ function play(copy: string, mutant: Mutant): Promise<Deno.CommandOutput> {
     args: typeof mutant.shape === "string" ? testOf(mutant.shape, mutant.only) : [
       ...[...RUN_SEEDS, `scripts/${mutant.simulator ?? "sim.ts"}`, "--quiet"],
       ...["--seed", String(mutant.from ?? 1)],
+      // A mutant's seeds were chosen without tail files, unless its own flags ask for them.
+      ...(mutant.simulator === undefined ? ["--tail", "off"] : []),
       ...["--count", String(mutant.seeds), ...mutant.shape],
     ],
     cwd: copy,

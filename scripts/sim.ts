@@ -10,6 +10,8 @@
  * `--groups` runs groups of resources that depend on each other.
  * `--switches` gives hosts fence devices, which fail in all possible ways. `--usual` runs three
  * nodes and a pair with a witness, with `--count` seeds of each; `--jobs N` runs N seeds at a time.
+ * `--tail all` gives every host a tail file for its newest log entries, and `--tail off` none. The
+ * default is `some`, which means most hosts in half of the seeds; for crowds and groups it is `off`.
  * With `deno run --import-map scripts/sim/fast_crypto.json`, a fast stand-in replaces the
  * encryption.
  *
@@ -17,7 +19,7 @@
  */
 import { parseArgs } from "node:util";
 import { profileNamed } from "../mod/base/timing.ts";
-import type { ClusterShape } from "../mod/sim/mod.ts";
+import { type ClusterShape, TAIL_MODES, type TailMode } from "../mod/sim/mod.ts";
 import { describe, flagsOf, planOf, playSeed, tellSeed } from "./sim/seed.ts";
 import type { SeedAsk, SeedResult, SeedSums } from "./sim/seed.ts";
 
@@ -32,6 +34,7 @@ const { values } = parseArgs({
     crowd: { type: "boolean", default: false },
     groups: { type: "boolean", default: false },
     switches: { type: "boolean", default: false },
+    tail: { type: "string" },
     usual: { type: "boolean", default: false },
     jobs: { type: "string", default: "1" },
     verbose: { type: "boolean", default: false },
@@ -40,6 +43,7 @@ const { values } = parseArgs({
 });
 const { crowd, groups, quiet } = values;
 const switches = values.switches ? { switches: true } : {};
+const tail = tailModeNamed(values.tail ?? (crowd || groups ? "off" : "some"));
 const first = Number(values.seed);
 const count = Number(values.count);
 const profile = profileNamed(values.profile);
@@ -51,6 +55,12 @@ const shapes: readonly ClusterShape[] = values.usual
  * would show nothing new.
  */
 const FAILED_MAX = quiet ? 1 : 3;
+
+function tailModeNamed(name: string): TailMode {
+  const mode = TAIL_MODES.find((each) => each === name);
+  if (mode === undefined) throw new Error(`--tail takes one of: ${TAIL_MODES.join(", ")}`);
+  return mode;
+}
 
 /** The results of all seeds of one cluster shape. */
 class Tally {
@@ -79,7 +89,7 @@ class Tally {
     const { recoveries = 0, sections = 0, operations = 0, struck = 0 } = rest;
     console.log(
       `${this.#played} seeds (${
-        flagsOf({ shape: this.shape, crowd, groups })
+        flagsOf({ shape: this.shape, crowd, groups, tail })
       }): ${this.failed} failed; ` +
         `${simulated.toFixed(0)} s simulated in ${seconds.toFixed(1)} s ` +
         `(${(simulated / seconds).toFixed(0)} x), ${events} events, ` +
@@ -87,6 +97,18 @@ class Tally {
         `${snapshots} snapshots, ${recoveries} recoveries, ${sections} sections under a lock, ` +
         `${crowd || groups ? `${struck} faults of a manager, ` : ""}` +
         `${operations} operations put in order in ${checkingMs.toFixed(0)} ms`,
+    );
+    if (tail !== "off") this.#printTail();
+  }
+
+  #printTail(): void {
+    const { tailAppends = 0, tailEpochs = 0, tailRecoveries = 0, tailTorn = 0 } = this.#sums;
+    const { tailFailed = 0, tailSpoiled = 0, tailRefused = 0 } = this.#sums;
+    console.log(
+      `  tail files: ${tailAppends} appends, ${tailEpochs} epoch changes, ` +
+        `${tailRecoveries} recoveries with entries only in the tail, ${tailTorn} torn writes, ` +
+        `${tailFailed} failed writes, ${tailSpoiled} records lost or damaged, ` +
+        `${tailRefused} files refused`,
     );
   }
 }
@@ -99,7 +121,7 @@ function* queue(): Generator<{ readonly tally: Tally; readonly ask: SeedAsk }> {
   for (const tally of tallies) {
     for (let seed = first; seed < first + count; seed++) {
       if (tally.failed >= FAILED_MAX) break;
-      yield { tally, ask: { seed, shape: tally.shape, crowd, groups, quiet } };
+      yield { tally, ask: { seed, shape: tally.shape, crowd, groups, tail, quiet } };
     }
   }
 }

@@ -69,7 +69,12 @@ export class Checks {
       const key = `${to} ${from}`;
       this.#got.set(key, Math.max(this.#got.get(key) ?? 0, sentAt));
     };
-    for (const node of cluster.all) node.host.watchdog.onPet = () => this.#onPet(node);
+    for (const node of cluster.all) {
+      node.host.watchdog.onPet = () => this.#onPet(node);
+      node.host.store.tail.onViolation = (what) => {
+        this.fail("a log is recovered as it was written", `${node.name}: ${what}`);
+      };
+    }
   }
 
   /** Virtual time at which this node sent the newest heartbeat that any other host received. */

@@ -31,6 +31,8 @@ export {
 } from "./simulation.ts";
 export { runResources } from "./admin.ts";
 export { drawPlan, type RunPlan } from "./runs/plan.ts";
+export { TAIL_MODES, type TailMode, withTail } from "./tail/tail_plan.ts";
+export type { TailCounts } from "./tail/host_tail.ts";
 export { drawGroups } from "./runs/groups_plan.ts";
 export { drawCrowd, printCrowdRule, printDcFault, printProperties } from "./runs/crowd_plan.ts";
 export { NAMES_KEY, type Recorded, type RecordedInput } from "./runs/registers.ts";

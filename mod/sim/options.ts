@@ -7,6 +7,7 @@ import { CONFIG_LIMITS } from "../config/mod.ts";
 import { CLOCK_DRIFT_RATIO } from "../base/timing.ts";
 import type { Millis } from "../base/time.ts";
 import type { Prng } from "../base/prng.ts";
+import { TAIL_BYTES } from "../host/tail/tail_format.ts";
 
 /** Lower and upper limit; every value between them is equally likely. */
 export type Range = readonly [low: number, high: number];
@@ -85,6 +86,14 @@ export interface WorldOptions {
   readonly databaseSlowMs: Range;
   /** Probability that a commit in flight at a crash is durable; otherwise it is lost. */
   readonly databaseCrashDurable: number;
+  /**
+   * Probability that a new daemon begins to use a tail file for the newest log entries, if its host
+   * has not used one yet. If it is 0, no database writes entries beside its transactions.
+   */
+  readonly tailFileShare: number;
+  /** Size of a tail file: a multiple of its block size. */
+  readonly tailFileBytes: number;
+  readonly tailWriteMs: Range;
 
   /**
    * How many bytes of applied Raft log entries a node aims to keep when it compacts its log.
@@ -165,6 +174,9 @@ export const DEFAULTS: WorldOptions = {
   databaseSlow: 0.005,
   databaseSlowMs: [20, 150],
   databaseCrashDurable: 0.5,
+  tailFileShare: 0,
+  tailFileBytes: TAIL_BYTES,
+  tailWriteMs: [0.1, 2],
   logTailBytes: CONFIG_LIMITS.tailBytes,
   logTailEntries: CONFIG_LIMITS.tailEntries,
   logTailBytesMax: CONFIG_LIMITS.tailBytesMax,

@@ -12,6 +12,9 @@ import {
   type RunPlan,
   runResources,
   type RunResult,
+  type TailCounts,
+  type TailMode,
+  withTail,
 } from "../../mod/sim/mod.ts";
 import * as sealing from "../../mod/base/codec/seal.ts";
 import { checkRecorded } from "../../tests/linear/recorded.ts";
@@ -24,12 +27,14 @@ export interface SeedAsk {
   readonly crowd: boolean;
   /** True to simulate groups of resources, and dependencies between them. */
   readonly groups?: boolean;
+  /** Which hosts write their newest log entries to a tail file. */
+  readonly tail: TailMode;
   /** True to print a failure in one line. */
   readonly quiet: boolean;
 }
 
 /** Counts and durations from the run of one seed. */
-export interface SeedSums {
+export interface SeedSums extends Readonly<TailCounts> {
   readonly simulatedMs: number;
   readonly events: number;
   readonly acknowledged: number;
@@ -61,9 +66,9 @@ const TWICE = 25;
 const TRULY = 12;
 
 /** Generates the plan for a seed. */
-export function planOf({ seed, shape, crowd, groups }: SeedAsk): RunPlan {
-  if (groups === true) return drawGroups(seed, shape);
-  return crowd ? drawCrowd(seed, shape) : drawPlan(seed, shape);
+export function planOf({ seed, shape, crowd, groups, tail }: SeedAsk): RunPlan {
+  if (groups === true) return withTail(drawGroups(seed, shape), tail);
+  return withTail(crowd ? drawCrowd(seed, shape) : drawPlan(seed, shape), tail);
 }
 
 /** Runs one seed. */
@@ -153,10 +158,12 @@ function report(plan: RunPlan, ask: SeedAsk, { violations }: RunResult): string[
 
 /** Returns the command-line flags that select this kind of run. */
 export function flagsOf(
-  { shape, crowd, groups }: Pick<SeedAsk, "shape" | "crowd" | "groups">,
+  { shape, crowd, groups, tail }: Pick<SeedAsk, "shape" | "crowd" | "groups" | "tail">,
 ): string {
   const { nodes, witness, profile, switches } = shape;
-  const which = `--nodes ${nodes}${witness ? " --witness" : ""} --profile ${profile}`;
+  const which = `--nodes ${nodes}${
+    witness ? " --witness" : ""
+  } --profile ${profile} --tail ${tail}`;
   const flags = switches === true ? `${which} --switches` : which;
   if (groups === true) return `${flags} --groups`;
   return crowd ? `${flags} --crowd` : flags;

@@ -28,6 +28,7 @@ import type {
 } from "../../host/ports.ts";
 import { BadPlaces, type Lie } from "../runs/bad_places.ts";
 import type { World } from "../world.ts";
+import { HostTail } from "../tail/host_tail.ts";
 
 /**
  * Maximum number of transactions in the configuration change history. The real database limits the
@@ -66,6 +67,10 @@ interface Seal {
 export class DatabaseStore {
   readonly world: World;
   readonly prng: Prng;
+  /** The file beside the database that holds the newest log entries. */
+  readonly tail: HostTail;
+  /** The epoch of the valid records in the tail file; null if no record is valid. */
+  #epoch: number | null = null;
   #hard = { term: 0, vote: 0, diverged: false };
   #base = FROM_THE_BEGINNING;
   #spec: StoredSpec | null = null;
@@ -93,6 +98,7 @@ export class DatabaseStore {
   constructor(world: World, name: string) {
     this.world = world;
     this.prng = world.prng(`database ${name}`);
+    this.tail = new HostTail(world, name);
     this.#bad = new BadPlaces(world.prng(`lies ${name}`));
   }
 
@@ -107,10 +113,11 @@ export class DatabaseStore {
 
   /**
    * Makes the disk acknowledge one of the next commits without writing it, or after writing it to
-   * the wrong place in the database.
+   * the wrong place in the database or in its tail file.
    */
   lie(lie: Lie): void {
-    this.#bad.arm(lie);
+    if (this.#epoch !== null && this.tail.prng.chance(0.5)) this.tail.lie(lie);
+    else this.#bad.arm(lie);
   }
 
   /**
@@ -140,7 +147,7 @@ export class DatabaseStore {
    */
   get isWhole(): boolean {
     return this.#damage === null && this.#recovery === null && this.#bad.isEmpty &&
-      this.#failure?.kind !== "damaged";
+      this.tail.isWhole && this.#failure?.kind !== "damaged";
   }
 
   /** Number of damaged databases that were set aside. */
@@ -149,15 +156,18 @@ export class DatabaseStore {
   }
 
   /**
-   * Copies the database, but not its companion file for detecting rollbacks (the seal). Returns a
-   * function that restores the copy.
+   * Copies the database, but neither its tail file nor its companion file for detecting rollbacks
+   * (the seal). Returns a function that restores the copy.
    */
   copy(): () => void {
     const { content } = this.#tables();
     const history = new Map(this.#history);
     const since = this.#since;
+    const epoch = this.#epoch;
+    const { opens } = this.tail;
     return () => {
       this.#take(content);
+      this.#epoch = epoch;
       this.#history = new Map(history);
       this.#since = since;
       // If the database has not changed since it was copied, restoring the copy is not a rollback:
@@ -166,7 +176,14 @@ export class DatabaseStore {
       const seal = this.#seal;
       const same = seal === null || seal.nonce === nonce && seal.term === term &&
           seal.vote === vote && seal.applied <= applied && seal.last <= last;
-      if (!same) this.#damage ??= { damaged: "it is older than its seal file", kind: "older" };
+      // The real seal also counts how often the database was opened. That reveals a copy whose
+      // epoch belongs to an earlier daemon, and which would ignore the newer records.
+      if (!same || opens !== this.tail.opens) {
+        this.#damage ??= { damaged: "it is older than its seal file", kind: "older" };
+      }
+      // Note the damage now, so that the database does not count as whole until it is opened.
+      const found = epoch === null ? [] : this.tail.read(epoch, last);
+      if (typeof found === "string") this.#damage ??= { damaged: found, kind: "damaged" };
     };
   }
 
@@ -179,11 +196,14 @@ export class DatabaseStore {
     this.#history = new Map(other.#history);
     this.#since = other.#since;
     this.#seal = other.#seal;
+    this.#epoch = other.#epoch;
+    this.tail.replace(other.tail);
   }
 
   /** Replaces the database with a new, empty one. It must not be open in any daemon. */
   wipe(): void {
     this.#take(NOTHING);
+    this.tail.replace(null);
     this.#history.clear();
     this.#since = 0;
     this.#seal = null;
@@ -199,6 +219,7 @@ export class DatabaseStore {
     }
     this.#lost++;
     this.#take({ ...NOTHING, term, vote, recovery });
+    this.tail.replace(null);
     this.#history.clear();
     this.#since = 0;
     this.#damage = null;
@@ -218,6 +239,7 @@ export class DatabaseStore {
     this.#requests = new Map(requests.map((each) => [each.index, each]));
     this.#locks = new Map(locks.map((each) => [each.key, each]));
     this.#recovery = content.recovery;
+    this.#epoch = null;
   }
 
   #state(): Omit<Seal, "sealed"> {
@@ -240,6 +262,11 @@ export class DatabaseStore {
     this.#failure = why === null ? null : { why, kind };
   }
 
+  /** The error that all commits fail with at present; null if there is none. */
+  get lastingFailure(): string | null {
+    return this.#failure?.why ?? null;
+  }
+
   /** Makes only the next commit fail. */
   failOnce(): void {
     this.#failsOnce = true;
@@ -257,6 +284,7 @@ export class DatabaseStore {
 
   /** Returns a copy of the database's content, or a description of its damage. */
   content(): DatabaseContent | DatabaseDamage {
+    if (this.#damage === null && this.#failure === null) this.#takeTail();
     const found = this.#bad.found(this.#last());
     if (found !== null) this.#damage ??= { damaged: found, kind: "damaged" };
     else this.#bad.forgetEnd();
@@ -268,6 +296,29 @@ export class DatabaseStore {
       return { damaged: this.#failure.why, kind: this.#failure.kind, rescued };
     }
     return { damaged: "", kind: "damaged", ...this.#damage, rescued };
+  }
+
+  /** Moves the entries that exist only in the tail file into the database. */
+  #takeTail(): void {
+    const found = this.#epoch === null ? [] : this.tail.recover(this.#epoch, this.#last());
+    if (typeof found === "string") {
+      this.#damage = { damaged: found, kind: "damaged" };
+      return;
+    }
+    for (const entry of found) this.#put(entry);
+    this.#epoch = null;
+    this.tail.checkEnd(this.#last());
+  }
+
+  /** Returns the first epoch of a daemon that has opened the database; null if it uses no tail. */
+  beginTail(): number | null {
+    return this.#epoch = this.tail.begin();
+  }
+
+  /** Records a clean close: the database has all entries, so its tail file will not be read. */
+  endTail(): void {
+    this.#epoch = null;
+    this.tail.invalidate();
   }
 
   #tables(): { readonly content: DatabaseContent } {
@@ -301,8 +352,8 @@ export class DatabaseStore {
     };
   }
 
-  /** Applies one transaction atomically. */
-  apply(batch: DatabaseBatch): void {
+  /** Applies one transaction atomically; with `epoch`, it also begins that epoch of the tail. */
+  apply(batch: DatabaseBatch, epoch: number | null = null): void {
     const { hardState, truncateFrom, entries, applied, compact, install } = batch;
     const { recovery, sealed } = batch;
     this.#bad.note(batch, { entries: this.#entries, rows: this.#rows });
@@ -314,6 +365,10 @@ export class DatabaseStore {
     if (install !== undefined) this.#install(install);
     if (recovery !== undefined) this.#recovery = recovery;
     this.#seal = { ...this.#state(), sealed: sealed ?? this.#seal?.sealed ?? null };
+    if (epoch === null) return;
+    this.#epoch = epoch;
+    this.tail.invalidate();
+    this.tail.counts.tailEpochs++;
   }
 
   #apply(applied: NonNullable<DatabaseBatch["applied"]>): void {

@@ -8,53 +8,68 @@ import type {
   Database,
   DatabaseBatch,
   DatabaseBeginning,
+  DatabaseContent,
+  DatabaseDamage,
   DatabaseOpened,
   DatabasePort,
   HistoryPage,
   HistoryRequest,
   VerifyDone,
 } from "../../host/ports.ts";
+import type { CommitDone } from "../../host/tail/commit_router.ts";
+import type { Transaction } from "../../host/tail/log_tail.ts";
 import { type DatabaseStore, IO_ERROR } from "./database.ts";
 import type { Incarnation } from "./incarnation.ts";
+import {
+  type DatabaseOwner,
+  TailedDatabase,
+  type TransactionalDatabase,
+} from "../tail/tail_port.ts";
 import { draw, drawSlow } from "../options.ts";
 import { Happening } from "../world.ts";
 
 /** How long a check of the whole database takes. */
 const VERIFY_MS = 50;
 
-interface Commit {
-  readonly batch: DatabaseBatch;
-  readonly done: (failure: string | null) => void;
+interface Commit extends Transaction {
+  readonly done: CommitDone;
 }
 
 /** Opens the host's database for one daemon process. */
 export class SimDatabase implements DatabasePort {
-  readonly #store: DatabaseStore;
-  readonly #incarnation: Incarnation;
+  readonly #owner: DatabaseOwner;
 
-  constructor(store: DatabaseStore, incarnation: Incarnation) {
-    this.#store = store;
-    this.#incarnation = incarnation;
+  constructor(owner: DatabaseOwner) {
+    this.#owner = owner;
   }
 
   open(done: DatabaseOpened): Database {
-    return new OpenDatabase(this.#store, this.#incarnation, () => done(this.#store.content()));
+    return this.#open(() => this.#owner.store.content(), done);
   }
 
   renew(beginning: DatabaseBeginning, done: DatabaseOpened): Database {
-    return new OpenDatabase(
-      this.#store,
-      this.#incarnation,
-      () => done(this.#store.renew(beginning)),
-    );
+    return this.#open(() => this.#owner.store.renew(beginning), done);
+  }
+
+  #open(read: () => DatabaseContent | DatabaseDamage, done: DatabaseOpened): Database {
+    const { store, incarnation } = this.#owner;
+    const plain = new OpenDatabase(store, incarnation, () => {
+      const content = read();
+      if (!("damaged" in content)) tailed?.begin(content);
+      done(content);
+    });
+    const { tailFileShare } = store.world.options;
+    const tailed = tailFileShare > 0 ? new TailedDatabase(this.#owner, plain) : null;
+    return tailed ?? plain;
   }
 }
 
-class OpenDatabase implements Database {
+class OpenDatabase implements TransactionalDatabase {
   readonly #store: DatabaseStore;
   readonly #incarnation: Incarnation;
   readonly #commits: Commit[] = [];
   readonly #durable = new Happening(() => this.#onDurable());
+  #failed: string | null = null;
   #closed = false;
 
   constructor(store: DatabaseStore, incarnation: Incarnation, open: () => void) {
@@ -71,9 +86,17 @@ class OpenDatabase implements Database {
     );
   }
 
-  commit(batch: DatabaseBatch, done: (failure: string | null) => void): void {
+  get hasFailed(): boolean {
+    return this.#failed !== null;
+  }
+
+  commit(batch: DatabaseBatch, done: CommitDone): void {
+    this.transact({ batch, epoch: null }, done);
+  }
+
+  transact({ batch, epoch }: Transaction, done: CommitDone): void {
     if (this.#closed || !this.#incarnation.act()) return;
-    this.#commits.push({ batch, done });
+    this.#commits.push({ batch, epoch, done });
     if (this.#commits.length === 1) this.#begin();
   }
 
@@ -103,10 +126,19 @@ class OpenDatabase implements Database {
   close(): void {
     if (this.#closed || !this.#incarnation.alive) return;
     this.#closed = true;
-    for (const { batch } of this.#commits.splice(0)) {
-      if (this.#store.failure() === null) this.#store.apply(batch);
+    for (const { batch, epoch } of this.#commits.splice(0)) {
+      if (this.#failure() === null) this.#store.apply(batch, epoch);
     }
     this.#store.world.cancel(this.#durable);
+  }
+
+  /**
+   * Returns the error for the next transaction, or null. With tail files, a daemon has several
+   * transactions in flight, so as on Linux, all of them fail once one has.
+   */
+  #failure(): string | null {
+    if (this.#store.world.options.tailFileShare === 0) return this.#store.failure();
+    return this.#failed ??= this.#store.failure();
   }
 
   #begin(): void {
@@ -119,10 +151,12 @@ class OpenDatabase implements Database {
   #onDurable(): void {
     const commit = this.#commits[0];
     if (commit === undefined) return;
-    const failure = this.#store.failure();
+    const isFirst = this.#failed === null;
+    const failure = this.#failure();
     // After a failed fsync, the data may or may not be on the disk.
-    const isThere = failure === null || (failure === IO_ERROR && this.#store.prng.chance(0.5));
-    if (isThere) this.#store.apply(commit.batch);
+    const isThere = failure === null ||
+      (isFirst && failure === IO_ERROR && this.#store.prng.chance(0.5));
+    if (isThere) this.#store.apply(commit.batch, commit.epoch);
     this.#commits.shift();
     this.#incarnation.deliver(() => {
       // Start the next commit inside this callback, which is held back as long as the daemon is
@@ -139,9 +173,9 @@ class OpenDatabase implements Database {
   #crash(): void {
     const { world, prng } = this.#store;
     world.cancel(this.#durable);
-    for (const { batch } of this.#commits.splice(0)) {
-      if (this.#store.failure() !== null || !prng.chance(world.options.databaseCrashDurable)) break;
-      this.#store.apply(batch);
+    for (const { batch, epoch } of this.#commits.splice(0)) {
+      if (this.#failure() !== null || !prng.chance(world.options.databaseCrashDurable)) break;
+      this.#store.apply(batch, epoch);
     }
   }
 }

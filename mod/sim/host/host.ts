@@ -135,7 +135,7 @@ export class SimHost {
       random: { bytes: (length) => random.bytes(length) },
       udp: new SimUdp(udp, this.index, incarnation),
       tcp: new SimTcp(tcp, this.index, incarnation),
-      database: new SimDatabase(this.store, incarnation),
+      database: new SimDatabase({ store: this.store, incarnation, isPowered: () => this.#powered }),
       disk: new SimDiskPort(disks, this.index, incarnation),
       watchdog: new SimWatchdog(this.watchdog, incarnation),
       process: new SimProcesses(world, {

@@ -10,6 +10,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Lie } from "./bad_places.ts";
 import { SHARED_DISK, type SimCluster } from "../cluster.ts";
 import { IO_ERROR } from "../host/database.ts";
+import type { TailMoment } from "../tail/host_tail.ts";
 
 /** One fault, which begins at `at`. If it has a duration `ms`, it ends after that time. */
 export type Fault =
@@ -68,13 +69,24 @@ export type Fault =
     | { readonly fault: "lie"; readonly node: number; readonly lie: Lie; readonly ms: Millis }
     /** Nothing can be written to a host's own disk for `ms`, because it is full. */
     | { readonly fault: "full"; readonly node: number; readonly ms: Millis }
+    /** The power fails during the next write to the tail file, or its next change of epoch. */
+    | {
+      readonly fault: "power-in-tail";
+      readonly node: number;
+      readonly during: TailMoment;
+      readonly ms: Millis;
+    }
+    /** The next write to the tail file fails, but the database still works. */
+    | { readonly fault: "tail-error"; readonly node: number }
     | { readonly fault: "exit"; readonly resource: number }
     | { readonly fault: "sick"; readonly resource: number; readonly node: number }
   );
 
 /** Database faults, which are drawn separately from all other faults. */
 type StoreKind = "damage" | "rollback" | "full" | "io-error" | "lie";
-type Kind = Exclude<Fault["fault"], StoreKind>;
+/** Faults of the tail file, which `tail_plan.ts` draws. */
+type TailKind = "power-in-tail" | "tail-error";
+type Kind = Exclude<Fault["fault"], StoreKind | TailKind>;
 const STORE_KINDS = ["damage", "rollback", "full", "io-error", "lie", "lie"] as const;
 /** Maximum number of database faults in one run. */
 const STORE_FAULTS_MAX = 4;
@@ -267,12 +279,11 @@ export function strike(cluster: SimCluster, fault: Fault, struck: Struck): void 
       disks.setPath(fault.node, SHARED_DISK, fault.fault === "disk-hung" ? "hung" : "failing");
       later?.(() => disks.setPath(fault.node, SHARED_DISK, "ok"));
       return;
-    case "damage": {
-      const { seal } = fault;
-      if (!maySpare(cluster, fault.node, seal)) return;
-      host?.store.damage("a row fails its CRC-32", { seal });
-      return host?.crashDaemon();
-    }
+    case "power-in-tail":
+    case "tail-error":
+      return armTail(cluster, fault);
+    case "damage":
+      return damage(cluster, fault);
     case "rollback":
       return rollBack(cluster, fault);
     case "io-error":
@@ -295,6 +306,23 @@ export function strike(cluster: SimCluster, fault: Fault, struck: Struck): void 
         "drawn by the seed",
       );
   }
+}
+
+function armTail(cluster: SimCluster, fault: Extract<Fault, { fault: TailKind }>): void {
+  const { host } = cluster.node(fault.node);
+  const { tail } = host.store;
+  if (fault.fault === "tail-error") tail.failsOnce = true;
+  else tail.trap = { during: fault.during, strike: () => host.powerCut(fault.ms) };
+}
+
+/** Flips a bit in the node's database or in its tail file, and makes a new daemon read it. */
+function damage(cluster: SimCluster, { node, seal }: Extract<Fault, { fault: "damage" }>): void {
+  if (!maySpare(cluster, node, seal)) return;
+  const { host } = cluster.node(node);
+  const { tail } = host.store;
+  const isInTail = !seal && tail.prng.chance(0.5) && tail.damage();
+  if (!isInTail) host.store.damage("a row fails its CRC-32", { seal });
+  host.crashDaemon();
 }
 
 /** Cuts a node off: nothing that it sends arrives, and it receives nothing. */

@@ -15,12 +15,13 @@ import { strike, type Struck } from "./faults.ts";
 import { Forced } from "./forced.ts";
 import { Membership } from "./membership.ts";
 import { Mounts } from "../fuse/mounts.ts";
+import { noTailCounts, type TailCounts } from "../tail/host_tail.ts";
 import { CALM_MS, type RunPlan } from "./plan.ts";
 import { fenceAll } from "./power_faults.ts";
 import { type Recorded, Registers } from "./registers.ts";
 
 /** The result of a run. */
-export interface RunResult {
+export interface RunResult extends Readonly<TailCounts> {
   readonly violations: readonly Violation[];
   /** Hash of everything that happened in the run; equal runs have equal hashes. */
   readonly trace: number;
@@ -178,8 +179,17 @@ class Run {
       recoveries: this.#recoveries,
       sections: this.#mounts.sections,
       struck: this.#crowd.struck,
+      ...this.#tailCounts(),
       history: this.#forced.survivor === null ? this.#registers.history : [],
     };
+  }
+
+  #tailCounts(): TailCounts {
+    const sums = noTailCounts();
+    for (const key of Object.keys(sums) as (keyof TailCounts)[]) {
+      for (const { host } of this.#cluster.all) sums[key] += host.store.tail.counts[key];
+    }
+    return sums;
   }
 
   #strikes(): Struck {
@@ -215,6 +225,7 @@ class Run {
     for (const node of all) {
       if (node.spec !== null) node.host.powerOn();
       node.host.store.failCommits(null);
+      node.host.store.tail.trap = null;
       for (const id of this.#ids) site.plant.sicken(id, node.host.index, null);
     }
   }
