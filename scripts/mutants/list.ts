@@ -16,6 +16,7 @@ import { MIGRATION_MUTANTS } from "./migration.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
 import { PLACE_MUTANTS } from "./places.ts";
 import { RECOVERY_MUTANTS } from "./recovery.ts";
+import { TAIL_MUTANTS } from "./tail.ts";
 import { JOIN_MUTANTS } from "./join.ts";
 import { LOAD_MUTANTS } from "./load.ts";
 import { RULES_MUTANTS } from "./rules.ts";
@@ -247,6 +248,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PLACE_MUTANTS,
   ...DISK_MUTANTS,
   ...RECOVERY_MUTANTS,
+  ...TAIL_MUTANTS,
   ...RULES_MUTANTS,
   ...INTEGRITY_MUTANTS,
   ...AGENT_MUTANTS,
