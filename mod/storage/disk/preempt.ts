@@ -78,9 +78,9 @@ export class PendingAborts {
 
 /**
  * The reservation types for successive PREEMPT commands, tried until the victim's key is gone. More
- * than one is needed because, when asked to preempt the holder of the reservation, the Linux NVMe
- * target only changes the reservation's type and removes no registration. Once all registrants hold
- * the reservation, the next PREEMPT removes the victim.
+ * than one is needed because, when the sender itself holds the reservation, the Linux NVMe target
+ * only changes the reservation's type and removes no registration (`nvmet_pr_preempt`). Once all
+ * registrants hold the reservation, the next PREEMPT removes the victim.
  */
 const TYPES = [
   WRITE_EXCLUSIVE_REGISTRANTS,
