@@ -15,6 +15,7 @@ import { readSeal, staleness } from "../../host/linux/database/generation_file.t
 import { verifyFile } from "../../host/linux/database/verify.ts";
 import { DatabaseView } from "../../host/linux/database/read_only.ts";
 import { walFault } from "../../host/linux/database/wal_check.ts";
+import { logEnd, readTailFile } from "./offline_log.ts";
 
 /** Maximum number of attempts to copy a database that a daemon is writing to. */
 const TRIES_MAX = 3;
@@ -25,8 +26,8 @@ export interface OpenFiles {
   /** Reasons why the files may lack the newest changes that the node wrote. */
   readonly faults: readonly string[];
   /**
-   * Verifies all data, including SQLite's write-ahead log and the seal file, a companion file that
-   * records the database's latest state so that a rollback can be detected.
+   * Verifies all data, including SQLite's write-ahead log, the tail file, and the seal file, a
+   * companion file that records the database's latest state so that a rollback can be detected.
    */
   verify(): VerifyReport;
   /** Closes the database, and deletes the copy of it if one was made. */
@@ -46,7 +47,9 @@ export function openFiles(path: string): OpenFiles {
     const wal = `${database}-wal`;
     // The seal file records the database's latest state, and a running daemon updates it after its
     // commits. Read it before the database, or the database could appear to have been rolled back.
+    // The same goes for the tail file.
     const seal = readSeal(database);
+    const tail = readTailFile(database);
     if (isThere(wal)) directory = copyOf(database, wal);
     const place = directory === null ? database : `${directory}/${DATABASE_NAME}`;
     const view = DatabaseView.open(place, { immutable: directory === null });
@@ -56,11 +59,13 @@ export function openFiles(path: string): OpenFiles {
       : seal === null || state === null
       ? null
       : staleness(seal, state);
-    const faults = [walFault(place), old].filter((why) => why !== null);
+    const { notShown, fault } = logEnd(view, tail);
+    const damage = [walFault(place), old, fault].filter((why) => why !== null);
     return {
       view,
-      faults,
-      verify: () => withFiles(verifyFile(place, { immutable: directory === null }), faults),
+      // Log entries that have not been applied are normal after a crash, so they are not damage.
+      faults: notShown === null ? damage : [...damage, notShown],
+      verify: () => withFiles(verifyFile(place, { immutable: directory === null }), damage),
       close() {
         view.close();
         discard();

@@ -9,10 +9,11 @@ import { DatabaseSync } from "node:sqlite";
 import type { HistoryRecord, HistoryRequest, StoredEntry, StoredRow } from "../../ports.ts";
 import { FORM_LOCKS, FORM_ORIGIN, FORM_READ_MIN, FORM_TAIL } from "./schema.ts";
 import { pragma } from "./disk_reserve.ts";
-import { endTail } from "./tail_epoch.ts";
+import { endTail, type TailState } from "./tail_epoch.ts";
 import type { SealedState } from "./generation_file.ts";
 import { type DamagedRecord, HistoryReader } from "./history_rows.ts";
 import {
+  bytesOf,
   Damage,
   type Meta,
   readEntries,
@@ -107,9 +108,26 @@ export class DatabaseView {
   get sealedState(): SealedState | null {
     if (this.#form < FORM_ORIGIN) return null;
     const { uuid, opens } = readOrigin(this.#database);
-    const { term, vote, applied, base } = this.meta;
+    const { term, vote, applied } = this.meta;
+    return { uuid, opens, term, vote, applied, last: this.#lastIndex() };
+  }
+
+  /** Identifies the valid part of `config.db-tail`; null if the database has all log entries. */
+  get tailState(): TailState | null {
+    if (this.#form !== FORM_TAIL) return null;
+    const epoch = pragma(this.#database.prepare("PRAGMA application_id"));
+    return { epoch, end: this.#lastIndex() };
+  }
+
+  #lastIndex(): number {
     const last = this.#database.prepare("SELECT max(idx) AS last FROM log").get()?.last;
-    return { uuid, opens, term, vote, applied, last: Math.max(base, Number(last ?? 0)) };
+    return Math.max(this.meta.base, Number(last ?? 0));
+  }
+
+  /** Returns the bodies of the log entries that the tree and the history do not reflect yet. */
+  unapplied(): Uint8Array[] {
+    const rows = this.#database.prepare("SELECT body FROM log WHERE idx > ? ORDER BY idx");
+    return rows.all(this.meta.applied).map(({ body }) => bytesOf(body));
   }
 
   /** Index of the oldest stored transaction; null if the history is empty. */

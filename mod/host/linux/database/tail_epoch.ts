@@ -86,19 +86,31 @@ function lastIndex(database: DatabaseSync): number {
 export function takeTail(database: DatabaseSync, path: string): void {
   if (pragma(database.prepare("PRAGMA user_version")) !== FORM_TAIL) return;
   const epoch = pragma(database.prepare("PRAGMA application_id"));
-  const bytes = bytesOf(`${path}${TAIL_SUFFIX}`);
   const end = Math.max(readMeta(database)?.base ?? 0, lastIndex(database));
-  const entries = recoverTail(bytes, epoch, end);
-  if (typeof entries === "string") throw new Damage(entries);
+  const entries = entriesOnlyInTail(tailBytes(path), { epoch, end });
   inTransaction(database, () => {
-    putEntries(database, entries);
+    const put = database.prepare("INSERT INTO log VALUES (?, ?, ?, ?)");
+    for (const entry of entries) put.run(entry.index, entry.term, entry.body, entryCrc(entry));
     endTail(database);
   });
 }
 
-function putEntries(database: DatabaseSync, entries: readonly StoredEntry[]): void {
-  const put = database.prepare("INSERT INTO log VALUES (?, ?, ?, ?)");
-  for (const entry of entries) put.run(entry.index, entry.term, entry.body, entryCrc(entry));
+/** What a database records about its tail file. */
+export interface TailState {
+  /** The number that valid records carry. */
+  readonly epoch: number;
+  /** Index of the last log entry in the database itself. */
+  readonly end: number;
+}
+
+/**
+ * Returns the log entries that the tail file with this content has and its database lacks. Throws
+ * {@link Damage} if some of them are missing.
+ */
+export function entriesOnlyInTail(bytes: Uint8Array, { epoch, end }: TailState): StoredEntry[] {
+  const entries = recoverTail(bytes, epoch, end);
+  if (typeof entries === "string") throw new Damage(entries);
+  return entries;
 }
 
 function inTransaction(database: DatabaseSync, body: () => void): void {
@@ -112,7 +124,9 @@ function inTransaction(database: DatabaseSync, body: () => void): void {
   }
 }
 
-function bytesOf(path: string): Uint8Array {
+/** Reads the tail file of a database. Throws {@link Damage} if it does not exist. */
+export function tailBytes(database: string): Uint8Array {
+  const path = `${database}${TAIL_SUFFIX}`;
   try {
     return Deno.readFileSync(path);
   } catch (error) {
