@@ -613,6 +613,7 @@ export class Daemon implements RunningNode {
    */
   #onFatal(code: ProblemCode, why: string): void {
     const failure = new ProblemError(code, why);
+    this.#running?.member.fail(failure.problem);
     if (this.#running === null || !LASTING.includes(code)) return this.#onEnd(1, failure.message);
     this.#outlasting = this.#outlast(failure, this.#running, () => this.#beginAnew());
   }
@@ -650,6 +651,7 @@ export class Daemon implements RunningNode {
     const running = this.#running;
     if (running === null || this.#failed !== null || this.#going.isUnderWay) return;
     this.#failed = { code: "node.drill", why: `it will restart after ${ms / 1000} s` };
+    running.member.fail(this.#failed);
     try {
       await lieDead(running, { watchdog: this.#drills.watchdog, going: this.#going, ms });
       // Do not restart the node if the daemon began to stop or to leave during the drill.

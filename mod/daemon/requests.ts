@@ -9,7 +9,13 @@ import { assert } from "../base/assert.ts";
 import { toHex } from "../base/codec/bytes.ts";
 import { nameOf } from "../base/cluster/cluster.ts";
 import { type NodeId, nodeId, requestId } from "../base/id.ts";
-import { type ProblemCode, ProblemError } from "../base/problem/problem.ts";
+import {
+  clauseOf,
+  type Problem,
+  type ProblemCode,
+  ProblemError,
+  PROBLEMS,
+} from "../base/problem/problem.ts";
 import type { VerifyReport } from "../base/cluster/verify_report.ts";
 import { timingOf } from "../base/timing.ts";
 import { streamItems } from "../api/http/listing.ts";
@@ -57,6 +63,8 @@ export class NodeRequests {
   #gathered: Proposal[] = [];
   #next = 1;
   #looking: ReturnType<typeof setTimeout> | undefined;
+  /** Why the node no longer answers requests; null while it does. */
+  #failure: Problem | null = null;
 
   /** `onReboot` is called when the host must reboot. */
   constructor(runtime: NodeRuntime, onReboot: () => void) {
@@ -81,6 +89,22 @@ export class NodeRequests {
     }
     this.#waiting.clear();
     clearTimeout(this.#looking);
+  }
+
+  /**
+   * Fails all waiting and future requests, because the node has failed and will answer none. A
+   * waiting write may already have reached the other nodes, so its outcome is reported as unknown.
+   */
+  fail(failure: Problem): void {
+    this.#failure = failure;
+    const { code, why } = failure;
+    const open = `this node failed during the write, which may still take effect: ` +
+      `${clauseOf(PROBLEMS[code].title)} (${code})`;
+    for (const { late, stopped } of this.#waiting.values()) {
+      const isWrite = stopped === "config.unknown-outcome";
+      late(isWrite ? new ProblemError(stopped, open) : new ProblemError(code, why));
+    }
+    this.#waiting.clear();
   }
 
   /** Proposes a transaction and waits for its outcome. */
@@ -245,6 +269,8 @@ export class NodeRequests {
   }
 
   #wait(ask: (tag: Tag) => void, stopped: ProblemCode, longMs?: number): Promise<Fact> {
+    // A command that retries, or has several steps, can get here after the node has failed.
+    if (this.#failure !== null) throw new ProblemError(this.#failure.code, this.#failure.why);
     if (this.#waiting.size >= WAITING_MAX) {
       throw new ProblemError("api.busy", `${WAITING_MAX} requests are already waiting`);
     }

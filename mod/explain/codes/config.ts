@@ -218,7 +218,7 @@ export const CONFIG: Explanations = {
   ],
   "config.unknown-outcome": [
     "the write may or may not have taken effect; a node failed before it could report the result",
-    "the leader or the network failed during the write",
+    "the leader, the network or this node's disk failed during the write",
   ],
   "config.version-mismatch": [
     "your change was based on an older version and would have overwritten a newer change; " +

@@ -273,14 +273,19 @@ async function untilOut(solo: LocalNode, state: string): Promise<StatusDocument>
   fill(`${state}/filler`);
   const text = "x".repeat(512 * 1024);
   // The space reserved for SQLite's log is still available; after it, the disk is full.
-  const isWritten = async (name: string) => {
+  const write = async (name: string) => {
     try {
-      return (await put(solo, name, text)).ok;
+      return await put(solo, name, text);
     } catch (error) {
       throw new Error(`the daemon is gone:\n${solo.log()}\n${keeperLog(solo)}`, { cause: error });
     }
   };
-  for (let at = 0; at < 32 && await isWritten(`b${filled}.${at}`); at++);
+  for (let at = 0; at < 32; at++) {
+    const answer = await write(`b${filled}.${at}`);
+    if (answer.ok) continue;
+    assert.match(await answer.text(), /node\.disk-full/, "the first write that fails says why");
+    break;
+  }
   return await solo.until("it is out", ({ failed }) => failed === "node.disk-full");
 }
 

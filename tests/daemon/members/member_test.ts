@@ -109,3 +109,18 @@ Deno.test("when the node stops, pending requests fail as stopped, and writes wit
   const told = await Promise.all(codes);
   assert.deepEqual(told, ["node.stopped", "node.stopped", "config.unknown-outcome"]);
 });
+
+Deno.test("when the node fails, pending and later requests end at once and name the cause", async () => {
+  const runtime = { node: { config: { applied: 0 } }, spec: specOf(1, false), request: () => {} };
+  const member = new NodeRequests(runtime as unknown as NodeRuntime, () => {});
+  const write = { expect: [], operations: [], author: "root", reason: "" };
+  const problemOf = (asked: Promise<unknown>) =>
+    asked.then(() => assert.fail(), (error: ProblemError) => error.problem);
+  const pending = [member.change(write), member.barrier()].map(problemOf);
+  member.fail({ code: "node.disk-full", why: "no space" });
+  const told = await Promise.all([...pending, problemOf(member.change(write))]);
+  member.stop();
+  const codes = told.map(({ code }) => code);
+  assert.deepEqual(codes, ["config.unknown-outcome", "node.disk-full", "node.disk-full"]);
+  assert.match(told[0]?.why ?? "", /may still take effect: .*disk is full \(node\.disk-full\)/);
+});
