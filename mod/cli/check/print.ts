@@ -10,7 +10,7 @@ export function printFindings(cli: Cli, findings: readonly Finding[]): void {
   const rows = findings.map(({ check, level, what, fix }) => [
     cli.print.state(level, GRADES[level]),
     check,
-    safeText(what) + (fix === "" ? "" : `   fix: ${safeText(fix)}`),
+    safeText(what) + (fix === "" ? "" : cli.print.hint(`   fix: ${safeText(fix)}`)),
   ]);
   cli.print.table(["STATE", "CHECK", "FOUND"], rows);
   const count = (level: Level) => findings.filter((each) => each.level === level).length;

@@ -93,13 +93,13 @@ async function explainPlace(cli: Cli, id: string, node: string): Promise<void> {
     cli.print.line(
       `${id} may run on ${node}, but is on ${place ?? "no node"}: ${safeText(reason)}`,
     );
-    cli.print.line(`  fix     pentad ha relocate ${id} ${node}`);
+    cli.print.hintLine(`  fix     pentad ha relocate ${id} ${node}`);
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error;
     const { code, why } = error.problem;
     cli.print.line(`${id} cannot run on ${node}: ${safeText(why)}`);
     const fix = code === "ha.cannot-move" ? fixOf(resource) : PROBLEMS[code].remedy;
-    cli.print.line(`  fix     ${fix}`);
+    cli.print.hintLine(`  fix     ${fix}`);
   }
 }
 

@@ -300,7 +300,10 @@ async function report(cli: Cli, course: Course): Promise<void> {
     });
   } else {
     cli.print.table(["PHASE", "AFTER", "EXPECTED"], rowsOf(course));
-    for (const { what, fix } of lessons) cli.print.line(`! ${what}\n  fix     ${fix}`);
+    for (const { what, fix } of lessons) {
+      cli.print.line(`! ${what}`);
+      cli.print.hintLine(`  fix     ${fix}`);
+    }
     cli.print.line(result);
   }
   await store(cli, { ...drill, state: "over", said: result });

@@ -28,12 +28,14 @@ export function printCode(print: Printer, report: CodeReport): void {
   print.line(`${code}: ${meaning}`);
   if (means !== null) print.line(`means     ${means}`);
   if (causes !== null) print.line(`cause     ${causes}`);
+  // The remedy is part of what a code means, so it is printed even with `--quiet`.
   if (fix !== null) print.line(`  fix     ${fix}`);
   for (const event of events.toReversed()) {
     const said = safeText(sentenceOf({ ...event, node: null }));
     print.line(`last      ${localDate(Date.parse(event.at))} ${event.node}: ${said}`);
   }
   for (const { what, fix } of now) {
-    print.line(`now       ${safeText(what)}\n  fix     ${safeText(fix)}`);
+    print.line(`now       ${safeText(what)}`);
+    print.hintLine(`  fix     ${safeText(fix)}`);
   }
 }

@@ -36,9 +36,9 @@ export function printIncident(
   if (moved !== "") print.line(`moved     ${safeText(moved)}`);
   if (phases !== "") print.line(`phases    ${phases}`);
   print.line("");
-  print.table(["TIME", "PART", "EVENT", "CODE"], rowsOf(incident));
+  print.table(["TIME", "PART", "EVENT", "CODE"], rowsOf(print, incident));
   print.line("");
-  for (const each of prevention) print.line(`next time ${each}`);
+  for (const each of prevention) print.hintLine(`next time ${each}`);
   printNow(print, status);
 }
 
@@ -48,14 +48,15 @@ export function printNow(print: Printer, status: StatusDocument | null): void {
   const warnings = warningsOf(status);
   if (warnings.length === 0) print.line("now       all is well");
   for (const { what, fix } of warnings.slice(0, WARNINGS_MAX)) {
-    print.line(`now       ${safeText(what)}\n  fix     ${safeText(fix)}`);
+    print.line(`now       ${safeText(what)}`);
+    print.hintLine(`  fix     ${safeText(fix)}`);
   }
   const more = warnings.length - WARNINGS_MAX;
-  if (more > 0) print.line(`          ${more} more: see pentad status`);
+  if (more > 0) print.line(`          ${more} more${print.hint(": see pentad status")}`);
 }
 
 /** Formats an incident's events as table rows; a long list is shortened in the middle. */
-function rowsOf(incident: Incident): string[][] {
+function rowsOf(print: Printer, incident: Incident): string[][] {
   const events = timelineOf(incident);
   const half = EVENTS_MAX / 2;
   const omitted = events.length - EVENTS_MAX;
@@ -66,7 +67,7 @@ function rowsOf(incident: Incident): string[][] {
   if (omitted <= 0) return events.map(row);
   return [
     ...events.slice(0, half).map(row),
-    ["…", "", `${omitted} more events: see pentad events`, ""],
+    ["…", "", `${omitted} more events${print.hint(": see pentad events")}`, ""],
     ...events.slice(-half).map(row),
   ];
 }

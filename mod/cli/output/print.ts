@@ -85,6 +85,16 @@ export class Printer {
     if (this.format !== "json" && !this.#quiet) this.#io.err(`${this.#harmless(text)}\n`);
   }
 
+  /** Returns advice that is appended to a result; with `--quiet`, an empty string. */
+  hint(text: string): string {
+    return this.#quiet ? "" : text;
+  }
+
+  /** Prints a line of advice among the results, except with `--quiet`. */
+  hintLine(text: string): void {
+    if (!this.#quiet) this.line(text);
+  }
+
   /** Prints a line from a file byte for byte, for output that another program will read. */
   content(text: string): void {
     this.#io.out(`${text}\n`);

@@ -56,14 +56,15 @@ export function printStatus(print: Printer, status: StatusDocument): void {
   const warnings = warningsOf(status);
   const notes = notesOf(status);
   if (warnings.length + notes.length > 0) print.line("");
+  const hint = (fix: string) => print.hint(`   fix: ${safeText(fix)}`);
   for (const { grade, code, what, fix } of warnings) {
-    print.line(print.paint(`! ${code}  ${safeText(what)}   fix: ${safeText(fix)}`, grade));
+    print.line(print.paint(`! ${code}  ${safeText(what)}${hint(fix)}`, grade));
   }
   for (const { code, what, fix } of notes) {
-    print.line(print.paint(`- ${code}  ${safeText(what)}   fix: ${safeText(fix)}`, "warn"));
+    print.line(print.paint(`- ${code}  ${safeText(what)}${hint(fix)}`, "warn"));
   }
   const last = lastIncident(status);
-  if (last !== null) print.line(`\n${last}`);
+  if (last !== null) print.line(`\n${last}${print.hint("   see pentad explain")}`);
 }
 
 /** Incidents older than this are not shown in the status. */
@@ -76,9 +77,7 @@ function lastIncident({ at, incident }: StatusDocument): string | null {
   const agoMs = Date.parse(at) - Date.parse(to);
   if (!(agoMs <= RECENT_MS)) return null;
   const what = [because, ...(moved === "" ? [] : [`taken over: ${moved}`])].join("; ");
-  return `last incident: ${formatMillis(Math.max(0, agoMs))} ago, ${
-    safeText(what)
-  }   see pentad explain`;
+  return `last incident: ${formatMillis(Math.max(0, agoMs))} ago, ${safeText(what)}`;
 }
 
 /**

@@ -289,6 +289,11 @@ Deno.test("check works without a daemon or settings, and its exit code reflects 
   const wrong = await cli(["check", "--settings", "s", "--socket", "/nonexistent/x"], { files });
   assert.equal(wrong.code, 1);
   assert.match(wrong.out, /^fail\tsettings\t.*linksss.*fix: correct it/m);
+  const quiet = await cli(["check", "-q", "--settings", "s", "--socket", "/nonexistent/x"], {
+    files,
+  });
+  assert.match(quiet.out, /^fail\tsettings\t.*linksss/m);
+  assert.doesNotMatch(quiet.out, /fix: /);
   for (const path of [`${import.meta.filename}/s`, "s".repeat(5000)]) {
     const nowhere = await cli(["check", "--settings", path, "--socket", "/nonexistent/x"]);
     assert.match(nowhere.out, /^warn\tsettings\t.*does not exist/m, nowhere.err);
