@@ -18,6 +18,7 @@ import type { MembershipNode } from "../api/node/membership_node.ts";
 import type { StorageNode } from "../api/node/storage_node.ts";
 import type { TicketNode } from "../api/node/ticket_node.ts";
 import { nameOf } from "../base/cluster/cluster.ts";
+import { lowSpaceText } from "../base/cluster/vitals.ts";
 import type { ResourceId } from "../base/id.ts";
 import { type ProblemCode, ProblemError } from "../base/problem/problem.ts";
 import type { VerifyReport } from "../base/cluster/verify_report.ts";
@@ -162,9 +163,9 @@ export class Daemon implements RunningNode {
       },
     });
     this.#belonging = new Belonging(settings.state);
-    this.#space = new FreeSpace(settings.state, (isLow) => {
+    this.#space = new FreeSpace(settings.state, (isLow, freeBytes) => {
       const text = isLow
-        ? "the state directory is running out of disk space"
+        ? lowSpaceText(freeBytes)
         : "the state directory has enough disk space again";
       this.#recorder.write({ stream: "node", text, routine: false, code: "node.low-disk" });
     });

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { formatSpace, LOW_SPACE_BYTES } from "../base/cluster/vitals.ts";
 import { isProblemCode, PROBLEMS } from "../base/problem/problem.ts";
 import { isReasonCode, REASONS } from "../base/reason.ts";
 import { STREAMS } from "../streams.ts";
@@ -51,7 +52,8 @@ const OTHERS: Readonly<Record<string, string>> = {
   "node.ended": "the daemon exited because of an error",
   "node.keeper": "the keeper, which guards the resources, had to act in place of the daemon",
   "node.low-disk":
-    "the disk that holds the state directory is nearly full; a full disk stops the node",
+    `the disk that holds the state directory has less than ${formatSpace(LOW_SPACE_BYTES)} ` +
+    "free; a full disk stops the node",
   "node.power": "this host's drives or management controller indicate why it went down",
   "node.stalled": "something on this host delayed heartbeats and lease renewal",
   "node.stopped": "the daemon was stopped cleanly",

@@ -16,7 +16,7 @@ import {
   type ResourceStatus,
   type StatusDocument,
 } from "../node/view.ts";
-import { LOW_SPACE_BYTES } from "../base/cluster/vitals.ts";
+import { formatSpace, LOW_SPACE_BYTES, lowSpaceText } from "../base/cluster/vitals.ts";
 import { warningsOfDatabases } from "./database_warnings.ts";
 import { warningsOfBootTests, warningsOfDisks, warningsOfScheduled } from "./disk_warnings.ts";
 import type { Warning } from "./warning.ts";
@@ -649,20 +649,19 @@ function ofDatabase({ config }: StatusDocument): Warning[] {
 
 /** Warns about low disk space, because a node with a full disk stops its resources. */
 function ofSpace({ config: { free_bytes }, low_space = [] }: StatusDocument): Warning[] {
-  const fix = "free some space: a node whose disk is full stops its resources";
+  const fix = "free some space or enlarge the disk: a node whose disk is full stops its resources";
   const warning = (what: string): Warning => ({ grade: "warn", code: "node.low-disk", what, fix });
   const own = free_bytes !== null && free_bytes < LOW_SPACE_BYTES
-    ? [
-      warning(
-        `only ${Math.floor(free_bytes / 1e6)} MB are free on the disk that holds the state ` +
-          `directory`,
-      ),
-    ]
+    ? [warning(lowSpaceText(free_bytes))]
     : [];
   return [
     ...own,
+    // A heartbeat says only that space is low, not how much is left.
     ...low_space.map((node) =>
-      warning(`the disk that holds ${node}'s state directory is nearly full`)
+      warning(
+        `the disk that holds ${node}'s state directory has less than the ` +
+          `${formatSpace(LOW_SPACE_BYTES)} free that it should have`,
+      )
     ),
   ];
 }

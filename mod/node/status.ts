@@ -239,7 +239,7 @@ function someOf(faults: readonly FileFault[]): readonly FileFault[] {
   return [...faults.slice(0, FAULTS_MAX), { ...last, why }];
 }
 
-/** Other members whose disk is nearly full; the field is absent if there are none. */
+/** Other members that are low on disk space; the field is absent if there are none. */
 function lowSpace({ spec, self, board }: StatusSource): Pick<Overview, "low_space"> {
   const found = spec.members.filter(({ id }) => {
     const { state, vitals = null } = board.members.get(id) ?? {};

@@ -2,10 +2,21 @@
 import type { Millis } from "../time.ts";
 
 /**
- * The free space below which the disk that holds the state directory counts as nearly full. One
- * day's backups and history can take up this much.
+ * Free space on the disk that holds the state directory counts as low below this limit, whatever
+ * the size of the disk. One day's backups and history can take up this much.
  */
 export const LOW_SPACE_BYTES = 100e6;
+
+/** Formats free space in the unit of its limit, rounded down so that it never seems to reach it. */
+export function formatSpace(bytes: number): string {
+  return `${Math.floor(bytes / 1e6)} MB`;
+}
+
+/** Says how little space this node has left, and what the limit is. */
+export function lowSpaceText(freeBytes: number): string {
+  return `the disk that holds the state directory has ${formatSpace(freeBytes)} free; ` +
+    `it should have at least ${formatSpace(LOW_SPACE_BYTES)}`;
+}
 
 /** What a node reports about itself in each heartbeat. Fractions range from 0 to 1. */
 export interface Vitals {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { LOW_SPACE_BYTES } from "../../base/cluster/vitals.ts";
+import { formatSpace, LOW_SPACE_BYTES } from "../../base/cluster/vitals.ts";
 
 interface Rule {
   readonly name: string;
@@ -115,7 +115,8 @@ const RULES: readonly Rule[] = [
     name: "PentadDiskSpaceLow",
     expression: `pentad_config_free_bytes < ${LOW_SPACE_BYTES}`,
     ...{ lasts: "5m", severity: "warning" },
-    summary: "The disk that holds the state directory on {{ $labels.instance }} is nearly full",
+    summary: "The disk that holds the state directory on {{ $labels.instance }} has less than " +
+      `${formatSpace(LOW_SPACE_BYTES)} free`,
     next: "free some space: a node whose disk is full stops its resources",
   },
   {

@@ -506,3 +506,11 @@ Deno.test("a flapping node is noted, even while everything is healthy", () => {
   assert.deepEqual(noted(7, 1), ["contact with nodeB was lost 7 times"]);
   assert.deepEqual(noted(7, 8), ["contact with all other nodes was lost 8 times"]);
 });
+
+Deno.test("a warning about disk space says what is free and what the limit is", () => {
+  const status = healthy();
+  const config = { ...status.config, free_bytes: 99.9e6 };
+  const [own, others] = warningsOf({ ...status, config, low_space: ["nodeB"] });
+  assert.match(own?.what ?? "", /has 99 MB free; it should have at least 100 MB$/);
+  assert.match(others?.what ?? "", /nodeB's state directory has less than the 100 MB free/);
+});

@@ -37,7 +37,7 @@ export async function diskBytesAt(path: string): Promise<number | null> {
  */
 export class FreeSpace {
   readonly #folder: string;
-  readonly #tell: (isLow: boolean) => void;
+  readonly #tell: (isLow: boolean, freeBytes: number) => void;
   /** True if the free space was last reported as low. */
   #toldLow = false;
   #free: number | null = null;
@@ -45,7 +45,7 @@ export class FreeSpace {
   #asked: Promise<number | null> | null = null;
 
   /** `tell` is called when the free space becomes low, and when it is no longer low. */
-  constructor(folder: string, tell: (isLow: boolean) => void) {
+  constructor(folder: string, tell: (isLow: boolean, freeBytes: number) => void) {
     this.#folder = folder;
     this.#tell = tell;
   }
@@ -98,6 +98,6 @@ export class FreeSpace {
     const isLow = free < (this.#toldLow ? ENDS_BYTES : LOW_SPACE_BYTES);
     if (isLow === this.#toldLow) return;
     this.#toldLow = isLow;
-    this.#tell(isLow);
+    this.#tell(isLow, free);
   }
 }
