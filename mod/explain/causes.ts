@@ -48,7 +48,11 @@ const CUT_OFF = [
 const REGISTRATION = ["storage.registration-lost", "storage.forgotten"];
 
 /** Codes of events that explain why a node cannot write to its state directory. */
-const UNWRITABLE = ["node.disk-full", "node.disk-read-only", "node.database-failed"];
+export const UNWRITABLE: readonly string[] = [
+  "node.disk-full",
+  "node.disk-read-only",
+  "node.database-failed",
+];
 
 /** The codes of events that indicate a problem. All other events only provide context. */
 const TROUBLE: Readonly<Record<string, Meaning>> = {

@@ -6,7 +6,15 @@
  * @module
  */
 import type { PastEvent } from "../node/view.ts";
-import { type Depth, depthOf, DEPTHS, isEffectOf, isTelling, preventionOf } from "./causes.ts";
+import {
+  type Depth,
+  depthOf,
+  DEPTHS,
+  isEffectOf,
+  isTelling,
+  preventionOf,
+  UNWRITABLE,
+} from "./causes.ts";
 
 /**
  * Maximum gap between two problems of the same incident. It is long because, with the `standard`
@@ -15,6 +23,9 @@ import { type Depth, depthOf, DEPTHS, isEffectOf, isTelling, preventionOf } from
 const CALM_MS = 120_000;
 /** Only problems within this time of the start of an incident are candidates for its root cause. */
 const CAUSE_MS = 60_000;
+
+/** A link outage can still be the cause of a problem for this long after the link has returned. */
+const AFTERMATH_MS = 15_000;
 
 /** Longest time between a failure and the takeover that it causes, with any profile. */
 const TAKEOVER_MS = 90_000;
@@ -42,24 +53,72 @@ export function incidentsIn(all: readonly PastEvent[]): readonly Incident[] {
   // Sort the events by when they happened: reports from other members may arrive much later.
   const events = all.map((event): TimedEvent => ({ ...event, ms: timeOf(event) }))
     .toSorted((a, b) => a.ms - b.ms);
-  const groups: TimedEvent[][] = [];
-  let troubledAt = -Infinity;
+  const groups: Group[] = [];
   for (const event of events) {
     const isTrouble = troubleIn(event) !== null;
-    const isNear = event.ms - troubledAt <= CALM_MS;
-    if (isTrouble && !isNear) groups.push([]);
-    if (isTrouble) troubledAt = event.ms;
-    if ((isTrouble || isNear) && isTelling(event.code)) groups.at(-1)?.push(event);
+    const last = groups.at(-1);
+    const isNear = last !== undefined && event.ms - last.troubledAt <= CALM_MS;
+    if (isTrouble && (!isNear || last.cannotExplain(event))) groups.push(new Group(event.ms));
+    if ((isTrouble || isNear) && isTelling(event.code)) groups.at(-1)?.add(event, isTrouble);
   }
-  return groups.map(incidentOf);
+  return groups.map((group) => incidentOf(group.events));
+}
+
+/** Codes of events that report that a link or a network interface is down. */
+const OUTAGES = ["heartbeat.link-down", "heartbeat.link-one-way", "heartbeat.no-carrier"];
+
+/** The events of one incident, while they are being collected. */
+class Group {
+  readonly events: TimedEvent[] = [];
+  /** The time of the latest problem. */
+  troubledAt: number;
+  readonly #began: number;
+  /** The codes of all problems so far. */
+  readonly #codes = new Set<string>();
+  /** The links that are still down. */
+  readonly #down = new Set<string>();
+  #returnedAt = Infinity;
+
+  constructor(began: number) {
+    this.#began = this.troubledAt = began;
+  }
+
+  add(event: TimedEvent, isTrouble: boolean): void {
+    const { code, args, ms } = event;
+    this.events.push(event);
+    if (isTrouble) {
+      this.troubledAt = ms;
+      this.#codes.add(code ?? "");
+    }
+    // A lost carrier needs no tracking of its own: the links that it takes down are reported too.
+    const link = `${args.node} ${args.link}`;
+    if (code === "heartbeat.link-down" || code === "heartbeat.link-one-way") this.#down.add(link);
+    if (code === "heartbeat.link-up" && this.#down.delete(link)) this.#returnedAt = ms;
+  }
+
+  /**
+   * True if a problem is unrelated to this incident, although it follows closely. Adding it would
+   * hide it behind the incident's cause.
+   */
+  cannotExplain({ code, ms }: TimedEvent): boolean {
+    if (code === null || this.#codes.has(code)) return false;
+    // Nothing in the cluster makes a state disk fail. Early on, such a failure is the incident's
+    // cause; later, it is a second fault.
+    if (UNWRITABLE.includes(code) && ms - this.#began > CAUSE_MS) return true;
+    const isOver = this.#down.size === 0 && ms - this.#returnedAt > AFTERMATH_MS;
+    return isOver && !OUTAGES.includes(code) &&
+      [...this.#codes].every((each) => OUTAGES.includes(each));
+  }
 }
 
 /**
  * Classifies the problem that an event reports by whether it is more likely a root cause or an
  * effect; null if the event reports no problem. Not every `node.died` event is a problem: a
- * restarted node also uses that code to report where its resources are now.
+ * restarted node also uses that code to report where its resources are now. Likewise,
+ * `node.low-disk` also reports the end of the shortage.
  */
 function troubleIn({ code, text }: Pick<TimedEvent, "code" | "text">): Depth | null {
+  if (code === "node.low-disk" && text.endsWith("enough disk space again")) return null;
   return code === "node.died" && text.startsWith("the resources") ? null : depthOf(code);
 }
 

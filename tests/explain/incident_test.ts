@@ -202,3 +202,44 @@ Deno.test("every code of a warning or an incident has a meaning", () => {
   assert.ok(codes.length > 60);
   assert.deepEqual(codes.filter((code) => meaningOf(code) === null), []);
 });
+
+const LINK = { node: "nodeB", link: 1 };
+
+Deno.test("a link that has returned does not explain a later failure", () => {
+  const outage = (code: string): Parameters<typeof events> => [
+    [0, code, LINK],
+    [30, "heartbeat.link-up", LINK],
+  ];
+  for (const first of ["heartbeat.link-down", "heartbeat.link-one-way"]) {
+    for (const later of ["node.disk-full", "heartbeat.silent", "ha.start-failed"]) {
+      assert.deepEqual(causes(events(...outage(first), [75, later])), [first, later]);
+    }
+  }
+  const down = "heartbeat.link-down";
+  const cable = events([0, "heartbeat.no-carrier"], ...outage(down), [30, "heartbeat.carrier"], [
+    ...[75, "heartbeat.silent"] as const,
+  ]);
+  assert.deepEqual(causes(cable), ["heartbeat.no-carrier", "heartbeat.silent"]);
+  assert.deepEqual(causes(events(...outage(down), [75, down, LINK])), [down], "it flaps");
+  assert.deepEqual(causes(events(...outage(down), [33, "ha.monitor-failed"])), [down]);
+  const other = { ...LINK, node: "nodeC" };
+  assert.deepEqual(causes(events([0, down, other], ...outage(down), [75, "ha.start-failed"])), [
+    down,
+  ]);
+});
+
+Deno.test("a state disk that fails during a long incident is an incident of its own", () => {
+  for (const first of ["heartbeat.lossy", "heartbeat.silent", "ha.start-failed", "node.low-disk"]) {
+    for (const disk of ["node.disk-full", "node.disk-read-only"]) {
+      const all = events([0, first], [75, disk], [77, "heartbeat.silent"], [150, disk]);
+      assert.deepEqual(causes(all), [first, disk]);
+    }
+  }
+});
+
+Deno.test("having enough disk space again is not an incident", () => {
+  const [low, enough] = events([0, "node.low-disk"], [900, "node.low-disk"]);
+  assert.ok(low !== undefined && enough !== undefined);
+  const text = "the state directory has enough disk space again";
+  assert.equal(incidentsIn([low, { ...enough, text }]).length, 1);
+});

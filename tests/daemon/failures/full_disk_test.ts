@@ -163,7 +163,9 @@ for (const names of [["nodeA", "nodeB"], ["nodeA", "nodeB", "nodeC"]]) {
         : /other nodes will take them over/;
       assert.match((await full.cli("status")).stdout, becomes);
       const named = /nodeA has failed: cannot write the database: its disk is full/;
-      assert.match((await other.cli("status")).stdout, named);
+      const { stdout } = await other.cli("status");
+      assert.match(stdout, named);
+      assert.match(stdout, /last incident: .* nodeA: Cannot write the database: its disk is full/);
       if (isPair) assert.equal(await runs(command), false);
       else {
         await other.until("it is taken over", ({ resources: [web] }) => (
