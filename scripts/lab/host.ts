@@ -34,6 +34,8 @@ export interface HostOptions {
   readonly network: LabNetwork;
   /** The host's memory in the kernel's notation, such as `256M`. */
   readonly memory: string;
+  /** The processor core on which the host's kernel and all its processes run. */
+  readonly core: number;
 }
 
 export class LabHost {
@@ -41,13 +43,15 @@ export class LabHost {
   readonly #folder: string;
   readonly #network: LabNetwork;
   readonly #memory: string;
+  readonly #core: number;
   #orders = 0;
 
-  constructor({ name, folder, network, memory }: HostOptions) {
+  constructor({ name, folder, network, memory, core }: HostOptions) {
     this.name = name;
     this.#folder = folder;
     this.#network = network;
     this.#memory = memory;
+    this.#core = core;
   }
 
   /** Creates the host's disk, keys and network interfaces. */
@@ -212,6 +216,7 @@ export class LabHost {
 
   #switchScript(): string {
     const kernel = [
+      ...["taskset", "--cpu-list", String(this.#core)],
       ...this.#network.prefix,
       ...["sh", "-c", STARTER, this.#own, "linux.uml", `mem=${this.#memory}`, `umid=${this.name}`],
       ...[`uml_dir=${this.#own}/kernel`, "noreboot", "panic=-1", "quiet", "root=/dev/root"],

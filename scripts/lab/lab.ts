@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { coresFor } from "./cores.ts";
 import { LabHost } from "./host.ts";
 import { LabNetwork } from "./network.ts";
 import { must } from "./shell.ts";
@@ -50,9 +51,9 @@ export class Lab {
   private constructor(folder: string, { network, nics, hosts, memory }: Saved) {
     this.folder = folder;
     this.network = new LabNetwork(network, nics);
-    this.hosts = Array.from({ length: hosts }, (_, at) => {
+    this.hosts = coresFor(hosts).map((core, at) => {
       const name = `h${at + 1}`;
-      return new LabHost({ name, folder, network: this.network, memory });
+      return new LabHost({ name, folder, network: this.network, memory, core });
     });
   }
 

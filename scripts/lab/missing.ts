@@ -6,6 +6,7 @@ const PROGRAMS: readonly (readonly [program: string, package_: string])[] = [
   ["ip", "iproute2"],
   ["nft", "nftables"],
   ["nsenter", "util-linux"],
+  ["taskset", "util-linux"],
   ["mkfs.ext4", "e2fsprogs"],
   ["ssh", "openssh-client"],
   ["sshd", "openssh-server"],
