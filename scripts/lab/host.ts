@@ -228,14 +228,18 @@ export class LabHost {
       ...[`LABDIR=${this.#folder}`, `LABHOST=${this.name}`, `LABNICS=${this.#network.nics}`],
     ];
     return `#!/bin/sh
+# A board and a test may both switch the host on, and only one kernel must start.
+[ "$1" != on ] || { exec 8< "$0"; flock 8; }
 pid=$(cat ${this.#own}/pid 2> /dev/null)
 is_on() { grep -qs "ubda=${this.#own}/disk" "/proc/$pid/cmdline"; }
 case $1 in
 on)
   is_on && exit
   rm -f ${this.#box}/*
-  ${kernel.map(shellWord).join(" ")} < /dev/null > /dev/null 2>&1 &
-  echo $! > ${this.#own}/pid
+  ${kernel.map(shellWord).join(" ")} < /dev/null > /dev/null 2>&1 8<&- &
+  pid=$!
+  echo $pid > ${this.#own}/pid
+  for round in $(seq 100); do grep -qsa ^unshare "/proc/$pid/cmdline" && break; sleep 0.01; done
   ;;
 off)
   is_on && kill -9 $(cat "/proc/$pid/task/$pid/children")
