@@ -68,7 +68,11 @@ export class IpmiBoard {
   }
 
   async close(): Promise<void> {
-    this.#process.kill("SIGKILL");
+    try {
+      this.#process.kill("SIGKILL");
+    } catch {
+      // A signal to the whole process group, such as Ctrl-C, has ended it already.
+    }
     await this.#process.status;
     await this.host("set", "power", "0");
     await Deno.remove(this.folder, { recursive: true });
