@@ -7,7 +7,8 @@
  */
 import { until } from "../lab/shell.ts";
 import type { LabNode } from "../../tests/lab/lab_node.ts";
-import { BEGIN_SECONDS, LATE_SECONDS, Trio } from "../../tests/lab/trio.ts";
+import { BEGIN_SECONDS } from "../../tests/lab/forming.ts";
+import { LATE_SECONDS, Trio } from "../../tests/lab/trio.ts";
 import { milliseconds, percentile, row } from "./machine_limits.ts";
 
 const WRITER = new URL("../lab/sync_writes.pl", import.meta.url).pathname;

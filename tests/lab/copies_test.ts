@@ -5,9 +5,10 @@
 import assert from "node:assert/strict";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
+import { BEGIN_SECONDS } from "./forming.ts";
 import { LabNode } from "./lab_node.ts";
 import { type Entry, Ledger } from "./ledger.ts";
-import { BEGIN_SECONDS, LATE_SECONDS, ROUNDS, TIMING, type Trio, trioTests } from "./trio.ts";
+import { LATE_SECONDS, ROUNDS, TIMING, type Trio, trioTests } from "./trio.ts";
 
 const hasDrbd = await Deno.stat("/sbin/drbdadm").then(() => true, () => false);
 const missing = labMissing() ?? (hasDrbd ? null : "there is no drbdadm (drbd-utils)");

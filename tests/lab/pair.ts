@@ -9,15 +9,12 @@ import assert from "node:assert/strict";
 import { timingOf } from "../../mod/base/timing.ts";
 import { Lab } from "../../scripts/lab/lab.ts";
 import { until } from "../../scripts/lab/shell.ts";
+import { BEGIN_SECONDS, formPair, isWhole, MEMORY, usesDisk } from "./forming.ts";
 import { LabNode, LUN } from "./lab_node.ts";
 import { assertAlone, DISK_BYTES, newest } from "./records.ts";
 
 /** Not `fast`: its heartbeats are 200 ms apart, and a loaded host may be late by more than that. */
 export const TIMING = timingOf("standard");
-/** A starting node loads its keeper and its disk process: half a minute on a slow machine. */
-const BEGIN_SECONDS = 240;
-/** 256 MiB is not enough for a daemon with its database, archive, keeper and disk process. */
-const MEMORY = "512M";
 const WRITER = new URL("./programs/writer.pl", import.meta.url).pathname;
 /** The resources; each writes to the area of its index. */
 export const WRITERS = ["exec:by-storage", "exec:by-death"] as const;
@@ -39,25 +36,12 @@ export class Pair {
     try {
       await Deno.copyFile(WRITER, `${lab.share}/writer.pl`);
       await pair.startTarget();
-      for (const node of pair.nodes) await node.install();
-      await Promise.all(pair.nodes.map((node) => node.start()));
-      const [a, b] = pair.nodes;
-      for (const node of pair.nodes) {
-        await node.until("the daemon answers", () => true, BEGIN_SECONDS);
-      }
-      await a.ask(
-        "POST",
-        "/v1/init",
-        { name: "lab", profile: "standard", disk: LUN },
-        BEGIN_SECONDS,
-      );
-      const { ticket } = await a.ask("POST", "/v1/join/tickets", {});
-      await b.ask("POST", "/v1/join", { ticket, disk: LUN }, BEGIN_SECONDS);
+      await formPair(pair.nodes, { profile: TIMING.profile, local: false });
       await pair.whole();
       for (const [area, id] of WRITERS.entries()) {
         const command = `/lab/writer.pl ${LUN} ${area}`;
         const recover_on = area === 0 ? "storage" : "death";
-        await a.ask("POST", "/v1/ha/resources", { id, command, recover_on });
+        await pair.nodes[0].ask("POST", "/v1/ha/resources", { id, command, recover_on });
       }
       await pair.settled();
       return pair;
@@ -90,10 +74,7 @@ export class Pair {
     for (const node of this.nodes) {
       await node.until(
         "the pair is whole",
-        ({ config, quorate, nodes, streams, guard, armed }) =>
-          config.writable && quorate && guard.state === "held" && armed && nodes.length === 2 &&
-          nodes.every(({ state, role }) => state === "online" && role === "voter") &&
-          streams.find(({ name }) => name === "storage")?.state === "ok",
+        (status) => isWhole(status) && usesDisk(status),
         BEGIN_SECONDS,
       );
     }

@@ -9,6 +9,7 @@
 import { timingOf } from "../../mod/base/timing.ts";
 import { Lab } from "../../scripts/lab/lab.ts";
 import { until } from "../../scripts/lab/shell.ts";
+import { BEGIN_SECONDS, formPair, isWhole, MEMORY, serveWitness, useWitness } from "./forming.ts";
 import { LabNode } from "./lab_node.ts";
 import { Beacons } from "./beacons.ts";
 
@@ -19,27 +20,22 @@ export const TIMING = timingOf(PROFILE);
 const BEACON = new URL("./programs/beacon.sh", import.meta.url).pathname;
 /** Maximum delay of a lab host when this machine is under load. */
 export const LATE_SECONDS = 90;
-export const BEGIN_SECONDS = 240;
-const PORT = 5407;
-const FOLDER = "/disk/witness";
 
 /** Two nodes and the witness server. */
 export class Trio {
   readonly lab: Lab;
   readonly nodes: readonly [LabNode, LabNode];
   readonly beacons: Beacons;
-  readonly #pentad: string;
 
-  private constructor(lab: Lab, pentad: string) {
+  private constructor(lab: Lab) {
     this.lab = lab;
     this.nodes = [new LabNode(lab, 1), new LabNode(lab, 2)];
-    this.#pentad = pentad;
     this.beacons = new Beacons(lab);
   }
 
   static async make(): Promise<Trio> {
-    const lab = await Lab.make({ hosts: 3, memory: "512M" });
-    const trio = new Trio(lab, (await lab.pentad()).join(" "));
+    const lab = await Lab.make({ hosts: 3, memory: MEMORY });
+    const trio = new Trio(lab);
     try {
       await Deno.copyFile(BEACON, `${lab.share}/beacon.sh`);
       await trio.#form();
@@ -51,31 +47,15 @@ export class Trio {
   }
 
   async #form(): Promise<void> {
-    await this.serve();
-    for (const node of this.nodes) await node.install({ local: true });
-    await Promise.all(this.nodes.map((node) => node.start()));
-    for (const node of this.nodes) {
-      await node.until("the daemon answers", () => true, BEGIN_SECONDS);
-    }
-    const [a, b] = this.nodes;
-    await a.ask("POST", "/v1/init", { name: "lab", profile: PROFILE }, BEGIN_SECONDS);
-    const { ticket } = await a.ask("POST", "/v1/join/tickets", {});
-    await b.ask("POST", "/v1/join", { ticket }, BEGIN_SECONDS);
+    const [a] = this.nodes;
+    await serveWitness(this.lab);
+    await formPair(this.nodes, { profile: PROFILE, local: true });
     await this.whole({ votes: false });
-    const asked = `${this.#pentad} witness ticket --address 10.77.1.3 --state ${FOLDER}`;
-    const word = /pentad-witness-\S+/.exec(await this.lab.host(3).must(asked))?.[0] ?? "";
-    const place = { kind: "ticket", ticket: word };
-    await a.ask("PUT", "/v1/storage/witness/place", { place, commit: true }, BEGIN_SECONDS);
+    await useWitness(this.lab, a);
     await this.whole();
     const command = "/lab/beacon.sh";
     await a.ask("POST", "/v1/ha/resources", { id: "exec:web", command });
     await this.serving();
-  }
-
-  /** Starts the witness server, as its unit does at each boot. */
-  async serve(): Promise<void> {
-    const serve = `${this.#pentad} witness serve --listen ${PORT} --state ${FOLDER}`;
-    await this.lab.host(3).must(`setsid ${serve} < /dev/null >> /lab/witness.log 2>&1 &`);
   }
 
   /**
@@ -92,9 +72,7 @@ export class Trio {
     for (const node of this.nodes) {
       await node.until(
         "the pair is whole",
-        ({ config, quorate, nodes, guard, armed }) =>
-          config.writable && quorate && guard.state === "held" && armed && nodes.length === 2 &&
-          nodes.every(({ state, role }) => state === "online" && role === "voter"),
+        isWhole,
         BEGIN_SECONDS + LATE_SECONDS,
         bootAll,
       );

@@ -5,8 +5,9 @@
 import assert from "node:assert/strict";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
+import { BEGIN_SECONDS, serveWitness } from "./forming.ts";
 import type { LabNode } from "./lab_node.ts";
-import { BEGIN_SECONDS, LATE_SECONDS, phasesOf, ROUNDS, TIMING, trioTests } from "./trio.ts";
+import { LATE_SECONDS, phasesOf, ROUNDS, TIMING, trioTests } from "./trio.ts";
 
 const lab = trioTests("two machines and a witness", labMissing());
 
@@ -107,7 +108,7 @@ lab(
     });
     assert.equal(trio.beacons.lives.length, before, "the service ran all the time");
     await trio.lab.host(3).boot();
-    await trio.serve();
+    await serveWitness(trio.lab);
     await trio.whole();
   },
 );
