@@ -5,24 +5,18 @@
  *
  * @module
  */
-import { PROFILE_NAMES, type ProfileName } from "../../mod/base/timing.ts";
-import { boardMissing, IpmiBoard } from "../../tests/host/ipmi_board.ts";
+import { IpmiBoard } from "../../tests/host/ipmi_board.ts";
 import { ServerWorld } from "../../tests/host/witness/server_world.ts";
 import { LocalCluster, type LocalNode, pause } from "../../tests/support/local_cluster.ts";
-import { percentile, row } from "./machine_limits.ts";
+import {
+  measureParts,
+  type Outage,
+  type Part,
+  phasesIn,
+  printOutages,
+  titleOf,
+} from "./outages.ts";
 
-const PROOFS = ["disk", "device", "wait"] as const;
-const PROOF_TITLES = { disk: "shared disk", device: "fence device", wait: "by waiting" } as const;
-
-/** One part of the measurement. */
-interface Part {
-  readonly profile: ProfileName;
-  readonly proof: typeof PROOFS[number];
-  readonly deaths: number;
-}
-
-/** With the profile `standard`, a takeover may take a minute, so it is measured less often. */
-const DEATHS = { standard: 5, fast: 50, quiet: 50 } as const;
 const LIMIT_MS = 120_000;
 /**
  * A shell script that simulates the host behind a management board: the host has power until the
@@ -84,12 +78,6 @@ async function whole({ nodes }: LocalCluster, victim: LocalNode, fenced: boolean
   if (!isThere) await victim.run("ha", "relocate", "exec:web", victim.name, "--wait", "60");
 }
 
-/** The duration of an outage, and the proof and the phases of its takeover. */
-interface Death {
-  readonly ms: number;
-  readonly phases: string;
-}
-
 /** Kills the node that runs the service, and starts it again after the takeover. */
 async function death(
   { victim, other, file }: {
@@ -97,7 +85,7 @@ async function death(
     readonly other: LocalNode;
     readonly file: string;
   },
-): Promise<Death> {
+): Promise<Outage> {
   // The file is empty for a moment during each write, and stays so if its writer is killed then.
   let before = 0;
   while (before === 0) before = writtenAt(file);
@@ -116,13 +104,14 @@ async function death(
  */
 async function phasesOf(node: LocalNode): Promise<string> {
   for (;;) {
-    const found = (await node.run("events")).match(/proof=\S+ detect=.*?start=\S+/g);
-    if (found !== null) return found.at(-1) ?? "";
+    const phases = phasesIn(await node.run("events"));
+    if (phases !== null) return phases;
     await pause(LOOK_MS);
   }
 }
 
-async function measure({ profile, proof, deaths }: Part): Promise<void> {
+async function measure(part: Part): Promise<void> {
+  const { profile, proof, deaths } = part;
   const [disk, fenced] = [proof === "disk", proof === "device"];
   const witness = new ServerWorld();
   const names = ["nodeA", "nodeB"];
@@ -143,7 +132,7 @@ async function measure({ profile, proof, deaths }: Part): Promise<void> {
     const file = `${cluster.folder}/written`;
     const recovery = disk ? ["--recover-on", "storage"] : [];
     await other.run("ha", "add", "exec:web", "--command", serviceOf(file), ...recovery);
-    const found: Death[] = [];
+    const found: Outage[] = [];
     for (let count = 0; count < deaths; count++) {
       await whole(cluster, victim, fenced);
       // A host whose processes are dead still has power, until its board cuts it.
@@ -151,12 +140,7 @@ async function measure({ profile, proof, deaths }: Part): Promise<void> {
       await pause(CALM_MS + Math.random() * 1000);
       found.push(await death({ victim, other, file }));
     }
-    const times = found.map(({ ms }) => ms);
-    const [median, worst] = [percentile(times, 0.5), percentile(times, 1)];
-    const told = (ms: number) =>
-      `${(ms / 1000).toFixed(2)} s (${found.find((each) => each.ms === ms)?.phases})`;
-    row(`${profile}, ${PROOF_TITLES[proof]}, ${deaths} deaths: down for`, `p50 ${told(median)}`);
-    row("  at worst", told(worst));
+    printOutages(`${titleOf(part)}, ${deaths} deaths`, found);
   } finally {
     for (const board of boards) await board.close();
     await cluster.close();
@@ -169,16 +153,5 @@ async function measure({ profile, proof, deaths }: Part): Promise<void> {
  * give the number of node failures.
  */
 export async function benchTakeover(words: readonly string[]): Promise<void> {
-  const chosen = <Name extends string>(names: readonly Name[]) =>
-    names.some((name) => words.includes(name))
-      ? names.filter((name) => words.includes(name))
-      : names;
-  const deaths = words.map(Number).find((each) => each > 0);
-  const missing = boardMissing();
-  for (const profile of chosen(PROFILE_NAMES)) {
-    for (const proof of chosen(PROOFS)) {
-      if (proof === "device" && missing !== null) row(`${profile}, fence device`, missing);
-      else await measure({ profile, proof, deaths: deaths ?? DEATHS[profile] });
-    }
-  }
+  await measureParts(words, measure);
 }
