@@ -1,5 +1,6 @@
 /**
- * `deno task bench [cost | config | database | mount | growth | load | disks [lab] | witness | takeover]`:
+ * `deno task bench [cost | config | database | mount | growth | load | disks [lab] | witness |
+ * takeover | power-cuts]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with etcd and an empty program;
@@ -8,7 +9,8 @@
  * clients and files can cause; `disks`: shared disks alone, with `lab` also reservations of a real
  * target, and replicated disks; `witness`: a witness server with 100 clusters; `takeover`: how long
  * a service is down when its node dies (further arguments select cases, as in `takeover quiet disk
- * 10`).
+ * 10`); `power-cuts`: the same on lab hosts, which build their own executable (see
+ * scripts/lab/README.md).
  *
  * It measures what users run: the single executable, built for this run, or the one that
  * PENTAD_EXECUTABLE names. With `--sources` it measures the sources under `deno run`.
@@ -32,6 +34,7 @@ import {
 import { benchConfig } from "./bench/config.ts";
 import { benchGrowth } from "./bench/growth.ts";
 import { benchMount } from "./bench/mount.ts";
+import { benchPowerCuts } from "./bench/power_cuts/mod.ts";
 import { benchTakeover } from "./bench/takeover.ts";
 import { benchWitness } from "./bench/witness.ts";
 import { buildFile } from "./build/build_file.ts";
@@ -67,19 +70,29 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   disks: () => benchDisks({ lab: words[1] === "lab" }),
   witness: benchWitness,
   takeover: () => benchTakeover(words.slice(1)),
+  "power-cuts": () => benchPowerCuts(words.slice(1)),
 };
 const words = Deno.args.filter((word) => word !== "--sources");
 const alone = words[0] === undefined ? all : ALONE[words[0]];
 if (alone === undefined) throw new Error(`There is no part "${words[0]}"`);
-const folder = Deno.makeTempDirSync({ prefix: "pentad-bench-" });
-try {
-  if (words.length === Deno.args.length && executable() === null) await buildInto(folder);
-  row("what is measured", executable() === null ? "the sources, under deno run" : "the one file");
+if (words[0] === "power-cuts") await withLoad(alone);
+else await withExecutable(alone);
+
+async function withLoad(part: () => Promise<void>): Promise<void> {
   row("load average before", mean());
-  await alone();
+  await part();
   row("load average after", mean());
-} finally {
-  Deno.removeSync(folder, { recursive: true });
+}
+
+async function withExecutable(part: () => Promise<void>): Promise<void> {
+  const folder = Deno.makeTempDirSync({ prefix: "pentad-bench-" });
+  try {
+    if (words.length === Deno.args.length && executable() === null) await buildInto(folder);
+    row("what is measured", executable() === null ? "the sources, under deno run" : "the one file");
+    await withLoad(part);
+  } finally {
+    Deno.removeSync(folder, { recursive: true });
+  }
 }
 
 async function buildInto(folder: string): Promise<void> {

@@ -16,6 +16,8 @@ const BOOT_SECONDS = 120;
 const ORDER_SECONDS = 60;
 /** Maximum time until a killed kernel has exited. */
 const GONE_SECONDS = 20;
+/** The end of the console's output after the watchdog has fired. */
+const WATCHDOG_FIRED = /softdog: Initiating system reboot\s*(Received SIGSEGV.*\s*)*$/;
 
 /**
  * Started as `sh -c STARTER FOLDER KERNEL…`: file descriptor 9 is the serial line, and the console
@@ -115,6 +117,14 @@ export class LabHost {
   workSeconds(): number {
     const pid = this.pid();
     return pid === null ? 0 : secondsOf(pid);
+  }
+
+  /**
+   * True if the watchdog has fired, and the host has not booted since. The kernel then usually
+   * exits at once, but it may hang.
+   */
+  watchdogFired(): boolean {
+    return WATCHDOG_FIRED.test(read(`${this.#own}/console`) ?? "");
   }
 
   /** Cuts the power, whatever the host is doing. */

@@ -7,7 +7,7 @@
 import type { Lab } from "../../scripts/lab/lab.ts";
 import { promised } from "../support/promised.ts";
 
-/** Interval at which all beacons are read. */
+/** Default interval at which all beacons are read. */
 const LOOK_MS = 50;
 /** A service whose beacon has not changed for this long has stopped. */
 const OUT_MS = 3000;
@@ -25,9 +25,9 @@ export class Beacons {
   readonly #lives = new Map<string, { host: string; from: number; to: number; said: string }>();
   readonly #timer: ReturnType<typeof setInterval>;
 
-  constructor(lab: Lab) {
+  constructor(lab: Lab, lookMs = LOOK_MS) {
     this.#lab = lab;
-    this.#timer = setInterval(() => this.#look(), LOOK_MS);
+    this.#timer = setInterval(() => this.#look(), lookMs);
   }
 
   /** All runs so far, in the order in which they began. */
