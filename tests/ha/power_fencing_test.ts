@@ -109,6 +109,24 @@ Deno.test("a device that never reported 'on' may control nothing, so it is not p
   assert.ok(!runsElsewhere(all));
 });
 
+Deno.test("a device that was off while its node was down is queried again when the node returns", () => {
+  const [desk, strip] = [new Desk(3), new Strip()];
+  const node = desk.node(1);
+  const state = () => desk.node(0).core.view().fenceDevices[0]?.state;
+  desk.agent = (call) => strip.answer(call);
+  desk.run(2000);
+  node.joined = false;
+  desk.run(SHOT_MS);
+  const about = `\tnode ${node.name}\n\tagent fence_strip\n`;
+  desk.write("priv/fence-devices.cfg", `fence: a\n${about}\tparams plug=a\n`);
+  desk.run(SHOT_MS);
+  assert.equal(state(), "off");
+  strip.on.set("a", true);
+  node.joined = true;
+  desk.run(2 * beatMs);
+  assert.equal(state(), "on");
+});
+
 for (
   const [what, isDead, words] of [
     ["was never seen on", false, /has never reported "on"/],

@@ -16,7 +16,6 @@ const AGENT_SECONDS = 60;
 /** The boards of a cluster. The caller must close them. */
 export class Boards {
   readonly #boards: IpmiBoard[] = [];
-  #changes = 0;
 
   /** Gives each node a board, and adds a fence device for it to the cluster; only once. */
   async give({ network }: Lab, nodes: readonly [LabNode, LabNode]): Promise<void> {
@@ -33,15 +32,6 @@ export class Boards {
       const device = { name, node: name, agent: "fence_ipmilan", timeout: AGENT_SECONDS };
       await nodes[0].ask("POST", "/v1/fence-devices", { ...device, parameters }, BEGIN_SECONDS);
     }
-  }
-
-  /**
-   * Makes `node` query the board of `name` now, and not only after some minutes. It does so when
-   * the definition of the device changes.
-   */
-  async queryAgain(node: LabNode, name: string): Promise<void> {
-    const change = { timeout: AGENT_SECONDS + ++this.#changes, unchecked: true };
-    await node.ask("PATCH", `/v1/fence-devices/${name}`, change, BEGIN_SECONDS);
   }
 
   async close(): Promise<void> {

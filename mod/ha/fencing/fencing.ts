@@ -94,8 +94,10 @@ export class Fencing {
    * are no longer trusted.
    */
   onMember({ node, state, boot }: MemberHealth): void {
+    if (state !== "online") return;
+    this.#switches.onOnline(node);
     const ended = this.#ended.get(node);
-    if (ended === undefined || state !== "online") return;
+    if (ended === undefined) return;
     // A node that seems online shortly after its fence devices reported "off" does not prove them
     // wrong: heartbeats sent just before the power went off may arrive late.
     if (boot === ended.boot && this.#context.now - ended.at < DECEIVED_MS) return;

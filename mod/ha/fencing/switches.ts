@@ -6,6 +6,7 @@
  * @module
  */
 import type { MemberHealth } from "../../streams.ts";
+import { memberOf } from "../../base/cluster/cluster.ts";
 import type { NodeId } from "../../base/id.ts";
 import { reason } from "../../base/reason.ts";
 import { after, earliest, type Instant, type Millis, NEVER } from "../../base/time.ts";
@@ -105,6 +106,19 @@ export class Switches {
     const done = this.#runs.get(tag);
     this.#runs.delete(tag);
     done?.(result);
+  }
+
+  /**
+   * Queries those devices of a node again that last reported "off" while the node was down. Until a
+   * device has reported "on", it cannot prove the node's next death.
+   */
+  onOnline(node: NodeId): void {
+    const member = memberOf(this.#context.spec, node);
+    if (member === undefined) return;
+    for (const device of this.#devices?.all ?? []) {
+      const isStale = this.of(device).state === "off" && !this.#offSince.has(identityOf(device));
+      if (isStale && isOf(device, member)) this.#lookSoon(device);
+    }
   }
 
   /** Queries the next fence device that is due; one at a time. */

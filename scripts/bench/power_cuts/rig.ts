@@ -68,7 +68,7 @@ export class Rig {
       // Ask the owner first: the heir may still be starting, and each failed request to it costs a
       // new ssh connection.
       if (!await this.#isWell(owner) || !await this.#isWell(heir)) return false;
-      return this.part.proof !== "device" || await this.#knowsBoard(heir, owner);
+      return this.part.proof !== "device" || await boardState(heir, owner.name) === "on";
     } catch {
       // A daemon is not running yet, or its host has been reset.
       return false;
@@ -89,13 +89,6 @@ export class Rig {
     this.service.close();
     for (const node of this.nodes) node.hangUp();
     await this.#boards.close();
-  }
-
-  async #knowsBoard(heir: LabNode, owner: LabNode): Promise<boolean> {
-    const state = await boardState(heir, owner.name);
-    // After a false alarm, the heir may have queried the board while the owner was off.
-    if (state === "off" || state === "failed") await this.#boards.queryAgain(heir, owner.name);
-    return state === "on";
   }
 
   async #isWell(node: LabNode): Promise<boolean> {
