@@ -53,7 +53,9 @@ class Timer implements TimerHandle {
     const now = boottime();
     const left = Math.min(Math.max(Math.ceil(this.#at - now), 0), SLEEP_MS_MAX);
     this.#wakeAt = after(now, left);
-    this.#sleep = setTimeout(() => this.#wake(), left);
+    // The runtime's timers count whole milliseconds and may fire up to one early, which would cost
+    // a second wake-up.
+    this.#sleep = setTimeout(() => this.#wake(), left === 0 ? 0 : left + 1);
   }
 
   #wake(): void {

@@ -40,7 +40,7 @@ function arm(): void {
   if (tasks.size === 0) return;
   const dueAt = Math.min(...Array.from(tasks, (task) => task.dueAt));
   // The runtime's timers count whole milliseconds, and may fire up to one millisecond early.
-  timer = setTimeout(run, Math.ceil(dueAt - performance.now()) + 1);
+  timer = setTimeout(run, Math.max(0, Math.ceil(dueAt - performance.now()) + 1));
 }
 
 function run(): void {
