@@ -1,17 +1,26 @@
 /**
- * An empty cluster, as a baseline: everything that a commit passes through, without any decisions.
- * There is HTTP, a connection to each follower, and on every node one durable write to a preallocated
- * file, but no log, no tree, no keys and no checks. The nodes also exchange as many packets as those of
- * an idle cluster do. On this host, this is the lower bound for any program that uses this runtime
- * and waits for two disks.
+ * A cluster that decides nothing, as a baseline. It has two forms.
+ *
+ * The `empty` one has HTTP, a connection to each follower, and on every node one durable write to a
+ * preallocated file, but no log, no tree, no keys and no checks. The nodes also exchange as many
+ * packets as those of an idle cluster do. On this host, this is the lower bound for any program
+ * that uses this runtime and waits for two disks.
+ *
+ * The `skeleton` adds what pentad's design prescribes: every packet is encrypted, each node keeps
+ * the values in memory and in SQLite, and Hono and SQLite have threads of their own
+ * (`baseline_threads.ts`).
  *
  * @module
  */
 import { LeanHttp } from "./http_client.ts";
 import { concat, encodeText } from "../../mod/base/codec/bytes.ts";
+import { KEY_BYTES, NONCE_BYTES, RUNTIME_CIPHER } from "../../mod/base/codec/seal.ts";
+import { LAZY_BESIDE_MS } from "../../mod/config/persist/persist_driver.ts";
+import { hostCipher } from "../../mod/host/ffi/host_cipher.ts";
 import { type ProfileName, profileNamed, type Timing, timingOf } from "../../mod/base/timing.ts";
 import { fileLibrary, O_CLOEXEC, O_DSYNC, O_RDWR } from "../../mod/host/ffi/file.ts";
 import { V8_FLAGS } from "../../mod/host/linux/system/runtime_flags.ts";
+import type { Role } from "./baseline_threads.ts";
 import type { Measured, Writer } from "./commits.ts";
 
 const SELF = new URL(import.meta.url).pathname;
@@ -24,15 +33,34 @@ const BLOCK_BYTES = 4096;
 /** Size of the file to which a node writes, in blocks. */
 const BLOCKS = 1024;
 
-/** Starts an empty cluster whose clients write `value`. */
-export async function startEmpty(
+/** Size of each value that clients write, in bytes. */
+export const VALUE_BYTES = 200;
+
+/** Which baseline to run, and with the heartbeats of which profile. */
+export interface BaselineOptions {
+  readonly form: "empty" | "skeleton";
+  readonly profile: ProfileName;
+}
+
+/** Starts a baseline cluster. */
+export async function startBaseline(
   count: number,
-  { profile, value }: { readonly profile: ProfileName; readonly value: Uint8Array },
+  { form, profile }: BaselineOptions,
 ): Promise<Measured> {
+  const value = new Uint8Array(VALUE_BYTES);
   const folder = Deno.makeTempDirSync({ prefix: "pentad-empty-" });
   const nodes: Deno.ChildProcess[] = [];
   const start = async (...words: readonly string[]) => {
-    const args = ["run", "-A", "--no-check", `--v8-flags=${V8_FLAGS}`, SELF, folder, ...words];
+    const args = [
+      "run",
+      "-A",
+      "--no-check",
+      `--v8-flags=${V8_FLAGS}`,
+      SELF,
+      folder,
+      form,
+      ...words,
+    ];
     const node = new Deno.Command(Deno.execPath(), { args, stdout: "piped" }).spawn();
     nodes.push(node);
     const reader = node.stdout.getReader();
@@ -109,6 +137,42 @@ class Groups {
   }
 }
 
+/** What a node does with the bytes that it sends, receives and stores. */
+interface Duties {
+  seal(plain: Uint8Array): Uint8Array;
+  open(sealed: Uint8Array): Uint8Array;
+  keep(group: Uint8Array): void;
+}
+
+const NO_DUTIES: Duties = { seal: (plain) => plain, open: (sealed) => sealed, keep: () => {} };
+
+function thread(role: Role): Worker {
+  const worker = new Worker(new URL("./baseline_threads.ts", import.meta.url), { type: "module" });
+  worker.postMessage(role);
+  return worker;
+}
+
+function skeletonDuties(folder: string): Duties {
+  const cipher = hostCipher() ?? RUNTIME_CIPHER;
+  // Nothing here is secret, so one key and one nonce serve for all packets.
+  const [key, nonce] = [new Uint8Array(KEY_BYTES), new Uint8Array(NONCE_BYTES)];
+  const input = { key, nonce, clear: new Uint8Array(0) };
+  const database = thread({ role: "database", path: `${folder}/database-${Deno.pid}` });
+  const kept: Uint8Array[] = [];
+  const unsaved: Uint8Array[] = [];
+  const save = () =>
+    database.postMessage({ bytes: concat(...unsaved.splice(0)), rowBytes: VALUE_BYTES });
+  return {
+    seal: (plain) => cipher.seal(input, plain, 0),
+    open: (sealed) => cipher.open(input, sealed) ?? sealed,
+    keep(group) {
+      kept.push(group);
+      if (unsaved.push(group) === 1) setTimeout(save, LAZY_BESIDE_MS);
+    },
+  };
+}
+
+const ANSWER = new Uint8Array(32);
 const HEARTBEAT = new Uint8Array(128);
 
 function portOf({ addr }: { readonly addr: Deno.Addr }): number {
@@ -116,13 +180,13 @@ function portOf({ addr }: { readonly addr: Deno.Addr }): number {
 }
 
 /** Prints its ports, answers each heartbeat, and stores each group that is not empty. */
-async function follow(folder: string): Promise<void> {
+async function follow(folder: string, { seal, open, keep }: Duties): Promise<void> {
   const disk = new Disk(`${folder}/follower-${Deno.pid}`);
   const listener = Deno.listen({ hostname: LOOPBACK, port: 0 });
   const socket = Deno.listenDatagram({ transport: "udp", hostname: LOOPBACK, port: 0 });
   console.log(`${portOf(listener)},${portOf(socket)}`);
   (async () => {
-    for await (const [, from] of socket) await socket.send(HEARTBEAT, from);
+    for await (const [packet, from] of socket) await socket.send(seal(open(packet)), from);
   })();
   const leader = await listener.accept();
   leader.setNoDelay(true);
@@ -135,8 +199,10 @@ async function follow(folder: string): Promise<void> {
       got += more;
       if (got >= HEAD_BYTES) wanted = HEAD_BYTES + new DataView(buffer.buffer).getUint32(0);
     }
-    if (wanted > HEAD_BYTES) await disk.write(buffer.slice(HEAD_BYTES, wanted));
-    await leader.write(new Uint8Array(32));
+    const group = open(buffer.slice(HEAD_BYTES, wanted));
+    if (group.length > 0) await disk.write(group);
+    await leader.write(seal(ANSWER));
+    if (group.length > 0) keep(group);
   }
 }
 
@@ -147,42 +213,62 @@ async function follow(folder: string): Promise<void> {
 async function connect(
   ports: string,
   { beatMs, raftBeatMs }: Timing,
+  { seal, open }: Duties,
 ): Promise<(group: Uint8Array) => Promise<void>> {
   const [port = 0, beatPort = 0] = ports.split(",").map(Number);
   const follower = await Deno.connect({ hostname: LOOPBACK, port });
   follower.setNoDelay(true);
   const buffer = new Uint8Array(1500);
-  const groups = new Groups(async (group) => {
+  const groups = new Groups(async (plain) => {
+    const group = seal(plain);
     const head = new Uint8Array(HEAD_BYTES);
     new DataView(head.buffer).setUint32(0, group.length);
     await follower.write(concat(head, group));
-    await follower.read(buffer);
+    open(buffer.subarray(0, await follower.read(buffer) ?? 0));
   });
   setInterval(() => groups.add(new Uint8Array(0)), raftBeatMs);
   const socket = Deno.listenDatagram({ transport: "udp", hostname: LOOPBACK, port: 0 });
   setInterval(async () => {
-    await socket.send(HEARTBEAT, { transport: "udp", hostname: LOOPBACK, port: beatPort });
-    await socket.receive(buffer);
+    await socket.send(seal(HEARTBEAT), { transport: "udp", hostname: LOOPBACK, port: beatPort });
+    open((await socket.receive(buffer))[0]);
   }, beatMs);
   return (group) => groups.add(group);
 }
 
-async function lead(folder: string, timing: Timing, ports: readonly string[]): Promise<void> {
+/** Connects to the followers; returns the groups in which a majority stores the writes. */
+async function lead(
+  folder: string,
+  { timing, ports, duties }: { timing: Timing; ports: readonly string[]; duties: Duties },
+): Promise<Groups> {
   const disk = new Disk(`${folder}/leader`);
-  const followers = await Promise.all(ports.map((each) => connect(each, timing)));
+  const followers = await Promise.all(ports.map((each) => connect(each, timing, duties)));
   // In a cluster of two or three, the leader and any follower are a majority.
-  const groups = new Groups((group) =>
-    Promise.all([disk.write(group), Promise.race(followers.map((store) => store(group)))])
-  );
-  const onListen = () => console.log("ready");
-  Deno.serve({ path: `${folder}/http`, onListen }, async (request) => {
+  return new Groups(async (group) => {
+    await Promise.all([disk.write(group), Promise.race(followers.map((store) => store(group)))]);
+    duties.keep(group);
+  });
+}
+
+function serveHere(path: string, groups: Groups): void {
+  Deno.serve({ path, onListen: () => console.log("ready") }, async (request) => {
     await groups.add(new Uint8Array(await request.arrayBuffer()));
     return new Response(null, { status: 201 });
   });
 }
 
+function serveInThread(path: string, groups: Groups): void {
+  const api = thread({ role: "api", path });
+  api.onmessage = async ({ data: bodies }: MessageEvent<Uint8Array[]>) => {
+    await groups.add(concat(...bodies));
+    api.postMessage(bodies.length);
+  };
+}
+
 if (import.meta.main) {
-  const [folder = "", profile, ...followers] = Deno.args;
+  const [folder = "", form, profile, ...ports] = Deno.args;
   const timing = timingOf(profileNamed(profile));
-  await (followers.length === 0 ? follow(folder) : lead(folder, timing, followers));
+  const duties = form === "empty" ? NO_DUTIES : skeletonDuties(folder);
+  const serve = form === "empty" ? serveHere : serveInThread;
+  if (ports.length === 0) await follow(folder, duties);
+  else serve(`${folder}/http`, await lead(folder, { timing, ports, duties }));
 }

@@ -5,6 +5,7 @@
  * @module
  */
 import type { ProfileName } from "../../mod/base/timing.ts";
+import { VALUE_BYTES } from "./baseline_node.ts";
 import { LeanHttp } from "./http_client.ts";
 import { milliseconds, percentile, row } from "./machine_limits.ts";
 import { LocalCluster, type LocalNode, pause } from "../../tests/support/local_cluster.ts";
@@ -15,7 +16,7 @@ const WARM_UP = 30;
 const WARMED = 3000;
 const LOAD_SECONDS = 5;
 const IDLE_SECONDS = 5;
-export const VALUE = new Uint8Array(200).fill(120);
+export const VALUE = new Uint8Array(VALUE_BYTES).fill(120);
 
 /** A client that writes over its own connection. */
 export interface Writer {

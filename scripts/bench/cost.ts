@@ -1,22 +1,14 @@
 /**
  * `deno task bench cost`: what pentad costs a host, as one table. Each row compares pentad with etcd,
- * if that is installed, and with an empty program on the same runtime (`baseline_node.ts`). Each round
+ * if that is installed, and with two baselines on the same runtime (`baseline_node.ts`). Each round
  * measures all of them, one after the other, so that other load on the host affects them alike.
  *
  * @module
  */
 import { pause } from "../../tests/support/local_cluster.ts";
 import { executable, pentad } from "../../tests/support/pentad_command.ts";
-import { startEmpty } from "./baseline_node.ts";
-import {
-  crowd,
-  type Measured,
-  median,
-  residentMiB,
-  spentBy,
-  startPentad,
-  VALUE,
-} from "./commits.ts";
+import { startBaseline } from "./baseline_node.ts";
+import { crowd, type Measured, median, residentMiB, spentBy, startPentad } from "./commits.ts";
 import { startEtcd } from "./etcd.ts";
 import { timeOf } from "./machine_limits.ts";
 
@@ -39,11 +31,11 @@ const SETTLE_MS = 60_000;
 const IDLE_MS = 40_000;
 const STATUS_RUNS = 41;
 
-/** The columns: pentad, etcd (null if it is not installed), and the empty program. */
-type Sides = readonly [Measured, Measured | null, Measured];
+/** The columns: pentad, etcd (null if it is not installed), the skeleton, the empty program. */
+type Sides = readonly [Measured, Measured | null, Measured, Measured];
 
 function print(name: string, cells: readonly string[]): void {
-  console.log(name.padEnd(46) + cells.map((cell) => cell.padStart(13)).join(""));
+  console.log(name.padEnd(46) + cells.map((cell) => cell.padStart(11)).join(""));
 }
 
 /** Prints one value for each side, and pentad's value divided by each of the others. */
@@ -114,8 +106,9 @@ async function idleShares(sides: Sides): Promise<readonly (number | null)[]> {
   );
 }
 
-function memoryOf(sides: Sides): readonly (number | null)[] {
-  return sides.map((side) => side && residentMiB(side.pid));
+/** Leaves out the skeleton: it loads Hono from source, which a built program does not pay for. */
+function memoryOf([own, peer, , empty]: Sides): readonly (number | null)[] {
+  return [own, peer, null, empty].map((side) => side && residentMiB(side.pid));
 }
 
 async function status(socket: string): Promise<void> {
@@ -127,7 +120,7 @@ async function status(socket: string): Promise<void> {
     own.push(await timeOf([...program, "status", "--socket", socket]));
     bare.push(await timeOf([Deno.execPath(), "eval", "console.log(0)"]));
   }
-  compare("pentad status, ms", 0, [median(own), null, median(bare)]);
+  compare("pentad status, ms", 0, [median(own), null, null, median(bare)]);
 }
 
 /** Measures and prints the table. */
@@ -138,12 +131,14 @@ export async function benchCost(): Promise<void> {
     running.push(own);
     const peer = hasPeer ? await startEtcd(nodes) : null;
     if (peer !== null) running.push(peer);
-    const empty = await startEmpty(nodes, { profile, value: VALUE });
+    const skeleton = await startBaseline(nodes, { form: "skeleton", profile });
+    running.push(skeleton);
+    const empty = await startBaseline(nodes, { form: "empty", profile });
     running.push(empty);
-    return [own, peer, empty] as const;
+    return [own, peer, skeleton, empty] as const;
   };
   const closeAll = () => Promise.all(running.splice(0).map((each) => each.close()));
-  print("", ["pentad", "etcd", "empty", "× etcd", "× empty"]);
+  print("", ["pentad", "etcd", "skeleton", "empty", "× etcd", "× skeleton", "× empty"]);
   try {
     for (const nodes of [3, 2]) {
       await commits(nodes, await start(nodes, "standard"));
