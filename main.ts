@@ -1,6 +1,6 @@
 /** Starts the daemon, a helper process or the command line, depending on the arguments. @module */
 import { plainStatus, run } from "./mod/cli/mod.ts";
-import { V8_FLAGS } from "./mod/host/linux/system/runtime_flags.ts";
+import { runtimeCommand, unpackedFrom } from "./mod/host/linux/system/launcher.ts";
 
 /**
  * Deno reads deno.json beside a program in a file, but not beside one that it loads by URL, which
@@ -9,12 +9,10 @@ import { V8_FLAGS } from "./mod/host/linux/system/runtime_flags.ts";
 const program = import.meta.filename === undefined
   ? ["--unstable-net", `--import-map=${import.meta.resolve("./deno.json")}`, import.meta.url]
   : [import.meta.filename];
-/** The flags that the launcher script has passed to the runtime of this process. */
-const runtimeFlags = Deno.env.has("PENTAD_FILE") ? [`--v8-flags=${V8_FLAGS}`] : [];
 /** The command with which this program starts itself as another process. */
 const selfCommand: readonly [string, ...string[]] = Deno.build.standalone
   ? [Deno.execPath()]
-  : [Deno.execPath(), "run", "-A", "--quiet", "--no-check", ...runtimeFlags, ...program];
+  : runtimeCommand(program);
 if (lacksPackages()) {
   const { execute } = await import("./mod/host/ffi/execute.ts");
   execute([...selfCommand, ...Deno.args]);
@@ -60,20 +58,6 @@ function calledAs(): readonly string[] {
   if (!Deno.build.standalone) return [];
   const name = Deno.readTextFileSync("/proc/self/cmdline").split("\0")[0]?.split("/").at(-1) ?? "";
   return ["ha-manager", "pvecm"].includes(name) ? [name] : [];
-}
-
-function unpackedFrom(): string | undefined {
-  const path = Deno.env.get("PENTAD_FILE");
-  if (path === undefined) return undefined;
-  try {
-    const real = Deno.realPathSync(path);
-    // Helper processes must get the path of this version, even after the link leads to another one.
-    if (real !== path) Deno.env.set("PENTAD_FILE", real);
-    return real;
-  } catch {
-    // The file has been removed, or this user may not see it.
-    return path;
-  }
 }
 
 /** True if these are the sources, and Deno was not told which packages they need. */

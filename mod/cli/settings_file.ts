@@ -1,5 +1,4 @@
 /** The settings file of this host, for commands that work without the daemon. @module */
-import { Option } from "@commander-js/extra-typings";
 import { decodeText } from "../base/codec/bytes.ts";
 import { ProblemError } from "../base/problem/problem.ts";
 import type { Settings } from "../base/settings.ts";
@@ -11,11 +10,6 @@ import { type Io, unreadable } from "./io.ts";
  */
 const FILE_BYTES_MAX = 1024 * 1024;
 
-/** Creates the `--settings` option for a command. */
-export function settingsOption() {
-  return new Option("--settings <file>", "the settings file").default("/etc/pentad/settings.json");
-}
-
 /**
  * Reads and validates the settings file. Throws a ProblemError that says what is wrong, and where.
  */
@@ -23,6 +17,18 @@ export async function readSettingsFile(io: Io, path: string): Promise<Settings> 
   // Load the schema library only here, so that other commands do not pay for it.
   const { parseSettings } = await import("../base/settings.ts");
   return parseSettings(await read(io, path), path);
+}
+
+/**
+ * Reads the settings that a daemon will run with, and warns if other users can read the token in
+ * them.
+ */
+export async function daemonSettings(io: Io, path: string): Promise<Settings> {
+  const settings = await readSettingsFile(io, path);
+  if (settings.api !== null && io.openToOthers(path)) {
+    io.err(`warning: every user can read the API token in "${path}"   fix: chmod o= "${path}"\n`);
+  }
+  return settings;
 }
 
 async function read(io: Io, path: string): Promise<string> {

@@ -9,7 +9,7 @@ import { stop, transform } from "esbuild";
 import type { TarFile } from "../../mod/cli/bundle/tar.ts";
 import { listSources } from "../checks/imports.ts";
 import { withLateBuiltins } from "./late_builtins.ts";
-import { STATUS_ENTRY, WITNESS_ENTRY, WORKERS } from "./workers.ts";
+import { DAEMON_ENTRY, STATUS_ENTRY, WITNESS_ENTRY, WORKERS } from "./workers.ts";
 
 /** The program's entry file. */
 export const BUNDLE_MAIN = "main.js";
@@ -17,6 +17,8 @@ export const BUNDLE_MAIN = "main.js";
 export const BUNDLE_WITNESS = WITNESS_ENTRY.replace(/\.ts$/, ".js");
 /** The entry file for `status`. */
 export const BUNDLE_STATUS = STATUS_ENTRY.replace(/\.ts$/, ".js");
+/** The entry file for `daemon`. */
+export const BUNDLE_DAEMON = DAEMON_ENTRY.replace(/\.ts$/, ".js");
 const PLAIN = 0o644;
 /** Line length in the bundled files; longer lines are broken where possible. */
 const LINE_LENGTH = 200;
@@ -38,7 +40,7 @@ export async function bundle(root: string): Promise<readonly TarFile[]> {
     }
     await bundleOne(program, { entry: "main.ts", to: `${folder}/bundle` });
     // The first run has put the packages next to the program, so the others only read.
-    await Promise.all([WITNESS_ENTRY, STATUS_ENTRY, ...WORKERS].map((entry) => {
+    await Promise.all([WITNESS_ENTRY, STATUS_ENTRY, DAEMON_ENTRY, ...WORKERS].map((entry) => {
       const to = `${folder}/bundle/${entry.slice(0, entry.lastIndexOf("/"))}`;
       return bundleOne(program, { entry, to });
     }));
@@ -109,32 +111,26 @@ export async function compacted(files: readonly TarFile[]): Promise<readonly Tar
 
 /**
  * Corrects the paths of Workers. A module names its Worker by a path relative to itself. In the
- * bundle, the code of that module is in some file of the top directory, but the Worker's file is
- * still in the subdirectory of its source.
+ * bundle, the code of that module is in a file of the full program and in one of the daemon, but the
+ * Worker's file is still in the subdirectory of its source.
  */
 function withWorkers(files: readonly TarFile[]): readonly TarFile[] {
-  const places = new Map(WORKERS.map((worker) => {
-    const name = worker.slice(worker.lastIndexOf("/") + 1);
-    return [`"./${name}"`, `./${worker.replace(/\.ts$/, ".js")}`];
-  }));
-  const found: string[] = [];
-  const all = files.map((file) => {
-    let text = new TextDecoder().decode(file.data);
-    for (const [named, place] of places) {
+  const texts = new Map(files.map(({ path, data }) => [path, new TextDecoder().decode(data)]));
+  for (const worker of WORKERS) {
+    const named = `"./${worker.slice(worker.lastIndexOf("/") + 1)}"`;
+    const place = worker.replace(/\.ts$/, ".js");
+    let times = 0;
+    for (const [path, text] of texts) {
       const parts = text.split(named);
-      if (parts.length === 1) continue;
-      if (parts.length > 2 || file.path.includes("/")) throw new Error(`${named} in ${file.path}`);
-      found.push(place);
-      text = parts.join(JSON.stringify(place));
+      const toTop = "../".repeat(path.split("/").length - 1) || "./";
+      times += parts.length - 1;
+      texts.set(path, parts.join(JSON.stringify(toTop + place)));
     }
-    return { ...file, data: new TextEncoder().encode(text) };
-  });
-  for (const place of places.values()) {
-    const times = found.filter((each) => each === place).length;
-    const isThere = all.some(({ path }) => `./${path}` === place);
-    if (times !== 1 || !isThere) throw new Error(`The bundle starts "${place}" ${times} times`);
+    if (times !== 2 || !texts.has(place)) {
+      throw new Error(`The bundle starts "${place}" ${times} times`);
+    }
   }
-  return all;
+  return files.map((file) => ({ ...file, data: new TextEncoder().encode(texts.get(file.path)) }));
 }
 
 /** Returns the paths of all files below a directory, sorted. */

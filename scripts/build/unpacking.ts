@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { tar, type TarFile } from "../../mod/cli/bundle/tar.ts";
 import { UNCACHED_V8_FLAGS, V8_FLAGS } from "../../mod/host/linux/system/runtime_flags.ts";
-import { BUNDLE_MAIN, BUNDLE_STATUS, BUNDLE_WITNESS, filesBelow } from "./bundle.ts";
+import { BUNDLE_DAEMON, BUNDLE_MAIN, BUNDLE_STATUS, BUNDLE_WITNESS, filesBelow } from "./bundle.ts";
 import type { NpmPackage } from "./npm_packages.ts";
 
 /** Placeholder in the script for the digest of the payload. */
@@ -138,6 +138,13 @@ case "$*" in
   "witness serve" | "witness serve --listen "* | "witness serve --state "*) main=${BUNDLE_WITNESS} ;;
   status | "status --json"* | "status --socket "* | "status --quiet"* | "status -q"*)
     main=${BUNDLE_STATUS}
+    flags="--no-code-cache --v8-flags=${UNCACHED_V8_FLAGS}"
+    ;;
+esac
+# Only the daemon's usual command lines; the full program parses all others.
+case "$#:\${1-}:\${2-}:\${3-}" in
+  1:daemon:: | 3:daemon:--settings:[!-]*)
+    main=${BUNDLE_DAEMON}
     flags="--no-code-cache --v8-flags=${UNCACHED_V8_FLAGS}"
     ;;
 esac

@@ -19,3 +19,6 @@ export const WITNESS_ENTRY = "mod/cli/witness/main.ts";
 
 /** Like {@link WITNESS_ENTRY}, for `status`. */
 export const STATUS_ENTRY = "mod/cli/status_main.ts";
+
+/** Like {@link WITNESS_ENTRY}, for `daemon`. */
+export const DAEMON_ENTRY = "mod/daemon_main.ts";

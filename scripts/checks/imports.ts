@@ -74,6 +74,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ],
     ...["heartbeat", "config", "ha", "storage", "join"],
   ],
+  "daemon_main.ts": ["base", "cli", "daemon", "host"],
   demo: ["base", "node", "host"],
   api: ["base", "streams.ts", "node", "explain", "capture", "ha", "config", "join"],
   cli: [

@@ -5,8 +5,15 @@
  * @module
  */
 
-/** Directories of `mod/` that may do I/O. */
-export const OUTSIDE: readonly string[] = ["host", "daemon", "api", "cli", "demo"];
+/** Directories and files of `mod/` that may do I/O. */
+export const OUTSIDE: readonly string[] = [
+  "host",
+  "daemon",
+  "daemon_main.ts",
+  "api",
+  "cli",
+  "demo",
+];
 /**
  * Parts of these directories that must still be pure: interfaces, the encoding of SCSI commands,
  * and the logic of the log's tail file.

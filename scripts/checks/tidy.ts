@@ -24,6 +24,7 @@ const ENTRY_FILES: ReadonlySet<string> = new Set([
   // Started by the self-extracting executable; see scripts/build/unpacking.ts.
   "cli/witness/main.ts",
   "cli/status_main.ts",
+  "daemon_main.ts",
 ]);
 
 /** A source file: its path from the root, and its text. */

@@ -8,7 +8,7 @@ import { partsOf, secretsHere } from "../bundle/parts.ts";
 import { scrub } from "../bundle/scrub.ts";
 import { tar, type TarFile } from "../bundle/tar.ts";
 import type { Cli } from "../cli.ts";
-import { settingsOption } from "../settings_file.ts";
+import { settingsOption } from "./settings_option.ts";
 
 /** An item in the archive, with its size or the reason why it is missing. */
 interface Collected {

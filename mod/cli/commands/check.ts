@@ -7,7 +7,7 @@ import { exitOfFindings } from "../check/finding.ts";
 import { printFindings } from "../check/print.ts";
 import { checkFar } from "../check/remote_host.ts";
 import type { Cli } from "../cli.ts";
-import { settingsOption } from "../settings_file.ts";
+import { settingsOption } from "./settings_option.ts";
 import { rebootCommand, upgradeCommand } from "./check_ready.ts";
 import { sshTarget } from "./join/ssh.ts";
 

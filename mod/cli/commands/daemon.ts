@@ -1,7 +1,8 @@
 /** `pentad daemon`: runs the daemon; systemd starts it. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { Cli } from "../cli.ts";
-import { readSettingsFile, settingsOption } from "../settings_file.ts";
+import { daemonSettings } from "../settings_file.ts";
+import { settingsOption } from "./settings_option.ts";
 
 export function daemonCommand(cli: Cli): CommandUnknownOpts {
   return new Command("daemon")
@@ -18,12 +19,7 @@ export function daemonCommand(cli: Cli): CommandUnknownOpts {
         "pentad replay",
     )
     .action(async ({ settings: path, check, acceptMachine = false, record = null }) => {
-      const settings = await readSettingsFile(cli.io, path);
-      if (settings.api !== null && cli.io.openToOthers(path)) {
-        cli.io.err(
-          `warning: every user can read the API token in "${path}"   fix: chmod o= "${path}"\n`,
-        );
-      }
+      const settings = await daemonSettings(cli.io, path);
       if (check) cli.print.note(`"${path}" is valid`);
       else {
         const flags = { acceptMachine, recordings: record };

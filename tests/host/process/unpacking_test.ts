@@ -1,6 +1,6 @@
 /** The shell script at the start of the single executable, with a fake runtime behind it. */
 import assert from "node:assert/strict";
-import { BUNDLE_STATUS, BUNDLE_WITNESS } from "../../../scripts/build/bundle.ts";
+import { BUNDLE_DAEMON, BUNDLE_STATUS, BUNDLE_WITNESS } from "../../../scripts/build/bundle.ts";
 import { unpackingFile } from "../../../scripts/build/unpacking.ts";
 import { pause } from "../../../mod/host/linux/process/process_tracker.ts";
 import { V8_FLAGS } from "../../../mod/host/linux/system/runtime_flags.ts";
@@ -86,7 +86,7 @@ Deno.test("the program starts with its caller's PATH, umask and arguments", asyn
   });
 });
 
-Deno.test("only a witness server and status start without loading the rest of the program", async () => {
+Deno.test("the daemon, a witness server and status start without the rest of the program", async () => {
   await withFile(async ({ base, start }) => {
     const begins = async (...words: string[]) => {
       const said = await linesOf(start(":", ...words));
@@ -101,6 +101,11 @@ Deno.test("only a witness server and status start without loading the rest of th
       assert.equal(await begins(...words), whole.replace("main.js", BUNDLE_STATUS));
     }
     const others = [["witness", "serve", "--help"], ["witness"], ["version"], ["status", "-w"]];
+    for (const words of [["daemon"], ["daemon", "--settings", "/a b"]]) {
+      assert.equal(await begins(...words), whole.replace("main.js", BUNDLE_DAEMON));
+    }
+    others.push(["daemon", "--check"], ["daemon", "--settings", "/s", "--check"]);
+    others.push(["daemon", "--settings"], ["daemon", "--settings", "--help"], ["daemon", ""]);
     for (const words of others) assert.equal(await begins(...words), whole);
   });
 });

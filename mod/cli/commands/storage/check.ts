@@ -18,7 +18,8 @@ import type { DiskReport } from "../../../host/ports.ts";
 import type { Cli } from "../../cli.ts";
 import { DiskHand } from "./disk_client.ts";
 import { safeText } from "../../output/print.ts";
-import { readSettingsFile, settingsOption } from "../../settings_file.ts";
+import { readSettingsFile } from "../../settings_file.ts";
+import { settingsOption } from "../settings_option.ts";
 
 const EXITS = { "fences": EXIT.ok, "unproven": EXIT.degraded, "cannot-fence": EXIT.failed };
 const GRADES = { yes: "good", no: "bad", unseen: "warn" } as const;
