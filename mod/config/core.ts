@@ -6,6 +6,7 @@
  * @module
  */
 import { formatCrc } from "../base/codec/checksum.ts";
+import { Slabs } from "../base/codec/slabs.ts";
 import type { Core } from "../base/core.ts";
 import { type NodeId, nodeId, txnText } from "../base/id.ts";
 import { Prng } from "../base/prng.ts";
@@ -274,6 +275,16 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
    */
   listing(path: string): Iterable<PathStat> | null {
     return this.#library.listing(path);
+  }
+
+  /**
+   * Stores the tree and the log more compactly in memory, without changing their content. It yields
+   * after each file or entry, and events may be processed in between.
+   */
+  *defragment(): Generator<void> {
+    // Log entries are dropped much sooner than files, so the two share no buffer.
+    yield* this.#replica.tree.defragment(new Slabs());
+    yield* this.#raft.log.defragment(new Slabs());
   }
 
   #start(): void {

@@ -90,6 +90,8 @@ import {
 import { retireIdentity, withDatabase, writeIdentity } from "./lifecycle/identity.ts";
 import { ThreadWatch, waitedForProcessor } from "./lifecycle/thread_watch.ts";
 
+/** Number of files or log entries that are defragmented at a time, in a few milliseconds. */
+const DEFRAGMENT_SLICE = 2048;
 const NO_MOUNT: MountStatus = { path: null, state: "off", why: null };
 
 /** The daemon of one host. */
@@ -403,6 +405,15 @@ export class Daemon implements RunningNode {
     this.#rehearsals.look();
     this.#bootTests.look();
     this.#carriers.look(this.#interfaces.now);
+  }
+
+  /** Stores the configuration more compactly in memory, in slices that delay no heartbeat. */
+  async defragment(): Promise<void> {
+    let done = 0;
+    for (const _ of this.#running?.runtime.node.config.defragment() ?? []) {
+      // deno-lint-ignore no-await-in-loop -- lets the node handle events between the slices
+      if (++done % DEFRAGMENT_SLICE === 0) await new Promise((next) => setTimeout(next, 0));
+    }
   }
 
   #note(told: Told): void {

@@ -5,7 +5,7 @@
  * @module
  */
 import process from "node:process";
-import { startApi } from "../api/thread/api_thread.ts";
+import { startApi, type ThreadedApi } from "../api/thread/api_thread.ts";
 import { RUNTIME_CIPHER, useCipher } from "../base/codec/seal.ts";
 import { isProblemCode, ProblemError, PROBLEMS } from "../base/problem/problem.ts";
 import { formatMillis } from "../base/time.ts";
@@ -77,7 +77,7 @@ export async function runDaemon(
         "see pentad events",
     );
   }
-  const service = new Service(daemon, settings.run);
+  const service = new Service(daemon, api, settings.run);
   const stop = () => {
     service.notifier.stopping(STOP_LIMIT_MS);
     whyStopped().then((how) => daemon.shutdown(how)).catch((error) => {
@@ -122,7 +122,7 @@ class Service {
   readonly #unlisten: () => void;
   readonly #cancels: readonly (() => void)[];
 
-  constructor(daemon: Daemon, run: string) {
+  constructor(daemon: Daemon, api: ThreadedApi, run: string) {
     const notifier = this.notifier = new ServiceNotifier(run, Deno.env.get("NOTIFY_SOCKET"));
     const journaled = Deno.env.get("JOURNAL_STREAM") !== undefined;
     const journal = this.#journal = new Journal(run, journaled ? JOURNAL_SOCKET : null);
@@ -140,7 +140,11 @@ class Service {
       daemon.look();
       const { user, system } = process.cpuUsage();
       const spare = memory.look(Deno.memoryUsage().rss, (user + system) / 1000);
-      if (spare !== null) giveBackMemory(spare);
+      if (spare === "free") giveBackMemory(spare);
+      else if (spare === "garbage") {
+        api.rest();
+        daemon.defragment().then(() => giveBackMemory(spare));
+      }
     };
     this.#cancels = [
       every(() => daemon.watch.periodMs(), (lateMs) => daemon.watch.look(lateMs)),

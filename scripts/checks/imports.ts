@@ -30,6 +30,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "host/guest_port.ts": ["base", "host/tcp_port.ts"],
   "host/tcp_port.ts": ["base"],
   "host/database_failure.ts": ["base"],
+  "host/linux/system/garbage.ts": [],
   "host/tail": ["base", "host/ports.ts"],
   heartbeat: STREAM_MAY,
   config: STREAM_MAY,
@@ -53,6 +54,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "host/guest_port.ts",
     "host/fence_port.ts",
     "host/tail",
+    "host/linux/system/garbage.ts",
   ],
   sim: [
     ...["base", "streams.ts", "host/ports.ts", "host/tail", "node", "runtime"],
@@ -76,7 +78,10 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   "daemon_main.ts": ["base", "cli", "daemon", "host"],
   demo: ["base", "node", "host"],
-  api: ["base", "streams.ts", "node", "explain", "capture", "ha", "config", "join"],
+  api: [
+    ...["base", "streams.ts", "node", "explain", "capture", "ha", "config", "join"],
+    "host/linux/system/garbage.ts",
+  ],
   cli: [
     ...["base", "streams.ts", "node", "explain", "capture", "replay", "api", "config", "join"],
     ...["host", "host/ports.ts", "host/database_failure.ts", "sim", "demo"],

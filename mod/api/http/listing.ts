@@ -56,6 +56,8 @@ export function contentsIn(
 ): readonly TreeContent[] {
   return asks.map(({ path, known }) => {
     const entry = node.entry(path);
-    return { entry, data: entry === null || entry.version === known ? null : node.read(path) };
+    const data = entry === null || entry.version === known ? null : node.read(path);
+    // Return a copy: a view of a larger buffer would be sent to the API thread in full.
+    return { entry, data: data?.slice() ?? null };
   });
 }

@@ -41,11 +41,17 @@ function byTimer(periodMs: number, work: () => void): () => void {
 
 const API = new URL("./api_worker.ts", import.meta.url);
 
+/** An API server that runs in a thread of its own. */
+export interface ThreadedApi extends ApiServer {
+  /** Makes the thread collect its garbage. */
+  rest(): void;
+}
+
 /** Starts serving the API in a separate thread; see {@link serveApi}. */
 export async function startApi(
   node: RunningNode,
   { onLost, onCall = () => {}, every = byTimer, module = API, ...options }: ApiThreadOptions,
-): Promise<ApiServer> {
+): Promise<ThreadedApi> {
   let closed = false;
   let current: ApiThread;
   const again = (why: string) => {
@@ -60,6 +66,7 @@ export async function startApi(
   const address = await current.listening;
   return {
     address,
+    rest: () => current.rest(),
     close: () => {
       closed = true;
       return current.close();
@@ -129,6 +136,10 @@ class ApiThread {
     } catch {
       return { node: null, quorate: false, version: 0 };
     }
+  }
+
+  rest(): void {
+    this.#post({ kind: "rest" });
   }
 
   /** Closes the API; requests in progress are given some time to finish. */

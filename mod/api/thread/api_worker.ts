@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { collectGarbage } from "../../host/linux/system/garbage.ts";
 import { problemOf } from "../http/problem_json.ts";
 import { Notifier } from "../notify/notifier.ts";
 import { type ApiServer, serveApi } from "../serve.ts";
@@ -27,6 +28,7 @@ scope.onmessage = ({ data }) => {
     for (const [id, answer] of JSON.parse(data.json)) node?.answered(id, answer);
   } else if (data.kind === "stamp") node?.stamped(data.stamp);
   else if (data.kind === "wake") node?.wake(data.id);
+  else if (data.kind === "rest") collectGarbage();
   else if (data.kind === "close") close();
   else serve(data);
 };

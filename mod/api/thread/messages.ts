@@ -58,6 +58,8 @@ export type ToApi =
   | { readonly kind: "stamp"; readonly stamp: Stamp }
   /** Something that the API thread is watching has changed. */
   | { readonly kind: "wake"; readonly id: number }
+  /** The daemon has become idle, so the thread should release the memory that it can spare. */
+  | { readonly kind: "rest" }
   | { readonly kind: "close" };
 
 /** Messages to the node's thread. */

@@ -8,6 +8,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { crc32 } from "../../base/codec/checksum.ts";
+import type { Slabs } from "../../base/codec/slabs.ts";
 import type { LogBase, StoredEntry } from "../../host/ports.ts";
 import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX } from "../wire/messages.ts";
 
@@ -165,6 +166,16 @@ export class Log {
   /** True if a log that ends in this term and index is at least as up to date as this one. */
   isUpToDate(lastTerm: number, lastIndex: number): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.last);
+  }
+
+  /** Moves the bodies of all entries into `slabs`. The log may change at each yield. */
+  *defragment(slabs: Slabs): Generator<void> {
+    for (let at = 0;; at++) {
+      const entry = this.#entries[at];
+      if (entry === undefined) return;
+      this.#entries[at] = { ...entry, body: slabs.share(entry.body) };
+      yield;
+    }
   }
 
   #at(index: number): Kept | undefined {

@@ -6,6 +6,7 @@
  * @module
  */
 import { assert } from "../../base/assert.ts";
+import type { Slabs } from "../../base/codec/slabs.ts";
 import { nodeId } from "../../base/id.ts";
 import type { StoredRow } from "../../host/ports.ts";
 import type { Change } from "../../streams.ts";
@@ -185,6 +186,14 @@ export class Rows {
   /** Discards a directory's list of children, once the directory has been deleted for good. */
   forget(ino: number): void {
     this.#children.delete(ino);
+  }
+
+  /** Moves the contents of all files into `slabs`. The tree may change at each yield. */
+  *defragment(slabs: Slabs): Generator<void> {
+    for (const [ino, row] of this.#rows) {
+      this.#rows.set(ino, { ...row, data: slabs.share(row.data) });
+      yield;
+    }
   }
 
   #noteGuest(row: StoredRow): void {

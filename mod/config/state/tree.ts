@@ -8,6 +8,7 @@
  *
  * @module
  */
+import type { Slabs } from "../../base/codec/slabs.ts";
 import { type Problem, problem } from "../../base/problem/problem.ts";
 import type { StoredRow, UndoRow } from "../../host/ports.ts";
 import type { Change, Expectation, Operation, Transaction } from "../../streams.ts";
@@ -133,6 +134,11 @@ export class Tree {
   /** Returns every row, and the changes that would build this tree from an empty one. */
   all(): Omit<Applied, "undo"> {
     return { rows: this.rows(), removed: [], changes: this.#rows.changes(), edits: [] };
+  }
+
+  /** Moves the contents of all files into `slabs`. The tree may change at each yield. */
+  defragment(slabs: Slabs): Generator<void> {
+    return this.#rows.defragment(slabs);
   }
 
   /** Applies a transaction, or leaves the tree unchanged and returns why it is refused. */

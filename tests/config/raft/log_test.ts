@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { SLAB_BYTES, Slabs } from "../../../mod/base/codec/slabs.ts";
 import fc from "fast-check";
 import { Log } from "../../../mod/config/raft/log.ts";
 import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX } from "../../../mod/config/wire/messages.ts";
@@ -94,4 +95,19 @@ Deno.test("Log.startOfTerm() finds where a term began, but never goes below the 
   assert.equal(log.startOfTerm(4, 1), 2);
   assert.equal(log.startOfTerm(4, 3), 3);
   assert.equal(log.startOfTerm(5, 1), 5);
+});
+
+Deno.test("Log.defragment() changes no entry, even if the log changes between its steps", () => {
+  const logs = [new Log([]), new Log([])] as const;
+  for (const log of logs) for (let at = 1; at <= 10; at++) log.append(1, Uint8Array.of(at, at));
+  const steps = logs[0].defragment(new Slabs());
+  for (let at = 0; at < 4; at++) steps.next();
+  for (const log of logs) {
+    log.compact(2);
+    log.truncate(8);
+    log.append(2, Uint8Array.of(99));
+  }
+  steps.toArray();
+  assert.deepEqual(logs[0].from(3), logs[1].from(3));
+  assert.equal(logs[0].at(8)?.body.buffer.byteLength, SLAB_BYTES);
 });

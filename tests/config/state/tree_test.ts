@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { SHARED_BYTES_MAX, SLAB_BYTES, Slabs } from "../../../mod/base/codec/slabs.ts";
 import { requestId } from "../../../mod/base/id.ts";
 import { DEPTH_MAX, NAME_BYTES_MAX, pathFault } from "../../../mod/config/state/path.ts";
 import { INODES_MAX, Tree, TREE_BYTES_MAX } from "../../../mod/config/state/tree.ts";
@@ -186,4 +187,24 @@ Deno.test("pathFault() refuses escapes, odd names and whatever is too long or de
   ];
   for (const path of bad) assert.notEqual(pathFault(path), null, JSON.stringify(path));
   assert.ok((bad.at(-1)?.length ?? 0) > PATH_BYTES_MAX);
+});
+
+Deno.test("Tree.defragment() changes no file, even if the tree changes between its steps", () => {
+  const [bench, plain] = [new Bench(), new Bench()];
+  const apply = (...operations: Operation[]) => {
+    for (const each of [bench, plain]) assert.equal(each.apply(operations), null);
+  };
+  const sizes = [0, 1, SHARED_BYTES_MAX + 1, ...Array.from({ length: 40 }, () => SHARED_BYTES_MAX)];
+  for (const [at, size] of sizes.entries()) {
+    apply({ op: "create", path: `f${at}` }, write(`f${at}`, String(at % 10).repeat(size)));
+  }
+  const steps = bench.tree.defragment(new Slabs());
+  for (let at = 0; at < 10; at++) steps.next();
+  apply(write("f4", "moved"), write("f20", "not yet"), { op: "truncate", path: "f5", size: 1 });
+  apply({ op: "remove", path: "f10" }, { op: "rename", path: "f6", to: "f30" });
+  steps.toArray();
+  assert.deepEqual(bench.tree.all(), plain.tree.all());
+  assert.equal(bench.tree.bytes, plain.tree.bytes);
+  const bufferBytes = (path: string) => bench.tree.find(path)?.data.buffer.byteLength;
+  assert.deepEqual(["f2", "f3", "f42"].map(bufferBytes), [sizes[2], SLAB_BYTES, SLAB_BYTES]);
 });

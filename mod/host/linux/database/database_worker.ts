@@ -5,6 +5,7 @@
  * @module
  */
 import { useCrc32 } from "../../../base/codec/checksum.ts";
+import { collectGarbage } from "../system/garbage.ts";
 import { hostCrc32 } from "../../ffi/host_crc.ts";
 import { DatabaseFile } from "./store.ts";
 import { whyFailed } from "./open.ts";
@@ -39,6 +40,10 @@ const SLICE_MS = 4;
  * Pause between two slices of a verification or two steps of vacuuming, so that commits can run.
  */
 const PAUSE_MS = 12;
+/** Time without requests after which this thread releases the memory that it can spare. */
+const REST_MS = 15_000;
+/** A smaller heap is not worth shrinking. */
+const SMALL_HEAP_BYTES = 8 * 2 ** 20;
 
 let file: DatabaseFile | null = null;
 /** Why the database file is not open; requests fail with this message. */
@@ -46,6 +51,7 @@ let whyClosed = "the database is not open";
 let filePath = "";
 /** True while a check for free pages is scheduled. */
 let vacuuming = false;
+let resting: ReturnType<typeof setTimeout> | undefined;
 
 scope.onmessage = ({ data: ask }) => {
   if (ask.kind === "open") open(ask);
@@ -93,6 +99,17 @@ function commit({ number, batch: rest, packed, state, epoch }: CommitRequest): v
   scope.postMessage({ kind: "committed", number, failure });
   tendSeal();
   vacuumIn(VACUUM_MS);
+  restLater();
+}
+
+/** Releases memory once no further work has arrived for {@link REST_MS}. */
+function restLater(): void {
+  clearTimeout(resting);
+  resting = setTimeout(() => {
+    if (Deno.memoryUsage().heapTotal < SMALL_HEAP_BYTES) return;
+    file?.dropCache();
+    collectGarbage();
+  }, REST_MS);
 }
 
 /**
@@ -156,6 +173,7 @@ function goOnVerifying(steps: ReturnType<typeof verifySteps>): void {
 
 function verified(report: Extract<DatabaseAnswer, { kind: "verified" }>["report"]): void {
   scope.postMessage({ kind: "verified", report });
+  restLater();
 }
 
 function closeFile(): void {

@@ -219,6 +219,11 @@ export class DatabaseFile {
     }
   }
 
+  /** Frees the pages that SQLite has cached. */
+  dropCache(): void {
+    this.#database.exec("PRAGMA shrink_memory");
+  }
+
   #seal(closedAt: number | null = null): void {
     if (this.#unproven) return;
     const { term, vote, applied } = this.#meta;

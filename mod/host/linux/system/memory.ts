@@ -10,8 +10,7 @@
  *
  * @module
  */
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { collectGarbage } from "./garbage.ts";
 import { HERE } from "../../ffi/abi.ts";
 import { openLibc } from "../../ffi/libc.ts";
 
@@ -118,16 +117,6 @@ export function untouchedOf(smaps: string, image: bigint): AddressRange[] {
     if (/^Anonymous: +0 kB$/m.test(mapping)) found.push({ from, to });
   }
   return found;
-}
-
-/**
- * Makes V8 collect all garbage in this thread's heap. With about ten thousand files in memory, that
- * takes about ten milliseconds.
- */
-function collectGarbage(): void {
-  setFlagsFromString("--expose-gc");
-  const collect: unknown = runInNewContext("gc");
-  if (typeof collect === "function") collect();
 }
 
 /**

@@ -13,9 +13,11 @@
  *
  * Without short builtin calls, V8 does not map its built-in functions again for each thread. That
  * saves 2 MiB of resident memory per thread, and makes no measurable difference in speed.
+ *
+ * `--expose-gc` lets an idle thread shrink its heap (`garbage.ts`).
  */
 export const UNCACHED_V8_FLAGS =
-  "--max-semi-space-size=8,--single-threaded-gc,--no-short-builtin-calls";
+  "--max-semi-space-size=8,--single-threaded-gc,--no-short-builtin-calls,--expose-gc";
 
 /**
  * V8 flags for the program and its helper processes. They must all use the same flags, because the
