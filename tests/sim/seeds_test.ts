@@ -9,6 +9,7 @@ import {
   play,
   playCopies,
   playTieBreak,
+  withTail,
 } from "../../mod/sim/mod.ts";
 
 const THREE = { nodes: 3, witness: false, profile: "fast" } as const;
@@ -33,6 +34,10 @@ for (const { seed, shape, was } of KEPT) {
     assert.deepEqual(play(drawPlan(seed, shape)).violations, []);
   });
 }
+
+Deno.test("seed 535 of a pair with tail files: the checker rejected a loss that force-single accepts", () => {
+  assert.deepEqual(play(withTail(drawPlan(535, PAIR), "all")).violations, []);
+});
 
 Deno.test("crowd 10730 of 5 nodes: a manager that lacked the newest decisions blocked itself from getting them", () => {
   const shape = { nodes: 5, witness: false, profile: "fast" } as const;

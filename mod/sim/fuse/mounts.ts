@@ -11,7 +11,7 @@
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Checks } from "../checks.ts";
-import type { SimCluster } from "../cluster.ts";
+import type { SimCluster, SimNode } from "../cluster.ts";
 import type { SimProgram } from "./program.ts";
 import type { Outcome } from "./walk.ts";
 import { Lockers, programOn } from "../runs/lockers.ts";
@@ -93,6 +93,11 @@ export class Mounts {
   /** Number of programs whose operation has not been answered yet. */
   open(): number {
     return this.#scribes.filter(({ busy }) => busy).length + this.#lockers.open();
+  }
+
+  /** Called after a node was forced to continue alone, without what only the others had. */
+  forgive(survivor: SimNode): void {
+    this.#lockers.forgive(survivor);
   }
 
   /** Checks the files on every node at the end of a run. */

@@ -78,6 +78,17 @@ export class Lockers {
   }
 
   /**
+   * Called after a node was forced to continue alone. Numbers that only the lost nodes had may be
+   * saved again.
+   */
+  forgive({ runtime }: SimNode): void {
+    for (const [path, numbers] of this.#counted) {
+      const kept = numberOf(runtime?.node.config.read(path) ?? new Uint8Array(0));
+      for (const number of numbers) if (number > kept) numbers.delete(number);
+    }
+  }
+
+  /**
    * Checks, at the end of a run, that on every node each counter file contains at least the highest
    * value that a program has saved with a successful close(2).
    */

@@ -297,7 +297,10 @@ class Run {
    */
   #goOn(): void {
     const { survivor } = this.#forced;
-    if (survivor !== null) this.#clients.forgive(survivor);
+    if (survivor !== null) {
+      this.#clients.forgive(survivor);
+      this.#mounts.forgive(survivor);
+    }
     this.#crowd.forget();
     for (let more = 0; more < CLIENTS_ALONE; more++) this.#clients.begin();
   }
