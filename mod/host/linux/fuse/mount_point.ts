@@ -8,7 +8,6 @@
  *
  * @module
  */
-import { statfs } from "node:fs";
 import {
   MNT_DETACH,
   MNT_FORCE,
@@ -161,6 +160,8 @@ function describeForeign({ target, type, source }: Mount): string {
  * the kernel may answer stat(2) from its cache long after the server died.
  */
 async function stateOf(path: string): Promise<"living" | "dead" | "silent"> {
+  // Few daemons ever get here, and the module would stay in memory.
+  const { statfs } = await import("node:fs");
   const answer = new Promise<"living" | "dead">((done) =>
     statfs(path, (error) => done(DEAD.includes(error?.code ?? "") ? "dead" : "living"))
   );
