@@ -31,7 +31,7 @@ verb=$1; shift
 case $verb in
 run|start)
   [ "$1" != --label ] || echo "$2" >"$here/$$.label"
-  case " $* " in *" deaf "*) trap : TERM ;; *) trap 'kill "$(cat "$here/$$.pid")"' TERM ;; esac
+  case " $* " in *" deaf "*) trap '' TERM ;; *) trap 'kill "$(cat "$here/$$.pid")"' TERM ;; esac
   echo $$ >"$here/engine"
   until [ -e "$here/$$.pid" ]; do sleep 0.01; done
   while lives $$; do sleep 0.05; done ;;
