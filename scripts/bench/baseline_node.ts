@@ -194,7 +194,8 @@ async function follow(folder: string, { seal, open, keep }: Duties): Promise<voi
   for (;;) {
     let [got, wanted] = [0, HEAD_BYTES];
     while (got < wanted) {
-      const more = await leader.read(buffer.subarray(got));
+      // The connection is reset when the leader is killed at the end of a measurement.
+      const more = await leader.read(buffer.subarray(got)).catch(() => null);
       if (more === null) return;
       got += more;
       if (got >= HEAD_BYTES) wanted = HEAD_BYTES + new DataView(buffer.buffer).getUint32(0);
