@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { messageOf } from "../base/problem/message_of.ts";
 import type {
   InitOptions,
   JoinRequest,
@@ -748,8 +749,4 @@ export class Daemon implements RunningNode {
  */
 function isLasting(error: unknown): error is ProblemError {
   return error instanceof ProblemError && LASTING.includes(error.problem.code);
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

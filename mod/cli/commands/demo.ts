@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { messageOf } from "../../base/problem/message_of.ts";
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { INITIAL_PROFILES } from "../../base/timing.ts";
@@ -95,8 +96,4 @@ function report(
     cli.print.line(`\nAll ${checks.length} checks passed, in ${seconds} s.`);
   }
   if (failed.length > 0) throw new ProblemError("demo.failed", failed.join("; "));
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

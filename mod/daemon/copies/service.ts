@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { messageOf } from "../../base/problem/message_of.ts";
 import { parseAddress } from "../../base/address.ts";
 import { diskAt, DISKS_FOLDER, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -297,8 +298,4 @@ function settled(disk: ReplicatedDisk, self: string, copy: SetUpCopy | Error): R
   if (disk.faults[self] === copy.message && !isReplaced) return disk;
   const faults = { ...disk.faults, [self]: copy.message };
   return { ...disk, faults, ...(isReplaced && { current: others, at: Date.now() }) };
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

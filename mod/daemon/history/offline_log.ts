@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { messageOf } from "../../base/problem/message_of.ts";
 import { decodeEntry } from "../../config/mod.ts";
 import type { DatabaseView } from "../../host/linux/database/read_only.ts";
 import { entriesOnlyInTail, tailBytes } from "../../host/linux/database/tail_epoch.ts";
@@ -57,8 +58,4 @@ function notShownText(count: number): string {
     : [`${count} newer log entries are`, "they were"];
   return `${entries} not shown, because the files do not record whether ${they} committed; ` +
     "start this node's daemon, or run the command on another node without --data";
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -8,6 +8,7 @@
  *
  * @module
  */
+import { messageOf } from "../../../base/problem/message_of.ts";
 import type { ExportEntry, ExportHead } from "../../../api/http/export.ts";
 import { EXPORT_LINE_MAX } from "../../../api/http/export.ts";
 import type { Account } from "../../../base/account.ts";
@@ -209,8 +210,4 @@ function entryOf(value: Readonly<Record<string, unknown>>): ExportEntry {
 
 function broken(why: string): ProblemError {
   return new ProblemError("config.export-broken", why);
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

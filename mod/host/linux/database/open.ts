@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { messageOf } from "../../../base/problem/message_of.ts";
 import { folderOf, isThere } from "../fs/files.ts";
 import { DatabaseSync } from "node:sqlite";
 import type {
@@ -332,8 +333,4 @@ export function whyFailed(path: string, error: unknown): string {
   } catch (cause) {
     return `${said}; ${messageOf(cause)}`;
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
