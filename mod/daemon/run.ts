@@ -15,7 +15,7 @@ import { ServiceNotifier } from "../host/linux/system/systemd.ts";
 import type { EventLine, Overview } from "../node/mod.ts";
 import { leaveNoCore } from "../host/ffi/core_dump.ts";
 import { hostCipher } from "../host/ffi/host_cipher.ts";
-import { goFirst } from "../host/ffi/priority.ts";
+import { goFirst, startWorker } from "../host/ffi/priority.ts";
 import { takeDirectoryLock } from "../host/linux/database/port.ts";
 import { readersSocket } from "../host/linux/process/run_directory.ts";
 import { groupId } from "../host/linux/fuse/group.ts";
@@ -68,6 +68,7 @@ export async function runDaemon(
   const api = await startApi(daemon, {
     ...{ socket: settings.socket, api: settings.api, readers: readersOf(settings, say) },
     every,
+    start: startWorker,
     onCall: (name, ms) => daemon.watch.note(`the API call "${name}"`, ms),
     onLost: (why) => say(`bug: the API stopped and is being restarted: ${why}`),
   });

@@ -1,32 +1,60 @@
 /**
- * Only one thread gets a higher priority: threads and processes that it starts do not inherit it.
+ * Only the threads that must be on time get a higher priority: other threads and processes that
+ * they start do not keep it.
  */
 import assert from "node:assert/strict";
 
 const MODULE = new URL("../../mod/host/ffi/priority.ts", import.meta.url).href;
 
-/** Prints the nice values of the main thread, a Worker and a child process (proc_pid_stat(5)). */
+/** Prints the nice values of threads and child processes (proc_pid_stat(5)). */
 const PROGRAM = `
-import { goFirst } from "${MODULE}";
+import { goFirst, startWorker } from "${MODULE}";
 const niceOf = (text) => text.slice(text.lastIndexOf(")") + 2).split(" ")[16];
 const own = () => niceOf(Deno.readTextFileSync("/proc/thread-self/stat"));
+const child = () =>
+  niceOf(new TextDecoder().decode(new Deno.Command("cat", { args: ["/proc/self/stat"] }).outputSync().stdout));
+const code = \`const niceOf = \${niceOf}; onmessage = () => postMessage([(\${own})(), (\${child})()]);\`;
+const module = new URL("data:text/javascript," + encodeURIComponent(code));
+const ask = async (worker) => {
+  worker.postMessage(null);
+  const answer = await new Promise((done) => worker.onmessage = ({ data }) => done(data));
+  worker.terminate();
+  return answer;
+};
 const went = goFirst();
-const child = await new Deno.Command("cat", { args: ["/proc/self/stat"] }).output();
-const code = 'const text = Deno.readTextFileSync("/proc/thread-self/stat");' +
-  'postMessage(text.slice(text.lastIndexOf(")") + 2).split(" ")[16]);';
-const worker = new Worker("data:text/javascript," + encodeURIComponent(code), { type: "module" });
-const there = await new Promise((done) => worker.onmessage = ({ data }) => done(data));
-worker.terminate();
-console.log(JSON.stringify([went, own(), there, niceOf(new TextDecoder().decode(child.stdout))]));
+const plain = await ask(new Worker(module, { type: "module" }));
+let starting;
+globalThis.Worker = class extends Worker {
+  constructor(...args) {
+    super(...args);
+    const stats = [...Deno.readDirSync("/proc/self/task")].map(({ name }) => {
+      try { return Deno.readTextFileSync("/proc/self/task/" + name + "/stat"); } catch { return ""; }
+    });
+    starting ??= niceOf(stats.filter((text) => text.includes("(worker")).at(-1));
+  }
+};
+const usual = await ask(startWorker(module, "usual"));
+const urgent = await ask(startWorker(module, "urgent", { urgent: true }));
+console.log(JSON.stringify({ went, main: [own(), child()], plain, starting, usual, urgent }));
 `;
 
-Deno.test("goFirst() affects only the calling thread", { ignore: Deno.uid() !== 0 }, async () => {
+Deno.test("A raised priority is lent to a starting thread, and kept only by an urgent one", {
+  ignore: Deno.uid() !== 0,
+}, async () => {
   const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: ["eval", "--no-check", PROGRAM],
   }).output();
   const text = new TextDecoder().decode(stdout);
   assert.notEqual(text, "", new TextDecoder().decode(stderr));
-  const [went, own, worker, child] = JSON.parse(text);
-  // A container may not allow this.
-  assert.deepEqual([own, worker, child], [went ? "-10" : "0", "0", "0"]);
+  const { went, ...seen } = JSON.parse(text);
+  // A container may not allow a higher priority.
+  const high = went ? "-10" : "0";
+  // Each pair is a thread and a process that it has started.
+  assert.deepEqual(seen, {
+    main: [high, "0"],
+    plain: ["0", "0"],
+    starting: high,
+    usual: ["0", "0"],
+    urgent: [high, "0"],
+  });
 });

@@ -28,15 +28,21 @@ export interface ApiThreadOptions extends ServeOptions {
    * Calls `work` periodically until the returned function is called. By default, it uses a timer.
    */
   readonly every?: (periodMs: number, work: () => void) => () => void;
+  /** Starts the thread; by default, as a plain Worker. */
+  readonly start?: (module: URL, name: string) => Worker;
   /** The module that runs in the thread; default: the API. */
   readonly module?: URL;
 }
 
-type ThreadParts = Required<Pick<ApiThreadOptions, "onLost" | "onCall" | "every" | "module">>;
+type ThreadParts = Required<Omit<ApiThreadOptions, keyof ServeOptions>>;
 
 function byTimer(periodMs: number, work: () => void): () => void {
   const timer = setInterval(work, periodMs);
   return () => clearInterval(timer);
+}
+
+function plainWorker(module: URL, name: string): Worker {
+  return new Worker(module, { type: "module", name });
 }
 
 const API = new URL("./api_worker.ts", import.meta.url);
@@ -50,7 +56,8 @@ export interface ThreadedApi extends ApiServer {
 /** Starts serving the API in a separate thread; see {@link serveApi}. */
 export async function startApi(
   node: RunningNode,
-  { onLost, onCall = () => {}, every = byTimer, module = API, ...options }: ApiThreadOptions,
+  { onLost, onCall = () => {}, every = byTimer, start = plainWorker, module = API, ...options }:
+    ApiThreadOptions,
 ): Promise<ThreadedApi> {
   let closed = false;
   let current: ApiThread;
@@ -58,11 +65,11 @@ export async function startApi(
     onLost(why);
     setTimeout(async () => {
       if (closed) return;
-      current = new ApiThread(node, options, { onLost: again, onCall, every, module });
+      current = new ApiThread(node, options, { onLost: again, onCall, every, start, module });
       await current.listening.catch((error) => again(String(error)));
     }, AGAIN_MS);
   };
-  current = new ApiThread(node, options, { onLost: again, onCall, every, module });
+  current = new ApiThread(node, options, { onLost: again, onCall, every, start, module });
   const address = await current.listening;
   return {
     address,
@@ -99,12 +106,12 @@ class ApiThread {
   constructor(
     node: RunningNode,
     options: ServeOptions,
-    { onLost, onCall, every, module }: ThreadParts,
+    { onLost, onCall, every, start, module }: ThreadParts,
   ) {
     this.#node = node;
     this.#onCall = onCall;
     this.#stopStamping = every(STAMP_MS, () => this.#post({ kind: "stamp", stamp: this.stamp }));
-    this.#worker = new Worker(module, { type: "module", name: "api" });
+    this.#worker = start(module, "api");
     this.#worker.onmessage = ({ data }: MessageEvent<ToNode>) => this.#hear(data);
     this.#worker.onerror = (event) => {
       event.preventDefault();

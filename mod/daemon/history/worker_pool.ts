@@ -6,6 +6,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { startWorker } from "../../host/ffi/priority.ts";
 import type { ArchiveAnswer, ArchiveRequest, Question, Questions } from "./worker_messages.ts";
 
 /**
@@ -115,10 +116,7 @@ class Session {
 
   constructor(onEnd: () => void) {
     this.#onEnd = onEnd;
-    this.#worker = new Worker(new URL("./archive_worker.ts", import.meta.url), {
-      type: "module",
-      name: "archive",
-    });
+    this.#worker = startWorker(new URL("./archive_worker.ts", import.meta.url), "archive");
     this.#worker.onmessage = ({ data }: MessageEvent<ArchiveAnswer>) => {
       const waiting = this.#waiting;
       this.#waiting = null;

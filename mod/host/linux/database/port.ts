@@ -16,6 +16,7 @@ import type {
   StoredLocks,
   VerifyDone,
 } from "../../ports.ts";
+import { startWorker } from "../../ffi/priority.ts";
 import { type CommitDone, CommitRouter } from "../../tail/commit_router.ts";
 import { LogTail, type Transaction } from "../../tail/log_tail.ts";
 import { HISTORY_LIMITS, type HistoryLimits } from "./history.ts";
@@ -196,10 +197,7 @@ class WorkerDatabase implements Database {
 
   #start(): void {
     if (this.#closed) return;
-    const worker = new Worker(new URL("./database_worker.ts", import.meta.url), {
-      type: "module",
-      name: "database",
-    });
+    const worker = startWorker(new URL("./database_worker.ts", import.meta.url), "database");
     this.#worker = worker;
     worker.onmessage = ({ data }: MessageEvent<DatabaseAnswer>) => this.#onAnswer(data);
     worker.onerror = (event) => {

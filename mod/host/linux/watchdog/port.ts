@@ -18,6 +18,7 @@
  */
 import type { Millis } from "../../../base/time.ts";
 import { boottime } from "../../ffi/pidfd.ts";
+import { startWorker } from "../../ffi/priority.ts";
 import type { Watchdog, WatchdogPort } from "../../ports.ts";
 import { WatchdogOrders } from "./watchdog_orders.ts";
 import type { WatchdogNews, WatchdogStart } from "./watchdog_worker.ts";
@@ -95,7 +96,9 @@ export class DeviceWatchdogPort implements WatchdogPort {
 
   #start(ask: Omit<WatchdogStart, "orders">, done: Done): void {
     const orders = new WatchdogOrders();
-    const worker = new Worker(new URL("./watchdog_worker.ts", import.meta.url), { type: "module" });
+    // A keepalive that waits for a processor is as bad as one that was never sent.
+    const module = new URL("./watchdog_worker.ts", import.meta.url);
+    const worker = startWorker(module, "watchdog", { urgent: true });
     let closed = Promise.withResolvers<void>();
     const disarm = () => {
       device.disarmed = closed.promise;
