@@ -189,6 +189,10 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
     return this.#witness.isKept(lostAt);
   }
 
+  holdsVote(): boolean {
+    return this.#witness.held;
+  }
+
   isDuplicate(lun: Lun, uuid: string): boolean {
     return this.#luns.some((other) => other.index < lun.index && other.uuid === uuid);
   }

@@ -30,6 +30,19 @@ function describe(world: World, host: Host, disk: string | null): void {
   world.fact(host, { fact: "config.spec", spec, index: 9 });
 }
 
+/** `a` holds the vote, and `b` is back and hears it; `release` lets `a` hear `b` too. */
+function returned(seed: number) {
+  const { world, a, b } = pair(seed);
+  world.member(a, 2, "down");
+  world.member(b, 1, "isolated");
+  world.run(SETTLE);
+  assert.equal(a.held, true);
+  world.empty(b, "2".repeat(16));
+  world.run(SETTLE);
+  world.member(b, 1, "online");
+  return { world, a, b, release: () => world.member(a, 2, "online") };
+}
+
 /** The witnesses that a node requested, in order. */
 function wanted(host: Host): (string | null)[] {
   return host.asked.flatMap((request) =>
@@ -80,6 +93,50 @@ Deno.test("StorageCore: a node writes pulses while it has the vote, and for one 
   assert.equal(causeOf(world, 1), "");
   world.run(IDLE_MS + TIMING.leaseMs);
   assert.equal(causeOf(world, 1), PRESENCE);
+});
+
+Deno.test("StorageCore: the last pulse under the vote is read at once, and no newer one follows", () => {
+  const { world, a, b, release } = returned(6);
+  world.run(3 * TIMING.beatMs);
+  release();
+  assert.equal(a.held, false);
+  world.run(2 * TIMING.beatMs);
+  const signs = b.told("storage.pulse").length;
+  world.run(TIMING.leaseMs / 2);
+  a.dead = true;
+  world.member(b, 1, "down");
+  world.run(SETTLE);
+  assert.equal(b.told("storage.pulse").length, signs);
+});
+
+Deno.test("StorageCore: a repeated pulse is no proof, even if the vote is won while it is written", () => {
+  for (let seed = 40; seed < 50; seed++) {
+    const { world, a, release } = returned(seed);
+    release();
+    world.run(2 * TIMING.beatMs);
+    // The claim overtakes a slow cycle.
+    a.slowness = 25;
+    world.run(TIMING.beatMs);
+    a.slowness = 1;
+    const [before, downAt] = [a.told("storage.witness-heard").length, world.now];
+    world.member(a, 2, "down");
+    world.run(SETTLE);
+    const first = a.told("storage.witness-heard")[before];
+    assert.ok(first !== undefined && first.issuedAt >= downAt, `seed ${seed}`);
+  }
+});
+
+Deno.test("StorageCore: a shutdown marker on a witness is replaced, not repeated", () => {
+  const { world, a, release } = returned(7);
+  world.lease(a, "held");
+  world.lease(a, "lapsed");
+  release();
+  world.empty(a, "1".repeat(16));
+  world.run(2 * TIMING.beatMs);
+  assert.equal(causeOf(world, 1), "ha.guard-lapsed");
+  world.lease(a, "held");
+  world.run(2 * TIMING.beatMs);
+  assert.equal(causeOf(world, 1), "");
 });
 
 Deno.test("StorageCore: a witness that is suddenly needed is polled at every beat, not tested", () => {

@@ -28,7 +28,7 @@ import { encodePulse, PRESENCE, type PulseSlot, slotOffset } from "../layout/lay
 import type { Procedure, Procedures } from "../procedure.ts";
 import { failureText, isConflict, isState, readReservations } from "../procedure.ts";
 import { PendingAborts } from "./preempt.ts";
-import { DiskPulse, isPresence, slotRanges } from "./pulse.ts";
+import { DiskPulse, isLive, isPresence, slotRanges } from "./pulse.ts";
 import { SelfTest } from "./self_test.ts";
 import { readSlots } from "./slots.ts";
 import { isLossOfAll, isProtected, parseKey } from "../reservation_keys.ts";
@@ -64,6 +64,8 @@ export interface LunListener {
    * lost its reservation key at `lostAt`.
    */
   isKept(lostAt: Instant): boolean;
+  /** True if this node holds the witness vote. */
+  holdsVote(): boolean;
   /** Called for each valid pulse slot of another node that is read from the disk. */
   onSlot(slot: PulseSlot): void;
   /**
@@ -253,10 +255,23 @@ export class Lun {
   get paceMs(): Millis {
     const { timing: { beatMs }, calm, livesByVote, content } = this.#context;
     const idle = this.isWitness && calm && !livesByVote && content.words === "none";
-    if (!idle) return beatMs;
+    if (!idle || this.#hasLivePulse) return beatMs;
     return Math.max(
       beatMs,
       this.#hasVote ? this.#idleMs : Math.min(this.#idleMs, SETTLING_BEATS * beatMs),
+    );
+  }
+
+  /**
+   * True while another node writes pulses here that count as signs of life, as the holder of the
+   * witness vote does. A pulse is dated to when it is read. If that node died and its last pulse
+   * were first read during the tie-break, it would seem to be back, and the claim would be put off
+   * until after our own lease has expired.
+   */
+  get #hasLivePulse(): boolean {
+    const recent = this.#context.now() - this.#context.timing.deadMs;
+    return [...this.pulse.seen().values()].some(({ slot, since }) =>
+      since > recent && isLive(slot)
     );
   }
 
@@ -467,11 +482,12 @@ export class Lun {
     const { content } = this.#context;
     const { words } = content;
     const isPresence = this.isWitness && !this.#context.livesByVote && words === "none";
+    const repeated = isPresence ? null : this.#pulseToRepeat();
     let { refused } = this.#doubt;
     let landed = false;
     if (this.liveKey !== null && this.#uuid !== null) {
       const said = isPresence ? { ...content, cause: PRESENCE } : content;
-      const slot = this.pulse.compose(said, issuedAt);
+      const slot = repeated ?? this.pulse.compose(said, issuedAt);
       const bytes = encodePulse(slot, this.#uuid);
       const result = yield { call: "write", offset: slotOffset(this.#context.self), bytes };
       refused = isConflict(result);
@@ -492,9 +508,22 @@ export class Lun {
     if (landed && this.#state === "ready" && isProtected(state, this.#key)) {
       this.#words = words;
       // A `presence` pulse only shows that this node can reach the witness. The other nodes do not
-      // count it as a sign of life, so it must not renew this node's lease either.
-      if (!isPresence) this.#listener.onPulsed(this, issuedAt);
+      // count it as a sign of life, so it must not renew this node's lease either. The same goes
+      // for a repeated pulse, which they may have counted already.
+      if (!isPresence && repeated === null) this.#listener.onPulsed(this, issuedAt);
     }
+  }
+
+  /**
+   * The pulse to write again unchanged; null if a new one is due. After the vote is released, the
+   * last pulse must stay on the witness, because our lease may rest on it. But if this node died,
+   * newer ones would outlast its heartbeats, and delay the other node's claim beyond its lease.
+   */
+  #pulseToRepeat(): PulseSlot | null {
+    const { calm, content } = this.#context;
+    const { last } = this.pulse;
+    const isReleased = this.isWitness && calm && !this.#listener.holdsVote();
+    return isReleased && content.words === "none" && last !== null && isLive(last) ? last : null;
   }
 
   /** Checks whether this node is still registered. */

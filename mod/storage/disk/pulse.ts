@@ -58,10 +58,16 @@ export class DiskPulse {
   readonly #echoed = new Map<NodeId, number>();
   readonly #locksEchoed = new Map<NodeId, number>();
   #seq = 0;
+  #last: PulseSlot | null = null;
 
   constructor(self: NodeId, boot: BootId) {
     this.#self = self;
     this.#boot = boot;
+  }
+
+  /** The slot that {@link compose} built last; null before the first. */
+  get last(): PulseSlot | null {
+    return this.#last;
   }
 
   /** Builds the slot to write now, with `now` as its issue time. */
@@ -74,11 +80,12 @@ export class DiskPulse {
       // Acknowledge only pulses that this node counts as signs of life, because their writer uses
       // the acknowledgement to renew its lease. A shutdown marker does not count, nor does a
       // `presence` on a witness.
-      if (moved && slot.words === "none" && !isPresence(slot)) {
+      if (moved && isLive(slot)) {
         echoes.push({ node: slot.node, boot: slot.boot.slice(0, 8), seq: slot.seq });
       }
     }
-    return { node: this.#self, boot: this.#boot, seq: this.#seq, ...content, echoes };
+    this.#last = { node: this.#self, boot: this.#boot, seq: this.#seq, ...content, echoes };
+    return this.#last;
   }
 
   /**
@@ -150,6 +157,11 @@ export class DiskPulse {
  */
 export function isPresence({ words, cause }: PulseSlot): boolean {
   return words === "none" && cause === PRESENCE;
+}
+
+/** True if a pulse counts as a sign of life: it is neither a shutdown marker nor a presence. */
+export function isLive(slot: PulseSlot): boolean {
+  return slot.words === "none" && !isPresence(slot);
 }
 
 /** A contiguous range of the disk that holds the pulses of some nodes, one block each. */

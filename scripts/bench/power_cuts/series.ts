@@ -70,8 +70,8 @@ export class Series {
   async #calm(): Promise<void> {
     const rig = this.#rig;
     const { leaseMs, beatMs } = timingOf(rig.part.profile);
-    // For one lease after a node has released the witness vote, its pulses on the witness still
-    // count as signs of life, which would delay the proof of its death.
+    // For one lease after a node has released the witness vote, its slot on the witness does not
+    // show that it is idle, which can delay the proof of its death.
     const calmMs = rig.part.proof === "disk" ? 0 : leaseMs + 2 * beatMs;
     await this.#until("the pair is ready", ASK_MS, async () => {
       await this.#noteRestarts();
