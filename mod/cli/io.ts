@@ -43,7 +43,10 @@ export function realIo(): Io {
     err: (text) => complain(encoder.encode(text)),
     terminal: Deno.stdout.isTerminal(),
     inputTerminal: Deno.stdin.isTerminal(),
-    columns: columns(),
+    // Without a terminal this throws and catches an error, which takes milliseconds.
+    get columns() {
+      return columns();
+    },
     env: (name) => Deno.env.get(name),
     stdin: (bytesMax) => readAtMost(Deno.stdin, bytesMax),
     async readFile(path, bytesMax) {

@@ -14,10 +14,16 @@ import { plainStatus } from "./plain_status.ts";
 
 const options = plainStatus(Deno.args);
 if (options !== null) {
-  const cli = new Cli(realIo(), null);
+  const io = realIo();
+  const { out } = io;
+  // Print everything with one write, because each would wake the reader of a pipe.
+  let text = "";
+  io.out = (data) => typeof data === "string" ? void (text += data) : out(data);
+  const cli = new Cli(io, null);
   cli.globals = options;
   try {
     await showStatus(cli);
+    out(text);
     Deno.exit(cli.exit);
   } catch (error) {
     // Report only ProblemErrors here. For other errors, fall back to the full CLI, which will hit

@@ -138,7 +138,8 @@ case "$*" in
   "witness serve" | "witness serve --listen "* | "witness serve --state "*) main=${BUNDLE_WITNESS} ;;
   status | "status --json"* | "status --socket "* | "status --quiet"* | "status -q"*)
     main=${BUNDLE_STATUS}
-    flags="--no-code-cache --v8-flags=${UNCACHED_V8_FLAGS}"
+    # The flag replaces deno.json: searching for that file takes a twentieth of the command's time.
+    flags="--no-config --unstable-net --no-code-cache --v8-flags=${UNCACHED_V8_FLAGS}"
     ;;
 esac
 # Only the daemon's usual command lines; the full program parses all others.
