@@ -7,6 +7,7 @@
  */
 import { parseIp } from "../../../base/ip.ts";
 import { HERE } from "../../ffi/abi.ts";
+import { socketAddress } from "../../ffi/runtime_socket.ts";
 import { RawSocket } from "../../ffi/socket.ts";
 
 /** Sizes of the largest packets on the path to another host, in bytes, including headers. */
@@ -74,7 +75,7 @@ export async function measurePath(host: string): Promise<PathSize | null> {
   const socket = RawSocket.open(family.domain, family.protocol);
   if (typeof socket === "number") return null;
   try {
-    const to = socketAddress(family, address);
+    const to = socketAddress(address, 0);
     // Forbid fragmentation, regardless of the path MTU that the kernel has learned.
     socket.set(family.level, family.discover, new Uint8Array(Int32Array.of(family.probe).buffer));
     if (socket.connect(to) !== 0) return null;
@@ -158,17 +159,6 @@ class Echoes {
     const view = new DataView(packet.buffer, start);
     return view.getUint16(ID_AT) === this.#id ? view.getUint16(PLACE_AT) : null;
   }
-}
-
-/**
- * Builds a struct sockaddr_in (family, port, address) or a struct sockaddr_in6, which has the flow
- * information before the address.
- */
-function socketAddress({ domain }: Family, address: Bytes): Bytes {
-  const bytes = new Uint8Array(address.length === 4 ? 16 : 28);
-  new DataView(bytes.buffer).setUint16(0, domain, true);
-  bytes.set(address, address.length === 4 ? 4 : 8);
-  return bytes;
 }
 
 /** Computes the Internet checksum (RFC 1071); the checksum field must be zero. */

@@ -3,7 +3,7 @@ import { parseAddress } from "../../../base/address.ts";
 import { concat } from "../../../base/codec/bytes.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { TcpConnection, TcpEvents, TcpListener, TcpPort } from "../../ports.ts";
-import { limitSegments } from "../../ffi/tcp_options.ts";
+import { limitSegments, senderOf, type SendNow } from "../../ffi/runtime_socket.ts";
 import { formatAddress, listenAddress, unboundText } from "./address.ts";
 
 /**
@@ -17,6 +17,12 @@ const SEGMENT_BYTES = 1280 - 40 - 20;
 const READ_BYTES = 64 * 1024;
 /** Short messages that are waiting to be sent are written together, up to this many bytes. */
 const WRITE_BYTES = 64 * 1024;
+/**
+ * From this write on, a TCP connection writes directly to the kernel. The runtime would send only
+ * once the whole event has been handled, and the peer would wait for that. Finding the socket takes
+ * some time, which a connection that ends after its handshake is not worth.
+ */
+export const DIRECT_FROM = 8;
 /** Pause after a failed accept, for example when no file descriptor is left. */
 const FAULT_PAUSE_MS = 20;
 
@@ -110,6 +116,8 @@ class Connection implements TcpConnection {
   #queue: Uint8Array[] = [];
   #queued = 0;
   #writing = false;
+  #writes = 0;
+  #sendNow: SendNow | null = null;
   #closed = false;
 
   /**
@@ -122,9 +130,14 @@ class Connection implements TcpConnection {
 
   write(bytes: Uint8Array): void {
     if (this.#closed || bytes.length === 0) return;
-    this.#queue.push(bytes);
-    this.#queued += bytes.length;
-    if (!this.#writing && this.#socket !== null) void this.#drain(this.#socket);
+    const socket = this.#writing ? null : this.#socket;
+    if (socket !== null && ++this.#writes === DIRECT_FROM) this.#sendNow = directTo(socket);
+    const sent = this.#queued === 0 ? this.#sendNow?.(bytes) ?? 0 : 0;
+    if (sent === bytes.length) return;
+    // The runtime waits for room for the rest, or meets the same error and reports it.
+    this.#queue.push(bytes.subarray(sent));
+    this.#queued += bytes.length - sent;
+    if (socket !== null) void this.#drain(socket);
   }
 
   queued(): number {
@@ -225,6 +238,10 @@ class Connection implements TcpConnection {
     const [only] = pieces;
     return count === 1 && only !== undefined ? only : concat(...pieces);
   }
+}
+
+function directTo({ localAddr, remoteAddr }: Socket): SendNow | null {
+  return "port" in localAddr && "port" in remoteAddr ? senderOf(localAddr, remoteAddr) : null;
 }
 
 function setNoDelay(socket: Socket): void {

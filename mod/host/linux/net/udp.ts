@@ -1,7 +1,9 @@
 /** UDP datagrams over Linux sockets. @module */
 import { formatAddress, listenAddress, unboundText } from "./address.ts";
 import { parseAddress } from "../../../base/address.ts";
+import { parseIp } from "../../../base/ip.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
+import { senderOf, type SendNow, socketAddress } from "../../ffi/runtime_socket.ts";
 import type { UdpPort, UdpSocket } from "../../ports.ts";
 
 /**
@@ -30,7 +32,7 @@ export interface LinuxUdpSocket extends UdpSocket {
 }
 
 /** Sends and receives datagrams on this host. */
-export function linuxUdp(): UdpPort & { open(...args: OpenArguments): LinuxUdpSocket } {
+export function linuxUdp(): { open(...args: OpenArguments): LinuxUdpSocket } & UdpPort {
   return { open: (local, onPacket) => new Socket(bind(local), onPacket) };
 }
 
@@ -57,23 +59,34 @@ export function isTaken(local: string): boolean {
   }
 }
 
+/** A receiver's address for the runtime and, unless its host is a name or has a zone, for the kernel. */
+interface Destination {
+  readonly address: Deno.NetAddr;
+  readonly raw: Uint8Array<ArrayBuffer> | null;
+}
+
 class Socket implements LinuxUdpSocket {
   readonly address: string;
   readonly #connection: Deno.DatagramConn;
-  readonly #addresses = new Map<string, Deno.NetAddr | null>();
+  readonly #addresses = new Map<string, Destination | null>();
+  /** Saves the runtime's promise, and the turn of the event loop that settles it. */
+  readonly #sendNow: SendNow | null;
   #sending = 0;
   #closed = false;
 
   constructor(connection: Deno.DatagramConn, onPacket: OnPacket) {
     this.#connection = connection;
     this.address = formatAddress(connection.addr as Deno.NetAddr);
+    this.#sendNow = senderOf(connection.addr as Deno.NetAddr, null);
     // An exception in `onPacket` is a bug: as an unhandled rejection, it terminates the process.
     void this.#receive(onPacket);
   }
 
   send(to: string, bytes: Uint8Array): void {
-    const address = this.#addressOf(to);
-    if (this.#closed || address === null || this.#sending >= SENDING_MAX) return;
+    const destination = this.#addressOf(to);
+    if (this.#closed || destination === null || this.#sending >= SENDING_MAX) return;
+    const { address, raw } = destination;
+    if (raw !== null && this.#sending === 0 && (this.#sendNow?.(bytes, raw) ?? 0) > 0) return;
     this.#sending++;
     this.#connection.send(bytes, address).catch(() => {
       // Ignore a datagram that is too long, has no route, is refused by the other side, or was sent
@@ -108,13 +121,15 @@ class Socket implements LinuxUdpSocket {
    * Parses an address. The result is cached, because peers are few
    * and their addresses never change.
    */
-  #addressOf(text: string): Deno.NetAddr | null {
+  #addressOf(text: string): Destination | null {
     const known = this.#addresses.get(text);
     if (known !== undefined) return known;
     const parsed = parseAddress(text);
-    const address: Deno.NetAddr | null = parsed && { transport: "udp", ...parsed };
+    const ip = parsed && parseIp(parsed.hostname);
+    const destination: Destination | null = parsed &&
+      { address: { transport: "udp", ...parsed }, raw: ip && socketAddress(ip, parsed.port) };
     if (this.#addresses.size >= ADDRESSES_MAX) this.#addresses.clear();
-    this.#addresses.set(text, address);
-    return address;
+    this.#addresses.set(text, destination);
+    return destination;
   }
 }
