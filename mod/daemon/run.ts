@@ -24,6 +24,7 @@ import { every } from "../host/linux/system/periodic.ts";
 import { Daemon } from "./daemon.ts";
 import { makeRunDirectory, makeStateDirectory } from "./lifecycle/identity.ts";
 import { SAMPLE_MS } from "./recorder/event_record.ts";
+import { WATCH_MS } from "./lifecycle/thread_watch.ts";
 import { whyStopped } from "./lifecycle/why_stopped.ts";
 
 /**
@@ -148,7 +149,7 @@ class Service {
       }
     };
     this.#cancels = [
-      every(() => daemon.watch.periodMs(), (lateMs) => daemon.watch.look(lateMs)),
+      every(WATCH_MS, (heldMs) => daemon.watch.look(heldMs)),
       every(NOTIFY_MS, notify),
       every(SAMPLE_MS, () => daemon.sample()),
     ];

@@ -83,8 +83,11 @@ export interface ClockPort {
   now(): Instant;
   /** Seconds since 1970, with fractions; for display only. */
   wallSeconds(): number;
-  /** Creates a timer, which calls `fire` at or soon after the instant that was last set. */
-  timer(fire: () => void): TimerHandle;
+  /**
+   * Creates a timer, which calls `fire` at or soon after the instant that was last set. It may wait
+   * up to `slackMs` longer, to fire together with another timer.
+   */
+  timer(fire: () => void, slackMs?: Millis): TimerHandle;
 }
 
 /** A timer, which fires once each time it is set. */

@@ -1,6 +1,6 @@
 /** Which work blocked the thread that sends heartbeats. */
 import assert from "node:assert/strict";
-import { ThreadWatch } from "../../mod/daemon/lifecycle/thread_watch.ts";
+import { ThreadWatch, WATCH_MS } from "../../mod/daemon/lifecycle/thread_watch.ts";
 
 function watched() {
   const world = { now: 0, waited: 0 };
@@ -12,7 +12,7 @@ function watched() {
     waitedMs: () => world.waited,
   });
   const pass = (lateMs: number) => {
-    world.now += watch.periodMs() + lateMs;
+    world.now += WATCH_MS + lateMs;
     watch.look(lateMs);
     return told.splice(0);
   };

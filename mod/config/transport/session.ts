@@ -24,6 +24,8 @@ export const HANDSHAKE_MS = 3000;
 export const ALIVE_MS = 1000;
 /** An open session that receives nothing for this long is closed. */
 export const IDLE_MS = 4000;
+/** How much later these three may be acted on, so that they need no wake-up of their own. */
+const SLACK_MS = 250;
 /** While more bytes than this are queued in the connection, frames are dropped. */
 export const QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -91,7 +93,7 @@ export class PeerSession implements TcpEvents {
     this.#events = events;
     this.#heardAt = this.#saidAt = clock.now();
     this.#handshakeEnd = after(this.#heardAt, HANDSHAKE_MS);
-    this.#timer = clock.timer(() => this.#onTime());
+    this.#timer = clock.timer(() => this.#onTime(), SLACK_MS);
     this.#timer.set(this.#handshakeEnd);
   }
 

@@ -1,15 +1,15 @@
 /**
  * Detects when something blocks the thread that sends heartbeats and renews the lease, and names
- * the cause. Code that may be slow reports its duration; the watch itself only notices that its
- * regular check runs late.
+ * the cause. Code that may be slow reports its duration; the watch itself only learns that a timer
+ * was overdue.
  *
  * @module
  */
 import { formatMillis, type Millis } from "../../base/time.ts";
 import type { StallStatus } from "../../node/view.ts";
 
-/** Shortest and longest interval between checks for a blocked thread. */
-const [PERIOD_MIN_MS, PERIOD_MAX_MS] = [250, 1000];
+/** Interval between checks for a blocked thread. */
+export const WATCH_MS: Millis = 1000;
 /** A task that takes less time than this is not considered a possible cause of a stall. */
 const NOTED_MS: Millis = 20;
 /**
@@ -52,16 +52,8 @@ export class ThreadWatch {
   }
 
   /**
-   * Interval between checks for a blocked thread. A stall is measured by how late a check runs, so
-   * its length can be underestimated by up to one interval.
-   */
-  periodMs(): Millis {
-    return this.#options.limitMs() >= 2 * PERIOD_MAX_MS ? PERIOD_MAX_MS : PERIOD_MIN_MS;
-  }
-
-  /**
-   * Must be called every {@link periodMs}. `heldMs` is how late the call is, because something has
-   * blocked the thread.
+   * Must be called every {@link WATCH_MS}. `heldMs` is the longest that a timer was overdue since
+   * the last call, because something had blocked the thread.
    */
   look(heldMs: Millis): void {
     const { now, limitMs, tell, waitedMs } = this.#options;

@@ -32,8 +32,11 @@ function library(): Library {
   return loaded;
 }
 
-/** struct timespec { time_t tv_sec; long tv_nsec; }, both 64 bits wide */
-const timespec = new BigInt64Array(2);
+/**
+ * struct timespec { time_t tv_sec; long tv_nsec; }, both 64 bits wide and little-endian. The low
+ * half of each is enough for 136 years, and is read without a BigInt.
+ */
+const timespec = new Uint32Array(4);
 const timespecBytes = new Uint8Array(timespec.buffer);
 
 /** CLOCK_BOOTTIME in milliseconds. */
@@ -41,7 +44,7 @@ export function boottime(): Instant {
   if (library().clock_gettime(CLOCK_BOOTTIME, timespecBytes) !== 0) {
     throw new Error("Cannot read CLOCK_BOOTTIME");
   }
-  return instant(Number(timespec[0] ?? 0n) * 1000 + Number(timespec[1] ?? 0n) / 1e6);
+  return instant((timespec[0] ?? 0) * 1000 + (timespec[2] ?? 0) / 1e6);
 }
 
 /**

@@ -129,7 +129,7 @@ export class Keeper {
    * dropped, because the callbacks registered with {@link onConnect} will resend it.
    */
   tell(ask: KeeperRequest): void {
-    this.#link?.ask(ask, ANSWER_MS);
+    this.#link?.tell(ask);
   }
 
   /** Closes the connection. The keeper keeps running as long as it has something to watch. */
@@ -253,17 +253,23 @@ class Link {
 
   ask(ask: KeeperRequest, limitMs: Millis): Promise<Answer> {
     if (this.#ended) return Promise.resolve({ no: "the connection to the keeper was lost" });
-    if (this.#pending.size >= UNANSWERED_MAX) this.#patience ??= this.#loseLater();
-    const tag = ++this.#tag;
-    const line = this.#encoder.encode(`${tag} ${printAsk(ask)}\n`);
-    this.#writing = this.#writing.then(() => this.#write(line)).catch(() => this.#end("it exited"));
     return new Promise((resolve) => {
       const timer = setTimeout(() => resolve({ no: HUNG }), limitMs);
-      this.#pending.set(tag, (answer) => {
+      this.tell(ask, (answer) => {
         clearTimeout(timer);
         resolve(answer);
       });
     });
+  }
+
+  /** Sends a request without a time limit; it still counts as unanswered until its reply arrives. */
+  tell(ask: KeeperRequest, onAnswer: (answer: Answer) => void = () => {}): void {
+    if (this.#ended) return;
+    if (this.#pending.size >= UNANSWERED_MAX) this.#patience ??= this.#loseLater();
+    const tag = ++this.#tag;
+    const line = this.#encoder.encode(`${tag} ${printAsk(ask)}\n`);
+    this.#writing = this.#writing.then(() => this.#write(line)).catch(() => this.#end("it exited"));
+    this.#pending.set(tag, onAnswer);
   }
 
   close(): void {

@@ -1,55 +1,27 @@
 /**
- * Runs periodic work at multiples of its period, so that work with different periods falls due at
- * the same moment. In an idle daemon, waking up with cold caches costs more than the work itself.
+ * Runs periodic work without waking the daemon for it, if a heartbeat does that soon enough. Work
+ * falls due at multiples of its period, so that work with different periods runs together.
  *
  * @module
  */
-import type { Millis } from "../../../base/time.ts";
+import { instant, type Millis, NEVER } from "../../../base/time.ts";
+import { boottime } from "../../ffi/pidfd.ts";
+import { Timer } from "./timer.ts";
 
-interface Task {
-  readonly periodMs: () => Millis;
-  readonly work: (lateMs: Millis) => void;
-  /** When the task runs next, as a `performance.now()` value. */
-  dueAt: number;
-}
-
-const tasks = new Set<Task>();
-let timer: ReturnType<typeof setTimeout> | undefined;
+/** How long work may wait for another timer. */
+const SLACK_MS = 250;
 
 /**
- * Calls `work` once per period, until the returned function is called. The argument of `work` is
- * how late the call is. Missed periods are skipped.
+ * Calls `work` once per period, until the returned function is called. Its argument is the longest
+ * that something has kept this thread from a timer since the last call. Missed periods are skipped.
  */
-export function every(period: Millis | (() => Millis), work: (lateMs: Millis) => void): () => void {
-  const periodMs = typeof period === "number" ? () => period : period;
-  const task = { periodMs, work, dueAt: nextMultiple(performance.now(), periodMs()) };
-  tasks.add(task);
-  arm();
-  return () => {
-    tasks.delete(task);
-    arm();
-  };
-}
-
-function nextMultiple(now: number, periodMs: Millis): number {
-  return (Math.floor(now / periodMs) + 1) * periodMs;
-}
-
-function arm(): void {
-  clearTimeout(timer);
-  if (tasks.size === 0) return;
-  const dueAt = Math.min(...Array.from(tasks, (task) => task.dueAt));
-  // The runtime's timers count whole milliseconds, and may fire up to one millisecond early.
-  timer = setTimeout(run, Math.max(0, Math.ceil(dueAt - performance.now()) + 1));
-}
-
-function run(): void {
-  const now = performance.now();
-  for (const task of tasks) {
-    const lateMs = now - task.dueAt;
-    if (lateMs < 0) continue;
-    task.dueAt = nextMultiple(now, task.periodMs());
-    task.work(lateMs);
-  }
-  arm();
+export function every(periodMs: Millis, work: (heldMs: Millis) => void): () => void {
+  const plan = () => timer.set(instant((Math.floor(boottime() / periodMs) + 1) * periodMs));
+  const timer = new Timer(() => {
+    const { heldMs } = timer;
+    plan();
+    work(heldMs);
+  }, SLACK_MS);
+  plan();
+  return () => timer.set(NEVER);
 }

@@ -1,0 +1,78 @@
+/**
+ * Timers that never fire early, and share one timer of the runtime. In an idle daemon, waking up
+ * with cold caches costs more than the work itself, so a timer with slack waits for a wake-up that
+ * another timer needs anyway.
+ *
+ * @module
+ */
+import { after, earliest, type Instant, type Millis, NEVER } from "../../../base/time.ts";
+import { boottime } from "../../ffi/pidfd.ts";
+import type { TimerHandle } from "../../ports.ts";
+
+/**
+ * The longest that this thread sleeps before it checks the clock again. The runtime's timers pause
+ * while the host is suspended, but CLOCK_BOOTTIME does not. So when the host resumes, a timer is
+ * late by at most this long.
+ */
+const SLEEP_MS_MAX = 1000;
+
+const pending = new Set<Timer>();
+let sleep: ReturnType<typeof setTimeout> | undefined;
+/** When the current sleep ends; in the past while timers fire, so that none starts a new sleep. */
+let wakeAt: Instant = NEVER;
+
+/** A timer on CLOCK_BOOTTIME. */
+export class Timer implements TimerHandle {
+  readonly #fire: () => void;
+  readonly #slackMs: Millis;
+  #at: Instant = NEVER;
+  /** The longest that a wake-up of this thread was overdue since this timer was last set. */
+  heldMs: Millis = 0;
+
+  /** The timer may fire up to `slackMs` late. */
+  constructor(fire: () => void, slackMs: Millis = 0) {
+    this.#fire = fire;
+    this.#slackMs = slackMs;
+  }
+
+  set(at: Instant): void {
+    if (at === this.#at) return;
+    this.#at = at;
+    this.heldMs = 0;
+    if (at === NEVER) pending.delete(this);
+    else pending.add(this);
+    // If the deadline has only moved later, keep sleeping, and check it again on waking up. This
+    // saves work, because most deadlines move later with each event.
+    if (after(at, this.#slackMs) < wakeAt || pending.size === 0) Timer.#arm();
+  }
+
+  static #arm(): void {
+    clearTimeout(sleep);
+    let due = NEVER;
+    for (const timer of pending) due = earliest(due, after(timer.#at, timer.#slackMs));
+    wakeAt = NEVER;
+    if (due === NEVER) return;
+    const now = boottime();
+    const left = Math.min(Math.max(Math.ceil(due - now), 0), SLEEP_MS_MAX);
+    wakeAt = after(now, left);
+    // The runtime's timers count whole milliseconds and may fire up to one early, which would cost
+    // a second wake-up.
+    sleep = setTimeout(Timer.#wake, left === 0 ? 0 : left + 1);
+  }
+
+  static #wake(): void {
+    const now = boottime();
+    const heldMs = now - wakeAt;
+    try {
+      for (const timer of [...pending]) {
+        timer.heldMs = Math.max(timer.heldMs, heldMs);
+        if (now < timer.#at) continue;
+        timer.#at = NEVER;
+        pending.delete(timer);
+        timer.#fire();
+      }
+    } finally {
+      Timer.#arm();
+    }
+  }
+}

@@ -1,0 +1,57 @@
+/** Timers and periodic work, which share one timer of the runtime. */
+import assert from "node:assert/strict";
+import { after, NEVER } from "../../../mod/base/time.ts";
+import { boottime } from "../../../mod/host/ffi/pidfd.ts";
+import { every } from "../../../mod/host/linux/system/periodic.ts";
+import { Timer } from "../../../mod/host/linux/system/timer.ts";
+
+Deno.test("a timer fires once, never early, and not after it is cancelled", async () => {
+  const fired: string[] = [];
+  const done = Promise.withResolvers<number>();
+  const begun = boottime();
+  const [moved, cancelled] = ["moved", "cancelled"].map((name) =>
+    new Timer(() => fired.push(name))
+  );
+  for (const timer of [moved, cancelled]) timer?.set(after(begun, 1));
+  moved?.set(after(begun, 10));
+  cancelled?.set(NEVER);
+  new Timer(() => done.resolve(boottime())).set(after(begun, 30));
+  assert.ok(await done.promise >= begun + 30);
+  assert.deepEqual(fired, ["moved"]);
+});
+
+Deno.test("a timer with slack fires together with the next timer without", async () => {
+  const fired: string[] = [];
+  const done = Promise.withResolvers<void>();
+  const note = (name: string) => () => {
+    fired.push(name);
+    queueMicrotask(() => fired.push("the turn ends") === 4 && done.resolve());
+  };
+  new Timer(note("patient"), 3_600_000).set(boottime());
+  new Timer(note("exact")).set(after(boottime(), 20));
+  await done.promise;
+  assert.deepEqual(fired, ["patient", "exact", "the turn ends", "the turn ends"]);
+});
+
+Deno.test("a timer that is set for now lets the event loop run before it fires again", async () => {
+  const done = Promise.withResolvers<void>();
+  const seen: string[] = [];
+  const timer = new Timer(() => {
+    if (seen.push("fired") > 1) return done.resolve();
+    timer.set(boottime());
+    queueMicrotask(() => seen.push("the turn ends"));
+  });
+  timer.set(boottime());
+  await done.promise;
+  assert.deepEqual(seen, ["fired", "the turn ends", "fired"]);
+});
+
+Deno.test("every() reports how long a blocked thread has kept another timer waiting", async () => {
+  const held = Promise.withResolvers<number>();
+  const stop = every(10, held.resolve);
+  new Timer(() => {}).set(boottime());
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60);
+  const heldMs = await held.promise;
+  stop();
+  assert.ok(heldMs >= 59, `${heldMs} ms`);
+});
