@@ -15,7 +15,15 @@ import { noRoute } from "./http/no_route.ts";
 import { readerFault } from "./http/readers.ts";
 import { openapi } from "./openapi.ts";
 import { problemOf, problemResponse } from "./http/problem_json.ts";
-import { json, mediaTypesOf, NOTHING, type Route, route, type Shared } from "./route.ts";
+import {
+  json,
+  type JsonReply,
+  mediaTypesOf,
+  NOTHING,
+  type Route,
+  route,
+  type Shared,
+} from "./route.ts";
 import { ROUTES } from "./routes/all.ts";
 import type { RunningNode, Stamp } from "./node/running_node.ts";
 
@@ -122,39 +130,57 @@ export function allRoutes(): readonly Route[] {
   return all;
 }
 
-async function handle(each: Route, context: Context, shared: Shared): Promise<Response> {
+async function handle(
+  each: Route,
+  context: Context,
+  shared: Shared,
+): Promise<Response | JsonReply> {
   const request = context.req.raw;
-  const { id, own } = requestIdOf(request);
+  const { id: requestId, own: mayBeRetry } = requestIdOf(request);
   const query = readQuery(request.url, each.query ?? NOTHING);
-  const types = mediaTypesOf(each);
-  if (!accepts(request.headers.get("Accept"), types)) {
-    throw new ProblemError(
-      "api.not-acceptable",
-      `the response is available only as ${types.join(" or ")}`,
-    );
-  }
+  mustAccept(request, each);
   const reason = reasonOf(request);
   const parameters = context.req.param() as Record<string, string>;
-  const answer = async () => {
+  const weight = each.method === "GET" ? 0 : 1;
+  if (weight > 0 && shared.changes >= CHANGES_MAX) {
+    throw new ProblemError("api.busy", `${CHANGES_MAX} changes are already in progress`);
+  }
+  shared.changes += weight;
+  try {
     const body = each.body === undefined || each.body === "bytes"
       ? undefined
       : await readJson(request, each.body, shared.bodyMs);
+    const { node, incarnation, author, stopping, keepAliveMs, bodyMs, stallMs, pieces } = shared;
     return await each.handle({
-      ...{ ...shared, shared, request, parameters, requestId: id, mayBeRetry: own, reason },
-      query: query as never,
-      body: body as never,
+      node,
+      incarnation,
+      author,
+      stopping,
+      keepAliveMs,
+      bodyMs,
+      stallMs,
+      pieces,
+      shared,
+      request,
+      parameters,
+      requestId,
+      mayBeRetry,
+      reason,
+      query,
+      body,
     });
-  };
-  if (each.method === "GET") return await answer();
-  if (shared.changes >= CHANGES_MAX) {
-    throw new ProblemError("api.busy", `${CHANGES_MAX} changes are already in progress`);
-  }
-  shared.changes++;
-  try {
-    return await answer();
   } finally {
-    shared.changes--;
+    shared.changes -= weight;
   }
+}
+
+function mustAccept(request: Request, each: Route): void {
+  const header = request.headers.get("Accept");
+  if (header === null || accepts(header, mediaTypesOf(each))) return;
+  throw new ProblemError(
+    "api.not-acceptable",
+    `the response is available only as ${mediaTypesOf(each).join(" or ")}`,
+  );
 }
 
 /**
@@ -177,8 +203,14 @@ function safeRequestId(request: Request): string {
   }
 }
 
+/** Random hex digits for the next request IDs; fetching 8 bytes costs as much as fetching 512. */
+let randomDigits = "";
+
 function randomId(): string {
-  return toHex(crypto.getRandomValues(new Uint8Array(8)));
+  if (randomDigits === "") randomDigits = toHex(crypto.getRandomValues(new Uint8Array(512)));
+  const id = randomDigits.slice(0, 16);
+  randomDigits = randomDigits.slice(16);
+  return id;
 }
 
 function reasonOf(request: Request): string {
@@ -229,19 +261,26 @@ function tokenFault(header: string | null, token: string): Problem | null {
  * Adds headers that say which node answered, whether the node has a quorum, and which version of
  * the configuration it has.
  */
-function mark(answer: Response, stamp: () => Stamp): Response {
+function mark(answer: Response | JsonReply, stamp: () => Stamp): Response {
+  if (!(answer instanceof Response)) {
+    const { value, status, headers } = answer;
+    setStamp(stamp, (name, text) => headers[name] = text);
+    return json(value, status, headers);
+  }
   // A client without a valid token learns nothing about the node.
-  if (answer.status === 401) return answer;
-  const { headers } = answer;
+  if (answer.status !== 401) setStamp(stamp, (name, text) => answer.headers.set(name, text));
+  return answer;
+}
+
+function setStamp(stamp: () => Stamp, set: (name: string, text: string) => void): void {
   try {
     const { node: name, quorate, version } = stamp();
-    headers.set("Pentad-Node", name ?? "-");
-    headers.set("Pentad-Quorate", String(quorate));
-    headers.set("Pentad-Config-Version", String(version));
+    set("Pentad-Node", name ?? "-");
+    set("Pentad-Quorate", String(quorate));
+    set("Pentad-Config-Version", String(version));
   } catch {
     // The node's status is unavailable. That must not fail the request, because the status headers
     // are only informational.
-    headers.set("Pentad-Node", "-");
+    set("Pentad-Node", "-");
   }
-  return answer;
 }

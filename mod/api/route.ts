@@ -38,7 +38,7 @@ export interface Shared {
 }
 
 /** One validated request. */
-export interface Call<Query, Body> extends Shared {
+export interface Call<Query, Body> extends Omit<Shared, "streams" | "watchers" | "changes"> {
   readonly shared: Shared;
   readonly request: Request;
   readonly parameters: Readonly<Record<string, string>>;
@@ -88,7 +88,7 @@ export interface RouteSpec<Query extends z.ZodType, Body extends z.ZodType> {
   readonly stampAgeMs?: number;
   /** Problems that this route may report, in addition to those common to all routes. */
   readonly problems?: readonly ProblemCode[];
-  handle(call: Call<z.infer<Query>, z.infer<Body>>): Promise<Response> | Response;
+  handle(call: Call<z.infer<Query>, z.infer<Body>>): Promise<Response | JsonReply> | Response;
 }
 
 /** A route with its query and body types erased, so that all routes fit in one list. */
@@ -114,6 +114,16 @@ export const NOTHING = z.strictObject({});
 
 /** The response to a change when there is nothing else to report. */
 export const DONE = z.strictObject({ schema: z.literal("pentad.done/1"), done: z.literal(true) });
+
+/**
+ * The arguments of {@link json}, for the routes that are called most often. The server adds its own
+ * headers before it builds the response, because the runtime builds a changed response twice.
+ */
+export interface JsonReply {
+  readonly value: unknown;
+  readonly status: number;
+  readonly headers: Record<string, string>;
+}
 
 /** Returns an HTTP response that contains `value` as JSON. */
 export function json(

@@ -102,7 +102,10 @@ class Doors {
   readonly #stopping = new AbortController();
   readonly #ending = new AbortController();
   readonly #servers = new Set<Deno.HttpServer>();
-  readonly #underWay = new Set<Promise<void>>();
+  /** Number of requests in progress. */
+  #underWay = 0;
+  /** Resolves once the server is closing and no request is in progress. */
+  readonly #drained = Promise.withResolvers<void>();
   readonly #local: Handler;
   #readers: { readonly socket: string; readonly open: () => void } | null = null;
   /**
@@ -246,7 +249,7 @@ class Doors {
     this.#front?.stop();
     const late = Promise.withResolvers<void>();
     const timer = setTimeout(late.resolve, limitMs);
-    await Promise.race([Promise.all(this.#underWay), late.promise]);
+    if (this.#underWay > 0) await Promise.race([this.#drained.promise, late.promise]);
     clearTimeout(timer);
     // Wait one more turn of the event loop before closing the connections: a request counts as
     // completed as soon as its handler returns, but the response is only sent in the next turn.
@@ -299,9 +302,12 @@ class Doors {
   }
 
   #handler(app: ReturnType<typeof createApp>): Handler {
+    const onEnd = () => {
+      if (--this.#underWay === 0 && this.#stopping.signal.aborted) this.#drained.resolve();
+    };
     return (request, { completed }) => {
-      const sent = completed.catch(() => {}).then(() => void this.#underWay.delete(sent));
-      this.#underWay.add(sent);
+      this.#underWay++;
+      completed.then(onEnd, onEnd);
       return app.fetch(request);
     };
   }

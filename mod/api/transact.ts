@@ -32,12 +32,14 @@ export async function propose(
   ask: Pick<ChangeRequest, "expect" | "operations">,
 ): Promise<Extract<Outcome, { ok: true }>> {
   const { node, author, reason, requestId } = call;
-  const decided = ask.operations.map(decidedBy).find((path) => path !== null) ?? null;
-  if (decided !== null) {
+  const { expect, operations } = ask;
+  for (const operation of operations) {
+    const decided = decidedBy(operation);
+    if (decided === null) continue;
     throw new ProblemError("config.decided", `only the manager may write "${decided}"`);
   }
-  await mustHaveQuorum(call);
-  const outcome = await node.change({ ...ask, author, reason, request: requestId });
+  if (!node.stamp(LOOK_MS).quorate) await mustHaveQuorum(call);
+  const outcome = await node.change({ expect, operations, author, reason, request: requestId });
   if (outcome.ok) return outcome;
   throw new ProblemError(outcome.problem.code, outcome.problem.why);
 }

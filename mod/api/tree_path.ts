@@ -6,6 +6,7 @@
  */
 import { textLength } from "../base/codec/bytes.ts";
 import { ProblemError } from "../base/problem/problem.ts";
+import { isUsualPath } from "../base/tree_paths.ts";
 
 /** Maximum length of a file name in bytes (NAME_MAX in linux/limits.h). */
 export const NAME_BYTES_MAX = 255;
@@ -26,8 +27,8 @@ export function rawBelow(url: string, prefix: string): string | null {
 
 /** Decodes and validates a path from a URL; `""` is the root. Throws `config.bad-path`. */
 export function decodeTreePath(raw: string): string {
+  if (raw === "" || isUsualPath(raw)) return raw;
   const refuse = (why: string) => new ProblemError("config.bad-path", why);
-  if (raw === "") return "";
   if (raw.length > 3 * PATH_BYTES_MAX) {
     throw refuse(`the path is longer than ${PATH_BYTES_MAX} bytes`);
   }

@@ -24,4 +24,10 @@ export { vmidOf } from "./state/vmid_index.ts";
 export { INODES_MAX, Tree, TREE_BYTES_MAX, type TreeReader } from "./state/tree.ts";
 export { decidedBy } from "./state/protected_files.ts";
 export { type Undo, type UndoGround, undoOf } from "./history/undo.ts";
-export { decodeEntry, encodeEntry, FILE_BYTES_MAX, type SpecEntry } from "./wire/messages.ts";
+export {
+  decodeEntry,
+  encodeEntry,
+  FILE_BYTES_MAX,
+  type SpecEntry,
+  TRANSACTION_FIELDS,
+} from "./wire/messages.ts";

@@ -17,6 +17,7 @@ import {
   PROBLEMS,
 } from "../base/problem/problem.ts";
 import type { VerifyReport } from "../base/cluster/verify_report.ts";
+import { ShortLivedMap } from "../base/short_lived_map.ts";
 import { timingOf } from "../base/timing.ts";
 import { streamItems } from "../api/http/listing.ts";
 import type { ChangeRequest, TreeEntry } from "../api/node/running_node.ts";
@@ -58,7 +59,7 @@ const LOOK_MS = 1000;
 export class NodeRequests {
   readonly #runtime: NodeRuntime;
   readonly #onReboot: () => void;
-  readonly #waiting = new Map<Tag, Waiting>();
+  readonly #waiting = new ShortLivedMap<Tag, Waiting>();
   /** Writes received in this turn of the event loop; they are proposed together when it ends. */
   #gathered: Proposal[] = [];
   #next = 1;
@@ -120,7 +121,8 @@ export class NodeRequests {
       reason: ask.reason,
       time: Math.floor(Date.now() / 1000),
     };
-    return await this.#outcome((tag) => this.#propose({ tag, transaction }));
+    const propose = (tag: Tag) => this.#propose({ tag, transaction });
+    return this.#outcomeIn(await this.#wait(propose, "config.unknown-outcome"));
   }
 
   /**
@@ -253,7 +255,10 @@ export class NodeRequests {
   }
 
   async #outcome(ask: (tag: Tag) => void): Promise<Outcome> {
-    const fact = await this.#wait(ask, "config.unknown-outcome");
+    return this.#outcomeIn(await this.#wait(ask, "config.unknown-outcome"));
+  }
+
+  #outcomeIn(fact: Fact): Outcome {
     assert(fact.fact === "config.outcome", "A proposal returns an outcome");
     const { outcome } = fact;
     const lacks = !outcome.ok && outcome.problem.code === "config.no-quorum";
@@ -298,7 +303,7 @@ export class NodeRequests {
    */
   #look(): void {
     const now = performance.now();
-    for (const [tag, { late, until }] of this.#waiting) {
+    for (const [tag, { late, until }] of this.#waiting.entries()) {
       if (now < until) continue;
       this.#waiting.delete(tag);
       late(new ProblemError("node.timeout", "the node did not answer in time"));

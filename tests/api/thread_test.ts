@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { startApi } from "../../mod/api/thread/api_thread.ts";
 import { FarNode } from "../../mod/api/thread/far_node.ts";
+import { SharedQueue } from "../../mod/api/thread/shared_queue.ts";
 import { readEvents } from "../../mod/cli/client/sse.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 
@@ -47,11 +48,28 @@ Deno.test("reads, writes and refusals pass between the threads intact", async ()
   });
 });
 
+Deno.test("more changes at once than the shared queue holds all get their own answer", async () => {
+  await withApi(async (node, ask) => {
+    const textOf = (at: number) => `${at} `.repeat(1000);
+    const answers = await Promise.all(Array.from({ length: 100 }, async (_, at) => {
+      const init = { method: "PUT", body: textOf(at), headers: { "If-None-Match": "*" } };
+      const answer = await ask(`/v1/config/file-${at}`, init);
+      return { version: (await answer.json()).version, node: answer.headers.get("Pentad-Node") };
+    }));
+    answers.forEach((answer, at) => {
+      const path = `file-${at}`;
+      assert.deepEqual(answer, { version: node.entry(path)?.version, node: node.stamp().node });
+      assert.equal(new TextDecoder().decode(node.read(path) ?? assert.fail()), textOf(at));
+    });
+  });
+});
+
 Deno.test("a cached stamp is returned without querying the node's thread", () => {
   const { port1, port2 } = new MessageChannel();
   let isAsked = false;
   port2.onmessage = () => isAsked = true;
-  const node = new FarNode({ now: port1, lock: new SharedArrayBuffer(4), post: () => {} });
+  const queues = { changes: new SharedQueue().memory, successes: new SharedQueue().memory };
+  const node = new FarNode({ now: port1, lock: new SharedArrayBuffer(4), post() {}, ...queues });
   const stamp = { node: "nodeA", quorate: true, version: 7 };
   node.stamped(stamp);
   assert.deepEqual(node.stamp(60_000), stamp);

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { ShortLivedMap } from "../../base/short_lived_map.ts";
 
 interface Wait {
   /** The deadline, as a `performance.now()` timestamp. */
@@ -14,7 +15,7 @@ interface Wait {
 
 /** Applies timeouts to any number of promises, using a single timer. */
 export class Patience {
-  readonly #waits = new Set<Wait>();
+  readonly #waits = new ShortLivedMap<Wait, Wait>();
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** When the timer fires, as a `performance.now()` timestamp. */
   #due = Infinity;
@@ -25,7 +26,7 @@ export class Patience {
   wait<T>(promise: Promise<T>, limitMs: number, late: () => Error): Promise<T> {
     return new Promise((resolve, reject) => {
       const wait = { until: performance.now() + limitMs, end: () => reject(late()) };
-      this.#waits.add(wait);
+      this.#waits.set(wait, wait);
       if (wait.until < this.#due) this.#arm(wait.until);
       else if (this.#waits.size === 1) Deno.refTimer(this.#timer ?? 0);
       promise.then((value) => {
@@ -52,7 +53,7 @@ export class Patience {
   #look(): void {
     const now = performance.now();
     let next = Infinity;
-    for (const wait of this.#waits) {
+    for (const wait of this.#waits.values()) {
       if (wait.until > now) next = Math.min(next, wait.until);
       else {
         this.#waits.delete(wait);

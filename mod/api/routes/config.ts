@@ -10,7 +10,7 @@ import type { Operation } from "../../streams.ts";
 import { readBody } from "../http/body.ts";
 import { type Condition, conditionOf, etagOf, isFresh } from "../http/condition.ts";
 import { readEntries } from "../http/listing.ts";
-import { type Call, json, JSON_TYPE, type Route, route } from "../route.ts";
+import { type Call, json, JSON_TYPE, type JsonReply, type Route, route } from "../route.ts";
 import type { TreeEntry } from "../node/running_node.ts";
 import { ENTRY } from "../schemas.ts";
 import { propose, writeWhole } from "../transact.ts";
@@ -142,7 +142,7 @@ interface Content {
   readonly entries?: readonly TreeEntry[];
 }
 
-async function writePath(call: Call<z.infer<typeof PUT_QUERY>, unknown>): Promise<Response> {
+async function writePath(call: Call<z.infer<typeof PUT_QUERY>, unknown>): Promise<JsonReply> {
   const path = mustBeBelowRoot(pathOf(call));
   const directory = call.query.type === "directory";
   const data = await readBody(call.request, call.bodyMs);
@@ -174,7 +174,7 @@ async function writePath(call: Call<z.infer<typeof PUT_QUERY>, unknown>): Promis
   }
 }
 
-async function removePath(call: Call<unknown, unknown>): Promise<Response> {
+async function removePath(call: Call<unknown, unknown>): Promise<JsonReply> {
   const path = mustBeBelowRoot(pathOf(call));
   const condition = conditionOf(call.request.headers);
   const entry = await newestEntry(call, path);
@@ -221,7 +221,7 @@ interface PathChange {
  * here but when the transaction is applied. A retry therefore gets the outcome of the first
  * attempt, even though that attempt has changed the path.
  */
-async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<Response> {
+async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<JsonReply> {
   const { path, condition, operations, status } = asked;
   const expect = condition.kind === "version"
     ? [{ path, version: condition.version }]
@@ -230,8 +230,8 @@ async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<
     : [];
   const { index, crc32 } = await propose(call, { expect, operations });
   const txn = txnText(index);
-  const answer = { schema: "pentad.change/1", txn_id: txn, version: index, crc32 };
-  return json(answer, status, { ETag: etagOf(index) });
+  const value = { schema: "pentad.change/1", txn_id: txn, version: index, crc32 };
+  return { value, status, headers: { ETag: etagOf(index) } };
 }
 
 function mustBeBelowRoot(path: string): string {

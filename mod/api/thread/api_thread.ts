@@ -6,15 +6,18 @@
  * @module
  */
 import { ProblemError } from "../../base/problem/problem.ts";
+import type { Outcome } from "../../streams.ts";
 import { problemOf } from "../http/problem_json.ts";
 import type { ChangeRequest, RunningNode, Stamp } from "../node/running_node.ts";
 import type { ApiServer, ServeOptions } from "../serve.ts";
 import type { NodeAnswer, NodeCall, ToApi, ToNode } from "./messages.ts";
+import { SharedQueue } from "./shared_queue.ts";
+import { encodeSuccesses, readChanges, type Success } from "./short_changes.ts";
 
 /** Time limit for closing the API thread; it takes longer only if the thread hangs. */
 const CLOSE_MS = 10_000;
 /** How often the node sends its state to the API thread without being asked. */
-const STAMP_MS = 1000;
+const STAMP_MS = 2000;
 /** Pause before a failed API thread is started again. */
 const AGAIN_MS = 1000;
 
@@ -91,8 +94,10 @@ class ApiThread {
   readonly #listening = Promise.withResolvers<string | null>();
   readonly #closed = Promise.withResolvers<void>();
   readonly #streams = new Map<number, ReadableStreamDefaultReader<Uint8Array>>();
-  /** Outcomes of configuration changes, waiting to be sent to the API thread. */
-  readonly #outcomes: [number, NodeAnswer][] = [];
+  readonly #changes = new SharedQueue();
+  readonly #successes = new SharedQueue();
+  /** Successful changes that have not been reported to the API thread yet. */
+  readonly #unreported: Success[] = [];
   readonly #watched = new Map<number, () => void>();
   /**
    * Watchers on the API thread that have been notified of a change, but have not acknowledged the
@@ -129,7 +134,14 @@ class ApiThread {
       Atomics.notify(this.#lock, 0);
     };
     const lock = this.#lock.buffer as SharedArrayBuffer;
-    this.#worker.postMessage({ kind: "serve", options, now: port2, lock } satisfies ToApi, [port2]);
+    const line = {
+      now: port2,
+      lock,
+      changes: this.#changes.memory,
+      successes: this.#successes.memory,
+    };
+    this.#worker.postMessage({ kind: "serve", options, ...line } satisfies ToApi, [port2]);
+    this.#changes.listen((bytes) => readChanges(bytes, (id, ask) => void this.#change(id, ask)));
   }
 
   /** Resolves with the address for TCP clients once the API accepts requests. */
@@ -162,6 +174,7 @@ class ApiThread {
     this.#stopStamping();
     this.#worker.terminate();
     this.#now.close();
+    this.#changes.close();
     for (const end of this.#watched.values()) end();
     this.#watched.clear();
     for (const reader of this.#streams.values()) reader.cancel().catch(() => {});
@@ -187,9 +200,6 @@ class ApiThread {
         return this.#closed.resolve();
       case "call":
         return void this.#answerLater(message.id, () => this.#call(message.call));
-      case "changes":
-        for (const [id, ask] of message.changes) this.#change(id, ask);
-        return;
       case "pull":
         return void this.#answerLater(message.id, () => this.#pull(message.stream));
       case "cancel":
@@ -238,7 +248,7 @@ class ApiThread {
       this.#watched.set(id, this.#node[call.name](() => this.#wake(id)));
       return { ok: true, value: null, stamp: this.stamp };
     } catch (error) {
-      return { ok: false, problem: problemOf(error), stamp: this.stamp };
+      return this.#failure(error);
     }
   }
 
@@ -247,16 +257,31 @@ class ApiThread {
   }
 
   /**
-   * Proposes a change to the tree for the API thread. The outcomes of all changes that complete in
+   * Proposes a short change to the tree for the API thread. The outcomes of all changes that complete in
    * the same commit are sent back in one message.
    */
   async #change(id: number, ask: ChangeRequest): Promise<void> {
-    const call = { part: "node", name: "change", args: [ask] } as const;
-    const answer = await this.#answerOf(() => this.#call(call));
-    if (this.#outcomes.push([id, answer]) > 1) return;
-    queueMicrotask(() => {
-      this.#post({ kind: "outcomes", json: JSON.stringify(this.#outcomes.splice(0)) });
-    });
+    let outcome: Outcome;
+    try {
+      outcome = await this.#node.change(ask);
+    } catch (error) {
+      return this.#post({ kind: "answer", id, answer: this.#failure(error) });
+    }
+    if (!outcome.ok) return this.#postOutcome(id, outcome);
+    if (this.#unreported.push([id, outcome]) > 1) return;
+    // The other changes of the same commit join the list during this pause.
+    await undefined;
+    const successes = this.#unreported.splice(0);
+    if (this.#successes.push(encodeSuccesses(successes, this.stamp))) this.#successes.wake();
+    else for (const [id, outcome] of successes) this.#postOutcome(id, outcome);
+  }
+
+  #postOutcome(id: number, value: Outcome): void {
+    this.#post({ kind: "answer", id, answer: { ok: true, value, stamp: this.stamp } });
+  }
+
+  #failure(error: unknown): NodeAnswer {
+    return { ok: false, problem: problemOf(error), stamp: this.stamp };
   }
 
   async #answerOf(work: () => unknown): Promise<NodeAnswer> {
@@ -265,7 +290,7 @@ class ApiThread {
       const value = given instanceof ReadableStream ? this.#keep(given) : given;
       return { ok: true, value, stamp: this.stamp };
     } catch (error) {
-      return { ok: false, problem: problemOf(error), stamp: this.stamp };
+      return this.#failure(error);
     }
   }
 

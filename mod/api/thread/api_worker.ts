@@ -24,9 +24,7 @@ let notifier: Notifier | null = null;
 
 scope.onmessage = ({ data }) => {
   if (data.kind === "answer") node?.answered(data.id, data.answer);
-  else if (data.kind === "outcomes") {
-    for (const [id, answer] of JSON.parse(data.json)) node?.answered(id, answer);
-  } else if (data.kind === "stamp") node?.stamped(data.stamp);
+  else if (data.kind === "stamp") node?.stamped(data.stamp);
   else if (data.kind === "wake") node?.wake(data.id);
   else if (data.kind === "rest") collectGarbage();
   else if (data.kind === "close") close();
@@ -34,9 +32,9 @@ scope.onmessage = ({ data }) => {
 };
 
 async function serve(
-  { options, now, lock }: Extract<ToApi, { readonly kind: "serve" }>,
+  { options, ...line }: Extract<ToApi, { readonly kind: "serve" }>,
 ): Promise<void> {
-  node = new FarNode({ now, lock, post });
+  node = new FarNode({ ...line, post });
   try {
     server = await serveApi(node, options);
     notifier = new Notifier(node);

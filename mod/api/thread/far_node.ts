@@ -9,25 +9,24 @@
 import { setImmediate } from "node:timers";
 import { receiveMessageOnPort } from "node:worker_threads";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { ShortLivedMap } from "../../base/short_lived_map.ts";
 import type { Outcome } from "../../streams.ts";
 import type { MembershipNode } from "../node/membership_node.ts";
-import type { ChangeRequest, RunningNode, Stamp } from "../node/running_node.ts";
+import type { RunningNode, Stamp } from "../node/running_node.ts";
 import type { StorageNode } from "../node/storage_node.ts";
 import type { TicketNode } from "../node/ticket_node.ts";
 import type { FarStream, NodeAnswer, NodeCall, NodeParts, ToNode } from "./messages.ts";
+import { SharedQueue } from "./shared_queue.ts";
+import { encodeChange, readSuccesses } from "./short_changes.ts";
 
 const NO_STAMP: Stamp = { node: null, quorate: false, version: 0 };
-/**
- * Only changes within these limits on size and number of operations are batched, so that no message
- * occupies the node's thread for long.
- */
-const SHORT_BYTES = 4096;
-const SHORT_STEPS = 4;
 
 /** The connection between a {@link FarNode} and the node's thread. */
 export interface Line {
   readonly now: MessagePort;
   readonly lock: SharedArrayBuffer;
+  readonly changes: SharedArrayBuffer;
+  readonly successes: SharedArrayBuffer;
   readonly post: (message: ToNode) => void;
 }
 
@@ -35,8 +34,9 @@ export interface Line {
 export class FarNode implements RunningNode {
   readonly #line: Line;
   readonly #lock: Int32Array;
-  readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
-  readonly #gathered: [number, ChangeRequest][] = [];
+  readonly #waiting = new ShortLivedMap<number, PromiseWithResolvers<unknown>>();
+  readonly #changes: SharedQueue;
+  #isWaking = false;
   readonly #watching = new Map<number, () => void>();
   /** Listeners for new events. */
   readonly #readers = new Set<() => void>();
@@ -53,6 +53,10 @@ export class FarNode implements RunningNode {
   constructor(line: Line) {
     this.#line = line;
     this.#lock = new Int32Array(line.lock);
+    this.#changes = new SharedQueue(line.changes);
+    new SharedQueue(line.successes).listen((bytes) =>
+      readSuccesses(bytes, (id, value, stamp) => this.answered(id, { ok: true, value, stamp }))
+    );
   }
 
   readonly membership: MembershipNode = {
@@ -114,17 +118,21 @@ export class FarNode implements RunningNode {
   readonly shutdown = this.#later("node", "shutdown");
 
   /**
-   * Sends a configuration change to the node's thread. If other calls are pending, small changes
-   * from the same turn of the event loop are batched, because a message between threads costs as
-   * much as a small change itself.
+   * Sends a configuration change to the node's thread. If other calls are pending, that thread is
+   * woken only once for all changes from the same turn of the event loop.
    */
   readonly change: RunningNode["change"] = (ask) => {
     const [id, outcome] = this.#expect();
-    const bytes = ask.operations.reduce((sum, op) => sum + ("data" in op ? op.data.length : 0), 0);
-    if (this.#waiting.size === 1 || bytes > SHORT_BYTES || ask.operations.length > SHORT_STEPS) {
-      this.#line.post({ kind: "changes", changes: [[id, ask]] });
-    } else if (this.#gathered.push([id, ask]) === 1) {
-      setImmediate(() => this.#line.post({ kind: "changes", changes: this.#gathered.splice(0) }));
+    const short = encodeChange(id, ask);
+    if (short === null || !this.#changes.push(short)) {
+      this.#line.post({ kind: "call", id, call: { part: "node", name: "change", args: [ask] } });
+    } else if (this.#waiting.size === 1) this.#changes.wake();
+    else if (!this.#isWaking) {
+      this.#isWaking = true;
+      setImmediate(() => {
+        this.#isWaking = false;
+        this.#changes.wake();
+      });
     }
     return outcome as Promise<Outcome>;
   };

@@ -1,7 +1,7 @@
 /** The messages between the API thread and the node's thread. @module */
 import type { Problem } from "../../base/problem/problem.ts";
 import type { MembershipNode } from "../node/membership_node.ts";
-import type { ChangeRequest, RunningNode, Stamp } from "../node/running_node.ts";
+import type { RunningNode, Stamp } from "../node/running_node.ts";
 import type { ServeOptions } from "../serve.ts";
 import type { StorageNode } from "../node/storage_node.ts";
 import type { TicketNode } from "../node/ticket_node.ts";
@@ -43,17 +43,18 @@ export type NodeAnswer =
 export type ToApi =
   /**
    * The first message, which starts the API. `now` carries the synchronous calls, which block the
-   * API thread; `lock` wakes the thread when the answer has been sent.
+   * API thread; `lock` wakes the thread when the answer has been sent. `changes` and
+   * `successes` are the memory of the queues for short changes (`short_changes.ts`).
    */
   | {
     readonly kind: "serve";
     readonly options: ServeOptions;
     readonly now: MessagePort;
     readonly lock: SharedArrayBuffer;
+    readonly changes: SharedArrayBuffer;
+    readonly successes: SharedArrayBuffer;
   }
   | { readonly kind: "answer"; readonly id: number; readonly answer: NodeAnswer }
-  /** The outcomes of changes that completed at the same time, as JSON of `[id, NodeAnswer][]`. */
-  | { readonly kind: "outcomes"; readonly json: string }
   /** The node's state, which the node's thread sends regularly unless it hangs. */
   | { readonly kind: "stamp"; readonly stamp: Stamp }
   /** Something that the API thread is watching has changed. */
@@ -68,8 +69,6 @@ export type ToNode =
   | { readonly kind: "refused"; readonly problem: Problem }
   | { readonly kind: "closed" }
   | { readonly kind: "call"; readonly id: number; readonly call: NodeCall }
-  /** A batch of requests to change the configuration, each with its call ID. */
-  | { readonly kind: "changes"; readonly changes: readonly (readonly [number, ChangeRequest])[] }
   /** Requests the next chunk of a stream that a call returned, or cancels the stream. */
   | { readonly kind: "pull" | "cancel"; readonly id: number; readonly stream: number }
   /** Acknowledges a `wake` message, so that the next one may be sent. */

@@ -75,7 +75,8 @@ const OPERATION = union({
   utime: [8, struct({ path: PATH, mtime: u64 })],
 }, "op") as unknown as Schema<Operation>;
 
-const TRANSACTION = struct({
+/** The fields of a transaction, in their order on the wire. */
+export const TRANSACTION_FIELDS = {
   request: hex(8),
   base: u64,
   expect: list(struct({ path: PATH, version: u64 }), OPERATIONS_MAX),
@@ -83,7 +84,8 @@ const TRANSACTION = struct({
   author: text(255),
   reason: text(1000),
   time: u64,
-});
+};
+const TRANSACTION = struct(TRANSACTION_FIELDS);
 
 /** A transaction whose operations the leader computes from a patch (`state/patch.ts`). */
 const PATCHED = struct({
