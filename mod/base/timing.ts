@@ -119,8 +119,15 @@ export interface Timing {
   readonly fuseCallMs: Millis;
 }
 
-/** Derives all timeouts for a profile and checks that they are consistent. */
+const DERIVED: Partial<Record<ProfileName, Timing>> = {};
+
+/** Returns all timeouts of a profile. */
 export function timingOf(profile: ProfileName): Timing {
+  return DERIVED[profile] ??= derive(profile);
+}
+
+/** Derives all timeouts for a profile and checks that they are consistent. */
+function derive(profile: ProfileName): Timing {
   const { beatMs, watchdogMs, recoveryMs, raftBeatMs, electionMinMs } = INPUTS[profile];
   const deadMs = (BEAT_LOSS_MAX + 1) * beatMs;
   const tieBreakMs = TIE_BREAK_BEATS * beatMs;

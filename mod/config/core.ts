@@ -148,6 +148,9 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     switch (event.kind) {
       case "tick":
         break;
+      case "beat":
+        raft.beatAt = earliest(raft.beatAt, now);
+        break;
       case "frame":
         this.#onFrame(event.from, event.bytes);
         break;
@@ -242,6 +245,16 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
   /** Copies a log line from another core of this node (HA, for example) to `.clusterlog`. */
   note({ stream, text }: Saying, now: Instant): void {
     this.#mount.log(`${stream}: ${text}`, now);
+  }
+
+  /** True if this node is the Raft leader. */
+  get leads(): boolean {
+    return this.#leads;
+  }
+
+  /** True if committed entries are waiting for the next step to apply them. */
+  get isApplyDue(): boolean {
+    return this.#raft.applyAt !== NEVER;
   }
 
   /** Index of the last applied entry. */
@@ -441,7 +454,8 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
       const step = this.#replica.apply(index, entry);
       raft.applied = index;
       const { crc: stateCrc, content } = this.#replica;
-      Object.assign(raft, { stateCrc, content });
+      raft.stateCrc = stateCrc;
+      raft.content = content;
       this.#twins.note(index, this.#replica.hashes);
       const { changes } = step;
       const applied = appliedOf(step, { index, term: stored.term, stateCrc, content });

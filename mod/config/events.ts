@@ -24,6 +24,8 @@ export type FuseEffect =
 export type ConfigEvent =
   | CommonEvent
   | FuseEvent
+  /** A tick at which a leader sends its heartbeats even if they are not due yet. */
+  | { readonly kind: "beat" }
   /**
    * One decrypted frame from the peer channel. Its sender is an authenticated member; its content
    * is still untrusted.

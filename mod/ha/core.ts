@@ -206,7 +206,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     }
     const known = { position: this.#position, awaits: (tag: string) => this.#manager.awaits(tag) };
     const idle = event.kind === "fact" && !isOfConcern(event.fact, known);
-    this.#consume(event);
+    if (event.kind === "fact") this.#onFact(event.fact, idle);
+    else this.#consume(event);
     if (idle && now < this.#roundAt) return this.#context.take();
     if (now >= this.#roundAt) this.#round();
     if (event.kind === "tick") this.#manager.proceed(this.#manages);
@@ -311,13 +312,11 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     });
   }
 
-  #consume(event: HaEvent): void {
+  #consume(event: Exclude<HaEvent, { readonly kind: "fact" }>): void {
     const { definitions } = this.#files;
     switch (event.kind) {
       case "tick":
         return;
-      case "fact":
-        return this.#onFact(event.fact);
       case "request":
         return this.#onRequest(event.request);
       case "frame":
@@ -363,7 +362,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     else if (boot !== null) this.#reports.onHeard(node, boot);
   }
 
-  #onFact(fact: Fact): void {
+  /** `idle` is true if the fact cannot change any decision (`fact_filter.ts`). */
+  #onFact(fact: Fact, idle: boolean): void {
     switch (fact.fact) {
       case "heartbeat.view":
         this.#quorate = fact.view.quorate;
@@ -386,6 +386,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         return;
       case "config.applied":
         this.#files.apply(fact, this.#context.now);
+        if (idle) return;
         this.#tellFaults();
         this.#tellMisnamed();
         this.#ejected.keepFenced(this.#files.status);

@@ -155,13 +155,15 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
     // With many resources a step is slow, so a heartbeat that is due goes out first, and the other
     // cores run in the next step, which follows immediately.
     const beats = this.ha.isLarge && this.heartbeat.deadline() <= now;
-    const due = beats
-      ? ["heartbeat"] as const
+    const due: readonly StreamName[] = beats
+      ? ["heartbeat"]
       : STREAMS.filter((stream) => this[stream].deadline() <= now);
-    return this.#run(
-      due.map((stream) => ({ stream, event: { kind: "tick" } } as StreamEvent)),
-      now,
-    );
+    const ticks = due.map((stream) => ({ stream, event: { kind: "tick" } } as StreamEvent));
+    // A leader sends its Raft heartbeat with the node's own, so that the two need one wake-up.
+    if (due[0] === "heartbeat" && !due.includes("config") && this.config.leads) {
+      ticks.push({ stream: "config", event: { kind: "beat" } });
+    }
+    return this.#run(ticks, now);
   }
 
   /** Sends a heartbeat that falls due during a slow call to `step`, which began at `began`. */
@@ -206,9 +208,9 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
     return { node, boot, seq: ++this.#events };
   }
 
-  #run(events: readonly StreamEvent[], now: Instant): NodeEffect[] {
+  /** Processes the events in `queue`, and appends those that they cause. */
+  #run(queue: StreamEvent[], now: Instant): NodeEffect[] {
     const cause = this.#cause();
-    const queue = [...events];
     const effects: NodeEffect[] = [];
     for (let at = 0; at < queue.length; at++) {
       assert(
@@ -221,8 +223,9 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
       for (const effect of core.step(event, now)) {
         const common = effect as CommonEffect;
         if (common.kind === "tell") {
-          queue.push(...heard(common.fact));
-          effects.push({ stream: "node", effect: { kind: "fact", fact: common.fact }, cause });
+          const event = { kind: "fact", fact: common.fact } as const;
+          for (const stream of HEARD_BY[common.fact.fact]) queue.push({ stream, event });
+          effects.push({ stream: "node", effect: event, cause });
         } else if (common.kind === "ask") {
           queue.push(...served(common.request));
         } else if (common.kind === "say") {
@@ -240,10 +243,6 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
     }
     return effects;
   }
-}
-
-function heard(fact: Fact): StreamEvent[] {
-  return HEARD_BY[fact.fact].map((stream) => ({ stream, event: { kind: "fact", fact } }));
 }
 
 function served(request: Request): StreamEvent[] {

@@ -52,6 +52,8 @@ export interface MountOptions {
   readonly onLost: (why: string) => void;
 }
 
+const CONFIG_TICK: NodeEvent = { stream: "config", event: { kind: "tick" } };
+
 /** Runs one node. */
 export class NodeRuntime {
   readonly self: NodeId;
@@ -173,9 +175,7 @@ export class NodeRuntime {
       fuse,
       feed: (event) => this.#feed({ stream: "config", event }),
       onRest: () => {
-        if (this.node.config.deadline() <= this.now()) {
-          this.#feed({ stream: "config", event: { kind: "tick" } });
-        }
+        if (this.node.config.deadline() <= this.now()) this.#feed(CONFIG_TICK);
       },
       onLost: (why) => {
         this.#mount = null;
@@ -364,6 +364,9 @@ export class NodeRuntime {
       const ended = clock.now();
       this.#core.settled(began, ended);
       if (ended > began) this.#options.onStep?.(nameOf(event), ended - began);
+      // A follower applies committed entries while the disk writes the new ones; a timer for that
+      // would cost more than the work.
+      if (this.#inbox.length === 0 && this.#core.config.isApplyDue) this.#inbox.push(CONFIG_TICK);
     }
     this.#busy = false;
     if (!this.#stopped) this.#timer.set(this.#core.deadline());

@@ -21,6 +21,8 @@ const SHORT_BYTES = 64;
 const ASCII_END = 0x80;
 const [ZERO, NINE, SMALL_A] = [48, 57, 97] as const;
 const EMPTY = new Uint8Array(0);
+/** For each length, a reusable list for the character codes of a short name. */
+const CODES: number[][] = [];
 
 /** Encodes `text` as UTF-8. */
 export function encodeText(text: string): Uint8Array {
@@ -41,19 +43,21 @@ export function decodeText(bytes: Uint8Array): string | null {
  * `encodeText` returns the original bytes.
  */
 export function decodeName(bytes: Uint8Array): string | null {
-  if (bytes.length <= SHORT_BYTES && isAscii(bytes)) {
-    return String.fromCharCode.apply(null, bytes as unknown as number[]);
+  return nameIn(bytes, 0, bytes.length);
+}
+
+function nameIn(bytes: Uint8Array, from: number, to: number): string | null {
+  if (to - from <= SHORT_BYTES) {
+    const codes = CODES[to - from] ??= new Array<number>(to - from).fill(0);
+    let all = 0;
+    for (let at = from; at < to; at++) all |= codes[at - from] = bytes[at] as number;
+    if (all < ASCII_END) return String.fromCharCode.apply(null, codes);
   }
   try {
-    return EXACT_DECODER.decode(bytes);
+    return EXACT_DECODER.decode(bytes.subarray(from, to));
   } catch {
     return null;
   }
-}
-
-function isAscii(bytes: Uint8Array): boolean {
-  for (let i = 0; i < bytes.length; i++) if ((bytes[i] as number) >= ASCII_END) return false;
-  return true;
 }
 
 /** The number of bytes that `encodeText` would return. */
@@ -169,7 +173,10 @@ export class Reader {
    */
   u64(): number {
     if (!this.#take(8)) return 0;
-    const value = this.#word(-8) * 2 ** 32 + this.#word(-4);
+    const high = this.#word(-8);
+    // The runtime would store the result of the arithmetic below as a boxed number, however small.
+    if (high === 0) return this.#word(-4);
+    const value = high * 2 ** 32 + this.#word(-4);
     if (Number.isSafeInteger(value)) return value;
     this.#failed = true;
     return 0;
@@ -186,6 +193,14 @@ export class Reader {
     return this.#take(length) ? this.#bytes.subarray(this.#at - length, this.#at) : EMPTY;
   }
 
+  /** The next `length` bytes as a name ({@link decodeName}); fails unless they are UTF-8. */
+  name(length: number): string {
+    if (!this.#take(length)) return "";
+    const name = nameIn(this.#bytes, this.#at - length, this.#at);
+    if (name === null) this.#failed = true;
+    return name ?? "";
+  }
+
   /**
    * Returns a byte that was already read; `from` is a negative offset from the current position.
    */
@@ -194,8 +209,8 @@ export class Reader {
   }
 
   #word(from: number): number {
-    const high = this.#byte(from) * 2 ** 8 + this.#byte(from + 1);
-    return high * 2 ** 16 + this.#byte(from + 2) * 2 ** 8 + this.#byte(from + 3);
+    const high = this.#byte(from) << 24 | this.#byte(from + 1) << 16;
+    return (high | this.#byte(from + 2) << 8 | this.#byte(from + 3)) >>> 0;
   }
 
   #take(length: number): boolean {
@@ -252,7 +267,7 @@ export class Writer {
     if (!(Number.isSafeInteger(value) && value >= 0)) unfit(value, "u64");
     this.#room(8);
     this.#word(Math.floor(value / 2 ** 32));
-    this.#word(value % 2 ** 32);
+    this.#word(value >>> 0);
     return this;
   }
 

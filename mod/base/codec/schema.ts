@@ -13,7 +13,7 @@
  * @module
  */
 import { assert } from "../assert.ts";
-import { decodeName, encodeText, Reader, toHex, Writer } from "./bytes.ts";
+import { encodeText, Reader, toHex, Writer } from "./bytes.ts";
 
 /**
  * The structure of the encoded bytes, for programs that read them without this module, such as the
@@ -143,9 +143,7 @@ export function text(max: number): Schema<string> {
     read(reader) {
       const length = reader.u16();
       if (length > max) reader.fail();
-      const decoded = decodeName(reader.bytes(reader.ok() ? length : 0));
-      if (decoded === null) reader.fail();
-      return decoded ?? "";
+      return reader.name(length);
     },
   };
 }
@@ -208,15 +206,16 @@ type StructOf<F> = { readonly [K in keyof F]: Infer<F[K]> };
 export function struct<F extends Readonly<Record<string, Schema<any>>>>(
   fields: F,
 ): Schema<StructOf<F>> {
-  const entries = Object.entries(fields as unknown as Fields);
+  const entries = Object.entries(fields as unknown as Fields)
+    .map(([name, field]) => ({ name, field }));
   const into = (reader: Reader, value: Record<string, unknown>): StructOf<F> => {
-    for (const [name, field] of entries) value[name] = field.read(reader);
+    for (const { name, field } of entries) value[name] = field.read(reader);
     return value as StructOf<F>;
   };
   return {
-    shape: { is: "struct", fields: entries.map(([name, { shape }]) => [name, shape]) },
+    shape: { is: "struct", fields: entries.map(({ name, field }) => [name, field.shape]) },
     write(writer, value) {
-      for (const [name, field] of entries) {
+      for (const { name, field } of entries) {
         field.write(writer, (value as Readonly<Record<string, never>>)[name] as never);
       }
     },
@@ -259,7 +258,8 @@ export function union<C extends Readonly<Record<string, readonly [number, Schema
         reader.fail();
         return { [named]: entries[0]?.[0] } as UnionOf<C>;
       }
-      const value: Record<string, unknown> = { [named]: found.name };
+      const value: Record<string, unknown> = {};
+      value[named] = found.name;
       const { schema } = found;
       if (schema.into === undefined) Object.assign(value, schema.read(reader) as object);
       else schema.into(reader, value);

@@ -9,6 +9,7 @@
 import { clipText } from "../../base/codec/bytes.ts";
 import { type NodeId, nodeId, type RequestId } from "../../base/id.ts";
 import { type Problem, problem } from "../../base/problem/problem.ts";
+import { ShortLivedMap } from "../../base/short_lived_map.ts";
 import { after, earliest, type Instant, type Millis, NEVER } from "../../base/time.ts";
 import type { Outcome, SpecChange, Tag, Transaction } from "../../streams.ts";
 import type { LaterForm } from "../state/dialect.ts";
@@ -68,12 +69,12 @@ export interface Given {
 
 /** The requests pending on this node. */
 export class PendingRequests {
-  readonly #waiting = new Map<number, PendingRequest>();
+  readonly #waiting = new ShortLivedMap<number, PendingRequest>();
   /**
    * The requests that must be checked whenever the core handles an event. All other pending
    * requests are already in this node's own log, and are answered when their entry is applied.
    */
-  readonly #open = new Set<PendingRequest>();
+  readonly #open = new ShortLivedMap<number, PendingRequest>();
   #next: number;
   /** No request expires before this time. */
   #due: Instant = NEVER;
@@ -106,7 +107,7 @@ export class PendingRequests {
       done: null,
     };
     this.#waiting.set(waiting.id, waiting);
-    this.#open.add(waiting);
+    this.#open.set(waiting.id, waiting);
     this.#due = earliest(this.#due, waiting.deadline);
     return waiting;
   }
@@ -127,7 +128,7 @@ export class PendingRequests {
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) return;
     this.#waiting.delete(id);
-    this.#open.delete(waiting);
+    this.#open.delete(id);
     if (this.#waiting.size === 0) this.#due = NEVER;
   }
 
@@ -149,8 +150,9 @@ export class PendingRequests {
 
   /** Sets whether a request must be checked whenever the core handles an event. */
   setOpen(waiting: PendingRequest, open: boolean): void {
-    if (open && this.#waiting.has(waiting.id)) this.#open.add(waiting);
-    else this.#open.delete(waiting);
+    const { id } = waiting;
+    if (open && this.#waiting.get(id) !== undefined) this.#open.set(id, waiting);
+    else this.#open.delete(id);
   }
 
   /** Number of waiting requests. */
@@ -170,12 +172,12 @@ export class PendingRequests {
 
   /** The requests to check whenever the core handles an event, oldest first. */
   open(): readonly PendingRequest[] {
-    return [...this.#open];
+    return this.#open.values();
   }
 
   /** All waiting requests, oldest first. */
   all(): readonly PendingRequest[] {
-    return [...this.#waiting.values()];
+    return this.#waiting.values();
   }
 
   /** Removes and returns the requests that have expired. */

@@ -9,6 +9,7 @@ import { assert } from "../../base/assert.ts";
 import { memberOf } from "../../base/cluster/cluster.ts";
 import { type NodeId, txnText } from "../../base/id.ts";
 import { isProblemCode, type Problem, problem } from "../../base/problem/problem.ts";
+import { ShortLivedMap } from "../../base/short_lived_map.ts";
 import { after, earliest, type Instant, NEVER } from "../../base/time.ts";
 import type { StoredEntry } from "../../host/ports.ts";
 import type { Outcome, Request, Tag } from "../../streams.ts";
@@ -97,7 +98,7 @@ export class ClientRequests {
   readonly #parts: ClientParts;
   /** The requests of this node's clients. */
   readonly proposals: PendingRequests;
-  readonly #askers = new Map<number, Asked>();
+  readonly #askers = new ShortLivedMap<number, Asked>();
   /**
    * Forwarded writes that are in this leader's log but not applied yet; retries of them are
    * ignored.
@@ -155,7 +156,9 @@ export class ClientRequests {
     if (request.request === "config.propose") {
       this.#want(request.tag, { want: "propose", transaction: request.transaction });
     } else if (request.request === "config.propose-all") {
-      for (const each of request.proposals) this.onRequest({ request: "config.propose", ...each });
+      for (const { tag, transaction } of request.proposals) {
+        this.#want(tag, { want: "propose", transaction });
+      }
     } else if (request.request === "config.change-spec") {
       this.#want(request.tag, { want: "change", change: request.change });
     } else if (request.request === "config.transfer") {
@@ -278,7 +281,7 @@ export class ClientRequests {
     const body = encodeEntry({ kind: "transaction", writer, transaction });
     if (body.length > ENTRY_BYTES_MAX) return problem("config.too-large", `${body.length} bytes`);
     const diff = diffOf(transaction).join("; ").slice(0, 200);
-    const write = { writer, transaction, ...(patch !== undefined && { patch }) };
+    const write = patch === undefined ? { writer, transaction } : { writer, transaction, patch };
     const waiter = { requester, body, diff, write };
     if (this.#backlog.push(waiter)) return null;
     return problem("api.busy", "too much data is waiting to be committed");
@@ -351,10 +354,9 @@ export class ClientRequests {
     const next = raft.log.last + 1;
     const bodies = waiters.map((waiter, at) => this.#bodyOf(waiter, next + at));
     const added = raft.append(bodies.map((body) => ({ term: raft.term, body })));
-    // Start writing the new entries to the leader's own disk first, so that the write runs in
-    // parallel with sending them to the followers.
-    raft.persist({ entries: added });
+    // Send the new entries first: a follower's copy takes longer than the leader's own.
     replicateAll(raft);
+    raft.persist({ entries: added });
     waiters.forEach(({ requester, diff }, at) => {
       const entry = added[at];
       assert(entry !== undefined, "Every entry was appended");

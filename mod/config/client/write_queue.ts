@@ -20,7 +20,8 @@ export const BACKLOG_MAX = 4096;
  * Who is told the outcome of a log entry: a client of this node, or another node that forwarded the
  * request with the given `id`.
  */
-export type Requester = { readonly local: number } | { readonly node: NodeId; readonly id: number };
+export type Requester = { readonly local: number } | Forwarder;
+type Forwarder = { readonly node: NodeId; readonly id: number };
 
 /** A transaction on its way into the log, and the node whose client proposed it. */
 export interface Write {
@@ -61,13 +62,13 @@ export class WriteQueue {
     if (this.#waiting.length >= BACKLOG_MAX) return false;
     if (this.#bytes + waiter.body.length > BACKLOG_BYTES_MAX) return false;
     this.#waiting.push(waiter);
-    this.#keys.add(keyOf(waiter.requester));
+    if ("node" in waiter.requester) this.#keys.add(keyOf(waiter.requester));
     this.#bytes += waiter.body.length;
     return true;
   }
 
-  /** True if an entry for the same request is already waiting. */
-  has(requester: Requester): boolean {
+  /** True if an entry for the same forwarded request is already waiting. */
+  has(requester: Forwarder): boolean {
     return this.#keys.has(keyOf(requester));
   }
 
@@ -89,7 +90,7 @@ export class WriteQueue {
     const first = this.#waiting[0];
     if (first === undefined || !this.fits(first.body.length)) return null;
     this.#waiting.shift();
-    this.#keys.delete(keyOf(first.requester));
+    if ("node" in first.requester) this.#keys.delete(keyOf(first.requester));
     this.#bytes -= first.body.length;
     this.added(first.body.length);
     return first;
@@ -121,7 +122,7 @@ export class WriteQueue {
   }
 }
 
-/** Returns a key for a request, which is the same for its retries. */
-export function keyOf(requester: Requester): string {
-  return "local" in requester ? `${requester.local}` : `${requester.node} ${requester.id}`;
+/** Returns a key for a forwarded request, which is the same for its retries. */
+export function keyOf({ node, id }: Forwarder): string {
+  return `${node} ${id}`;
 }

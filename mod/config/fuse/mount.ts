@@ -336,6 +336,8 @@ export class Mount {
    */
   #warn(): void {
     const { limits, bytes, size } = this.#parts.tree();
+    const isCalm = bytes < FULL_CALM * limits.bytes && size < FULL_CALM * limits.inodes;
+    if (isCalm && !this.#warned.bytes && !this.#warned.inodes) return;
     const shares = { bytes: [bytes, limits.bytes], inodes: [size, limits.inodes] } as const;
     for (const what of ["bytes", "inodes"] as const) {
       const [used, max] = shares[what];

@@ -34,8 +34,7 @@ export function standsAlone(batch: DatabaseBatch): boolean {
 
 /** True if a batch of database changes only appends entries to the Raft log. */
 export function isPlain(batch: DatabaseBatch): boolean {
-  const { entries, ...rest } = batch;
-  return entries !== undefined && Object.keys(rest).length === 0;
+  return batch.entries !== undefined && Object.keys(batch).length === 1;
 }
 
 /**

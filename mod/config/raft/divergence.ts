@@ -36,12 +36,21 @@ interface Hashes {
 
 /** Detects peers whose Raft log or file tree differs from this node's. */
 export class Twins {
-  readonly #hashes = new Map<number, Hashes>();
+  /** A ring with three numbers for each index: the index itself and its two hashes. */
+  readonly #ring = new Float64Array(3 * REMEMBERED_MAX).fill(-1);
 
   /** Remembers this replica's hashes at an index. */
-  note(index: number, hashes: Hashes): void {
-    this.#hashes.set(index, hashes);
-    this.#hashes.delete(index - REMEMBERED_MAX);
+  note(index: number, { state, content }: Hashes): void {
+    const at = 3 * (index % REMEMBERED_MAX);
+    this.#ring[at] = index;
+    this.#ring[at + 1] = state;
+    this.#ring[at + 2] = content;
+  }
+
+  #hashesAt(index: number): Hashes | undefined {
+    const at = 3 * (index % REMEMBERED_MAX);
+    if (this.#ring[at] !== index) return undefined;
+    return { state: this.#ring[at + 1] ?? 0, content: this.#ring[at + 2] ?? 0 };
   }
 
   /**
@@ -49,8 +58,8 @@ export class Twins {
    * the old tree.
    */
   restart(index: number, hashes: Hashes): void {
-    this.#hashes.clear();
-    this.#hashes.set(index, hashes);
+    this.#ring.fill(-1);
+    this.note(index, hashes);
   }
 
   /**
@@ -68,7 +77,7 @@ export class Twins {
     progress.differs ||= differs !== null;
     if (progress.diverged) return;
     if (differs === null && !message.diverged) {
-      if (this.#hashes.has(message.applied)) {
+      if (this.#hashesAt(message.applied) !== undefined) {
         progress.agreed = Math.max(progress.agreed, message.applied);
       }
       return;
@@ -98,7 +107,7 @@ export class Twins {
     if (ours !== undefined && ours !== chain) {
       return { index, theirs: formatCrc(chain), mine: formatCrc(ours) };
     }
-    const mine = this.#hashes.get(applied);
+    const mine = this.#hashesAt(applied);
     if (mine === undefined) return null;
     if (mine.state !== state) {
       return { index: applied, theirs: formatCrc(state), mine: formatCrc(mine.state) };

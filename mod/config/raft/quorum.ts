@@ -26,12 +26,17 @@ export interface Electorate {
  * Caches the voters and the majority size of each cluster spec, because every event needs them and
  * a spec never changes.
  */
-const KNOWN = new WeakMap<ClusterSpec, Electorate>();
+const KNOWN = new WeakMap<ClusterSpec, readonly [Electorate]>();
 
 /** Returns the electorate of a cluster spec: its voters, and how many of them are a majority. */
 export function electorateOf(spec: ClusterSpec): Electorate {
-  const known = KNOWN.get(spec) ?? count(spec);
-  KNOWN.set(spec, known);
+  return electoratesOf(spec)[0];
+}
+
+/** Returns the electorates that decide while a spec is the only one in force. */
+export function electoratesOf(spec: ClusterSpec): readonly [Electorate] {
+  let known = KNOWN.get(spec);
+  if (known === undefined) KNOWN.set(spec, known = [count(spec)]);
   return known;
 }
 
@@ -65,9 +70,12 @@ export function isMajority(
   agrees: (node: NodeId) => boolean,
   witnessAgrees: boolean,
 ): boolean {
-  return electorates.every(({ voters: ids, witness, majority }) =>
-    ids.filter(agrees).length + (witness && witnessAgrees ? 1 : 0) >= majority
-  );
+  for (const { voters: ids, witness, majority } of electorates) {
+    let votes = witness && witnessAgrees ? 1 : 0;
+    for (const id of ids) if (agrees(id)) votes++;
+    if (votes < majority) return false;
+  }
+  return true;
 }
 
 /**
@@ -79,10 +87,22 @@ export function reachedBy(
   valueOf: (node: NodeId) => number,
   witness: number,
 ): number {
-  const reached = electorates.map((each) => {
+  let reached = Infinity;
+  for (const each of electorates) {
     const values = each.voters.map(valueOf);
     if (each.witness) values.push(witness);
-    return values.sort((a, b) => b - a)[each.majority - 1] ?? 0;
-  });
-  return Math.min(...reached);
+    reached = Math.min(reached, highestOf(values, each.majority));
+  }
+  return reached;
+}
+
+/** The highest value that `count` of the values reach; for so few, sorting would be slower. */
+function highestOf(values: readonly number[], count: number): number {
+  let highest = 0;
+  for (const value of values) {
+    let reaching = 0;
+    for (const other of values) if (other >= value) reaching++;
+    if (reaching >= count && value > highest) highest = value;
+  }
+  return highest;
 }

@@ -40,6 +40,16 @@ export const APPENDS_MAX = 2;
  */
 export const SPREAD_MS = 2;
 /**
+ * Replaces {@link SPREAD_MS} once this many commits in a row have been carried by the next write.
+ * Another write is then likely, and the shorter timer would fire for nothing at almost each commit.
+ */
+export const [STREAM_COMMITS, STREAM_SPREAD_MS] = [8, 10];
+/**
+ * Number of heartbeats per minimum election timeout while there is nothing to replicate. They are
+ * most of what an idle cluster costs. After one goes unanswered, the leader returns to `raftBeatMs`.
+ */
+export const IDLE_BEATS = 3;
+/**
  * A leader steps down after this many minimum election timeouts without answers from a majority.
  */
 const CHECK_QUORUM_RATIO = 1.5;
@@ -60,7 +70,9 @@ export function tickLeader(raft: Raft): void {
 }
 
 function sendBeat(raft: Raft): void {
-  raft.beatAt = after(raft.now, raft.timing.raftBeatMs);
+  const { raftBeatMs, electionMinMs } = raft.timing;
+  raft.beatAt = after(raft.now, isIdle(raft) ? Math.ceil(electionMinMs / IDLE_BEATS) : raftBeatMs);
+  raft.sentBeatAt = raft.now;
   // Start a new heartbeat round if linearizable reads are waiting for one; it serves them all.
   if (raft.barriers.some(({ round }) => round > raft.round)) raft.round++;
   tendParting(raft);
@@ -73,6 +85,16 @@ function sendBeat(raft: Raft): void {
     tendRecovery(raft, node, progress);
     tendDoubt(raft, node, progress);
   }
+}
+
+/** True if every member has answered the last heartbeat, and holds and has applied the whole log. */
+function isIdle({ progress, log, barriers, doubt, leadTransfer, sentBeatAt }: Raft): boolean {
+  if (barriers.length > 0 || doubt !== null || leadTransfer !== null) return false;
+  for (const { ackedAt, match, applied, recovery, diverged } of progress.values()) {
+    if (ackedAt < sentBeatAt || recovery !== null || diverged) return false;
+    if (match !== log.last || applied !== log.last) return false;
+  }
+  return true;
 }
 
 /**
@@ -154,14 +176,25 @@ export function beginAt(progress: Progress, next: number): void {
  */
 export function spreadCommit(raft: Raft): void {
   if (raft.role !== "leader") return;
-  const due = [...raft.progress].filter(([, progress]) =>
-    progress.told < raft.commit && hasRoom(raft, progress) && progress.appends.length === 0
-  );
-  if (due.length === 0) raft.spreadAt = NEVER;
-  else if (raft.spreadAt === NEVER) raft.spreadAt = after(raft.now, SPREAD_MS);
+  let isDue = false;
+  for (const progress of raft.progress.values()) if (lacksCommit(raft, progress)) isDue = true;
+  if (!isDue) {
+    if (raft.spreadAt !== NEVER) raft.carried++;
+    raft.spreadAt = NEVER;
+  } else if (raft.spreadAt === NEVER) {
+    raft.spreadAt = after(raft.now, raft.carried < STREAM_COMMITS ? SPREAD_MS : STREAM_SPREAD_MS);
+  }
   if (raft.now < raft.spreadAt) return;
   raft.spreadAt = NEVER;
-  for (const [node, progress] of due) sendAppend(raft, node, progress);
+  raft.carried = 0;
+  for (const [node, progress] of raft.progress) {
+    if (lacksCommit(raft, progress)) sendAppend(raft, node, progress);
+  }
+}
+
+/** True if a member does not know the commit index, and no message to it is due. */
+function lacksCommit(raft: Raft, progress: Progress): boolean {
+  return progress.told < raft.commit && hasRoom(raft, progress) && progress.appends.length === 0;
 }
 
 /** Sends the commit index to one member without waiting for the next heartbeat. */
@@ -354,7 +387,8 @@ export function onAppendReply(
   progress.match = Math.max(progress.match, index);
   // The member holds everything that comes before the leader's log, so it does not need a snapshot.
   if (index >= raft.log.base.index && !progress.diverged) {
-    Object.assign(progress, { behind: false, transfer: null });
+    progress.behind = false;
+    progress.transfer = null;
   }
   progress.next = Math.max(progress.next, progress.match + 1);
   if (progress.next <= raft.log.last && hasRoom(raft, progress)) sendAppend(raft, from, progress);
@@ -362,7 +396,7 @@ export function onAppendReply(
 
 /** Advances the commit index as far as a majority allows. */
 export function advanceCommit(raft: Raft): void {
-  if (raft.role !== "leader") return;
+  if (raft.role !== "leader" || raft.commit === raft.log.last) return;
   const index = committable(raft);
   // An entry of an older term is committed only together with a later entry of the current term,
   // never by counting copies.

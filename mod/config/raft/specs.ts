@@ -98,7 +98,7 @@ export class Specs {
 
   /** The cluster specs whose voters must each form a majority for a decision, newest last. */
   inForce(commit: number): readonly ClusterSpec[] {
-    const [before, newest] = this.#all.slice(-2);
+    const [before, newest] = [this.#all.at(-2), this.#all.at(-1)];
     const single = before === undefined || newest === undefined;
     if (single || this.newest === this.#lost?.at) return [this.newest.spec];
     const isOpen = newest.index > commit && !newest.forced && needsBoth(before.spec, newest.spec);

@@ -7,7 +7,7 @@
  * @module
  */
 import { assert } from "../../base/assert.ts";
-import { type ClusterSpec, nameOf, voters } from "../../base/cluster/cluster.ts";
+import { type ClusterSpec, nameOf } from "../../base/cluster/cluster.ts";
 import type { NodeId } from "../../base/id.ts";
 import type { Prng } from "../../base/prng.ts";
 import { type Reason, reason } from "../../base/reason.ts";
@@ -22,7 +22,7 @@ import type {
   StoredSpec,
 } from "../../host/ports.ts";
 import type { Fact, Request } from "../../streams.ts";
-import { type Electorate, electorateOf } from "./quorum.ts";
+import { type Electorate, electorateOf, electoratesOf } from "./quorum.ts";
 import type { ConfigEffect } from "../events.ts";
 import type { Barrier, Doubt, LeadTransfer, Progress, WitnessState } from "./progress.ts";
 import type { Log } from "./log.ts";
@@ -102,8 +102,12 @@ export class Raft {
   /** Index of the no-op entry that began this leader's term. */
   termStart = 0;
   beatAt: Instant = EPOCH;
+  /** When the leader last sent its heartbeats. */
+  sentBeatAt: Instant = EPOCH;
   /** When the leader sends the commit index to the members, unless a write carries it earlier. */
   spreadAt: Instant = NEVER;
+  /** How many commit indexes in a row another message has carried before `spreadAt`. */
+  carried = 0;
   /**
    * When a follower should apply committed entries; `NEVER` if nothing has been deferred. A
    * follower that receives new entries starts writing them to disk first, and sets this to the
@@ -232,7 +236,7 @@ export class Raft {
 
   /** True if this node has a vote. */
   get isVoter(): boolean {
-    return voters(this.spec).some((member) => member.id === this.self);
+    return electorateOf(this.spec).voters.includes(this.self);
   }
 
   /**
@@ -240,6 +244,8 @@ export class Raft {
    * joint consensus) during a change of several votes at once.
    */
   get electorates(): readonly Electorate[] {
+    const { spec, index } = this.specAt;
+    if (index <= this.commit) return electoratesOf(spec);
     return this.#specs.inForce(this.commit).map(electorateOf);
   }
 

@@ -103,9 +103,15 @@ export class Forecast {
   readonly #steps = new Map<string, { readonly index: number; readonly step: Step }[]>();
   /** The log entries that have not been applied yet, in order, with the paths they change. */
   #noted: { readonly index: number; readonly paths: ReadonlySet<string> }[] = [];
+  /** Later entries than those. Most are applied before any patch needs their paths. */
+  #unread: { readonly index: number; readonly operations: readonly Operation[] }[] = [];
 
   /** Called when a transaction has been appended to the log at an index. */
   note(index: number, { operations }: Transaction): void {
+    this.#unread.push({ index, operations });
+  }
+
+  #read(index: number, operations: readonly Operation[]): void {
     const paths = new Set<string>();
     for (const operation of operations) {
       const named = operation.op === "rename" ? [operation.path, operation.to] : [operation.path];
@@ -121,6 +127,8 @@ export class Forecast {
 
   /** Called when everything up to an index has been applied, so that the tree shows the result. */
   applied(index: number): void {
+    while (this.#unread[0] !== undefined && this.#unread[0].index <= index) this.#unread.shift();
+    if (this.#noted.length === 0) return;
     const open = this.#noted.findIndex((noted) => noted.index > index);
     for (const { paths } of this.#noted.splice(0, open < 0 ? this.#noted.length : open)) {
       for (const path of paths) {
@@ -135,6 +143,7 @@ export class Forecast {
   clear(): void {
     this.#steps.clear();
     this.#noted = [];
+    this.#unread = [];
   }
 
   /**
@@ -145,6 +154,7 @@ export class Forecast {
     const row = rows.row(ino);
     const path = row === null ? null : rows.pathOf(ino);
     if (row === null || path === null) return seen;
+    for (const { index, operations } of this.#unread.splice(0)) this.#read(index, operations);
     let now = { path, version: row.version, length: row.data.length };
     for (const { index, step } of this.#steps.get(path) ?? []) {
       // The file's state cannot be predicted past a pending create, remove or rename. If the path

@@ -4,6 +4,7 @@
  * @module
  */
 import { textLength } from "../../base/codec/bytes.ts";
+import { isUsualPath } from "../../base/tree_paths.ts";
 import { PATH_BYTES_MAX } from "../wire/messages.ts";
 
 /** Maximum length of a name, in bytes. */
@@ -16,6 +17,7 @@ export const DEPTH_MAX = 32;
  * invalid here.
  */
 export function pathFault(path: string): string | null {
+  if (isUsualPath(path)) return null;
   if (path === "") return "the path is empty";
   if (textLength(path) > PATH_BYTES_MAX) return `the path is longer than ${PATH_BYTES_MAX} bytes`;
   const names = path.split("/");

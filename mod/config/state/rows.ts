@@ -74,10 +74,13 @@ export class Rows {
   find(path: string): StoredRow | null {
     let ino = ROOT_INO;
     if (path === "") return null;
-    for (const name of path.split("/")) {
-      const next = this.#children.get(ino)?.get(name);
+    for (let from = 0; from <= path.length;) {
+      const slash = path.indexOf("/", from);
+      const to = slash < 0 ? path.length : slash;
+      const next = this.#children.get(ino)?.get(path.slice(from, to));
       if (next === undefined) return null;
       ino = next;
+      from = to + 1;
     }
     return this.#rows.get(ino) ?? null;
   }
@@ -216,6 +219,7 @@ export function changeOf(path: string, row: StoredRow): Change {
   };
 }
 
-function isThere(row: StoredRow | undefined): row is StoredRow {
-  return row !== undefined;
+/** True for a row, as opposed to the result of a lookup that found none. */
+export function isThere(row: StoredRow | null | undefined): row is StoredRow {
+  return row !== undefined && row !== null;
 }

@@ -264,8 +264,7 @@ export class Replica {
     this.#requests.note(request, { index, problem: null });
     this.#roll(rows, removed);
     const history = { index, request, problem: "", why: "", undo: bounded(undo) };
-    const done = { outcome: this.#done(index), locks: null };
-    return { ...done, changes, rows, removed, edits, history };
+    return { outcome: this.#done(index), changes, rows, removed, edits, history, locks: null };
   }
 
   /**
@@ -331,12 +330,19 @@ export function appliedOf(
     readonly content: number;
   },
 ): NonNullable<DatabaseBatch["applied"]> {
-  return {
-    ...{ index, term, stateCrc, content, rows, removed },
-    ...(locks !== null && locks.changed.length > 0 && { locks: locks.changed }),
-    history: history === null ? [] : [{ ...history, term }],
-    forget: Math.max(0, index - REQUEST_WINDOW - 1),
-  };
+  const records = history === null ? [] : [recordOf(history, term)];
+  const forget = Math.max(0, index - REQUEST_WINDOW - 1);
+  const applied = { index, term, stateCrc, content, rows, removed, history: records, forget };
+  return locks === null || locks.changed.length === 0
+    ? applied
+    : { ...applied, locks: locks.changed };
+}
+
+function recordOf(
+  { index, request, problem, why, undo }: Omit<StoredHistory, "term">,
+  term: number,
+): StoredHistory {
+  return { index, request, problem, why, undo, term };
 }
 
 function bounded(undo: readonly UndoRow[]): readonly UndoRow[] | null {

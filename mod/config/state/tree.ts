@@ -15,7 +15,7 @@ import type { Change, Expectation, Operation, Transaction } from "../../streams.
 import { nodeId } from "../../base/id.ts";
 import { contentAfter } from "./content.ts";
 import { pathFault, splitPath } from "./path.ts";
-import { changeOf, ROOT_INO, Rows, type RowsView } from "./rows.ts";
+import { changeOf, isThere, ROOT_INO, Rows, type RowsView } from "./rows.ts";
 import { FILE_BYTES_MAX, OPERATIONS_MAX } from "../wire/messages.ts";
 
 /** Maximum size of all files together, in bytes. */
@@ -76,7 +76,7 @@ export class Tree {
    * The rows that the current transaction has changed, as they were before it; `before` is null for
    * a new row.
    */
-  #before = new Map<number, Omit<UndoRow, "ino">>();
+  #before = new Map<number, UndoRow>();
   #touched = new Set<string>();
 
   /**
@@ -171,7 +171,8 @@ export class Tree {
       const fault = pathFault(operation.path) ??
         (operation.op === "rename" ? pathFault(operation.to) : null);
       if (fault !== null) return problem("config.bad-path", `"${operation.path}": ${fault}`);
-      const refused = this.#one(operation, { ...stamp, time, ino: inoOf(stamp.index, at) });
+      const { index, writer, forced = false } = stamp;
+      const refused = this.#one(operation, { index, writer, forced, time, ino: inoOf(index, at) });
       if (refused !== null) return refused;
     }
     // The tree may already exceed its size limit, because forced transactions ignore the limit. In
@@ -235,7 +236,8 @@ export class Tree {
         }
         const { index: version, writer, time: mtime } = stamp;
         this.#touched.add(operation.path);
-        this.#put({ ...row, data, version, writer, mtime });
+        const { ino, parent, name, kind } = row;
+        this.#put({ ino, parent, name, kind, mtime, version, writer, data });
         return null;
       }
       case "utime": {
@@ -321,13 +323,13 @@ export class Tree {
 
   #put(row: Row): void {
     const old = this.#rows.row(row.ino);
-    if (!this.#before.has(row.ino)) this.#before.set(row.ino, this.#asIs(old));
+    if (!this.#before.has(row.ino)) this.#before.set(row.ino, this.#asIs(row.ino, old));
     if (old === null) this.#rows.place(row);
     else this.#rows.renew(old, row);
   }
 
   #drop(row: Row): void {
-    if (!this.#before.has(row.ino)) this.#before.set(row.ino, this.#asIs(row));
+    if (!this.#before.has(row.ino)) this.#before.set(row.ino, this.#asIs(row.ino, row));
     this.#rows.displace(row);
   }
 
@@ -336,8 +338,8 @@ export class Tree {
    * about to change for the first time. Its path cannot have changed yet: its parent directories
    * are not empty, and an ordinary transaction can move or remove only empty directories.
    */
-  #asIs(row: Row | null): Omit<UndoRow, "ino"> {
-    return { path: row === null ? "" : this.#rows.pathOf(row.ino) ?? "", before: row };
+  #asIs(ino: number, row: Row | null): UndoRow {
+    return { ino, path: row === null ? "" : this.#rows.pathOf(ino) ?? "", before: row };
   }
 
   #undo(): void {
@@ -357,24 +359,21 @@ export class Tree {
   }
 
   #applied({ index, writer }: Stamp): Applied {
-    const rows: StoredRow[] = [];
+    const undo = [...this.#before.values()];
+    const edits = undo.map(({ ino, before }) => ({ before, after: this.#rows.row(ino) }));
     const removed: number[] = [];
-    const edits: RowEdit[] = [];
-    for (const [ino, { before }] of this.#before) {
-      const row = this.#rows.row(ino);
-      edits.push({ before, after: row });
-      if (row !== null) rows.push(row);
-      else {
-        if (before !== null) removed.push(ino);
-        this.#rows.forget(ino);
-      }
+    for (const { ino, before } of undo) {
+      if (this.#rows.row(ino) !== null) continue;
+      if (before !== null) removed.push(ino);
+      this.#rows.forget(ino);
     }
+    const afters = edits.map(({ after }) => after);
+    const rows = afters.every(isThere) ? afters : afters.filter(isThere);
     const changes = [...this.#touched].map((path): Change => {
       const row = this.find(path);
       if (row !== null) return changeOf(path, row);
       return { path, kind: "gone", version: index, data: null, writer: nodeId(writer) };
     });
-    const undo = [...this.#before].map(([ino, was]) => ({ ino, ...was }));
     return { rows, removed, changes, edits, undo };
   }
 }

@@ -150,9 +150,10 @@ export function wantFault(want: ClientRequest): Problem | null {
 
 /** Why a decoded message is not accepted; null if it is. */
 export function messageFault(message: Message): string | null {
-  const terms = "term" in message ? [message.term] : [];
+  let highestTerm = "term" in message ? message.term : 0;
   if (message.kind === "append") {
-    terms.push(message.prevTerm, ...message.entries.map((entry) => entry.term));
+    highestTerm = Math.max(highestTerm, message.prevTerm);
+    for (const { term } of message.entries) highestTerm = Math.max(highestTerm, term);
     // Every stored entry is applied later, so an invalid one must not get into the log.
     if (message.entries.some(({ body }) => entryFault(body) !== null)) return "an entry is invalid";
   }
@@ -164,10 +165,10 @@ export function messageFault(message: Message): string | null {
     return odd ? "an entry of the cluster log is invalid" : null;
   }
   if (message.kind === "snapshot") {
-    terms.push(message.lastTerm);
+    highestTerm = Math.max(highestTerm, message.lastTerm);
     if (message.index < 1 || message.index > INDEX_MAX) return "the index is out of bounds";
   }
-  return terms.some((term) => term > TERM_MAX) ? "a term is out of bounds" : null;
+  return highestTerm > TERM_MAX ? "a term is out of bounds" : null;
 }
 
 function entryFault(body: Uint8Array): string | null {

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { touches } from "../../base/tree_paths.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { parseAddress } from "../../base/address.ts";
 import { diskAt, DISKS_FOLDER, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
@@ -88,7 +89,7 @@ export class ReplicatedDisks {
 
   /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
-    if (fact.fact !== "config.applied") return;
+    if (fact.fact !== "config.applied" || !touches(fact, DISKS_FOLDER)) return;
     const changed = fact.whole
       ? this.#parts.runtime.node.config.list(DISKS_FOLDER) ?? []
       : fact.changes;

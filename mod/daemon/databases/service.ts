@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { touches } from "../../base/tree_paths.ts";
 import { parseAddress } from "../../base/address.ts";
 import { nameOf } from "../../base/cluster/cluster.ts";
 import {
@@ -108,7 +109,7 @@ export class ReplicatedDatabases {
   /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     this.#peers.onFact(fact);
-    if (fact.fact !== "config.applied") return;
+    if (fact.fact !== "config.applied" || !touches(fact, DATABASES_FOLDER)) return;
     const changed = fact.whole
       ? this.#parts.runtime.node.config.list(DATABASES_FOLDER) ?? []
       : fact.changes;

@@ -60,7 +60,7 @@ export class HistoryDesk {
    * restarts.
    */
   wake(): void {
-    this.#pages.clear();
+    if (this.#pages.size > 0) this.#pages.clear();
     for (const listener of this.#listeners) listener();
   }
 

@@ -30,8 +30,12 @@ const WRITTEN: ReadonlyMap<string, string> = new Map(
  */
 const TYPED = /^([a-z_-]+)(\.(?:cfg|cgf|gfc|cfgs|conf|config|cnf|ini|txt|cfg\.txt))?$/;
 
+/** Rules out most paths cheaply: those in other directories, and those with a digit. */
+const POSSIBLE = /^(?:ha\/)?[^/\d]+$/;
+
 /** Returns the path that a misnamed file was probably meant to have; null if it is not misnamed. */
 export function meantPath(path: string): string | null {
+  if (!POSSIBLE.test(path)) return null;
   const [, directory, name = ""] = /^(ha\/)?([^/]+)$/.exec(path) ?? [];
   const [, stem = "", extension] = TYPED.exec(name.toLowerCase()) ?? [];
   // Do not look for misspellings among files without an extension, which are pentad's own. Outside

@@ -180,7 +180,7 @@ export class SectionFiles {
 
   /** Parses the HA files, such as `ha/resources.cfg`, that have changed since the last call. */
   read(): void {
-    finish(this.readInSlices());
+    if (this.#changed.size > 0) finish(this.readInSlices());
   }
 
   /**

@@ -3,6 +3,7 @@
  * wrong answer.
  */
 import assert from "node:assert/strict";
+import { nodeId } from "../../../mod/base/id.ts";
 import {
   BACKLOG_BYTES_MAX,
   BACKLOG_MAX,
@@ -31,7 +32,9 @@ Deno.test("Backlog keeps the order, counts bytes and entries, and knows which wr
   });
   assert.ok(backlog.push(waiter(1, BACKLOG_BYTES_MAX - 10)));
   assert.ok(!backlog.push(waiter(2, 11)), "too many bytes wait");
-  assert.ok(backlog.push(waiter(3, 5)) && backlog.has({ local: 3 }) && !backlog.has({ local: 2 }));
+  const node = nodeId(2);
+  assert.ok(backlog.push({ ...waiter(3, 5), requester: { node, id: 3 } }));
+  assert.ok(backlog.has({ node, id: 3 }) && !backlog.has({ node, id: 2 }));
   assert.deepEqual(backlog.shift()?.requester, { local: 1 });
   backlog.added(UNCOMMITTED_BYTES_MAX - (BACKLOG_BYTES_MAX - 10) - 4);
   assert.equal(
@@ -40,7 +43,7 @@ Deno.test("Backlog keeps the order, counts bytes and entries, and knows which wr
     "the log is full: the next one waits, and so do all behind it",
   );
   backlog.committed(1);
-  assert.deepEqual(backlog.shift()?.requester, { local: 3 });
+  assert.deepEqual(backlog.shift()?.requester, { node, id: 3 });
   for (let at = 0; at < BACKLOG_MAX; at++) assert.ok(backlog.push(waiter(at, 1)));
   assert.ok(!backlog.push(waiter(9999, 1)), "too many wait, however short they are");
   backlog.clear();

@@ -264,6 +264,7 @@ export function requestCrc({ index, request, problem, why }: StoredRequest): num
  * buffer of its own.
  */
 const SCRATCH = new DataView(new ArrayBuffer(4096));
+const SCRATCH_BYTES = new Uint8Array(SCRATCH.buffer);
 const NUMBER_BYTES = 8;
 const ENCODER = new TextEncoder();
 const NO_BYTES = new Uint8Array(0);
@@ -280,7 +281,7 @@ export function crcOf(
   // No UTF-16 unit takes more than three bytes in UTF-8.
   for (const text of texts) most += NUMBER_BYTES + 3 * text.length;
   const view = most <= SCRATCH.byteLength ? SCRATCH : new DataView(new ArrayBuffer(most));
-  const place = new Uint8Array(view.buffer);
+  const place = view === SCRATCH ? SCRATCH_BYTES : new Uint8Array(view.buffer);
   let at = 0;
   for (const number of numbers) {
     view.setFloat64(at, number);
@@ -288,9 +289,19 @@ export function crcOf(
   }
   for (const text of texts) {
     const start = at + NUMBER_BYTES;
-    const { written } = ENCODER.encodeInto(text, place.subarray(start));
+    const written = writeText(text, place, start);
     view.setFloat64(at, written);
     at = start + written;
   }
   return crc32(bytes, crc32(place.subarray(0, at)));
+}
+
+/** Writes UTF-8 and returns its length. Most texts are short and ASCII, and need no native call. */
+function writeText(text: string, place: Uint8Array, start: number): number {
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code > 0x7f) return ENCODER.encodeInto(text, place.subarray(start)).written;
+    place[start + at] = code;
+  }
+  return text.length;
 }
