@@ -159,6 +159,7 @@ export const LOAD_MUTANTS: readonly Mutant[] = [
     put: "    waiter(null);\n    this.#pump(file);",
     shape: THREE,
     seeds: 40,
+    from: 90,
   },
   {
     name: "another node's newer write overwritten",

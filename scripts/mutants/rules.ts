@@ -299,8 +299,8 @@ export const RULES_MUTANTS: readonly Mutant[] = [
     file: "ha/ordering/gate.ts",
     find: 'live !== undefined && stateOf(view, id) === "stopped"',
     put: 'live !== undefined && stateOf(view, id) === "unknown"',
-    shape: "tests/sim/seeds_test.ts",
-    only: "groups 50377",
+    shape: "tests/ha/rules/ordering_test.ts",
+    only: "migrates live",
     seeds: 1,
   },
   {

@@ -94,6 +94,21 @@ Deno.test("laterOnes(): looks past a stopped successor to the next one", () => {
   assert.deepEqual(of("a=started/running b=stopped c=started/running"), [B, C]);
 });
 
+Deno.test("a resource does not stop while one that depends on it migrates live", () => {
+  const start = { spec: specOf(2), now: instant(0) };
+  const order = new LocalOrder(new HaContext(nodeId(2), bootId("00000000000000aa"), start));
+  const waits = (view: OrderView) =>
+    order.stopsAfter(view, A, { all: false, alone: false }) !== null;
+  // The node that a guest has left reports it as stopped, although it runs at the other end.
+  const left = viewOf("a=request_stop/running b=started/stopped c=stopped");
+  const entry: OrderView["entry"] = (id) => {
+    const found = left.entry(id);
+    return found && id === B ? { ...found, live: 1 } : found;
+  };
+  assert.ok(waits({ ...left, entry }));
+  assert.ok(!waits(left));
+});
+
 Deno.test("a node waits for a stop in progress, but not forever for one that never begins", () => {
   const start = { spec: specOf(2), now: instant(0) };
   const context = new HaContext(nodeId(2), bootId("00000000000000aa"), start);
