@@ -257,8 +257,8 @@ class ApiThread {
   }
 
   /**
-   * Proposes a short change to the tree for the API thread. The outcomes of all changes that complete in
-   * the same commit are sent back in one message.
+   * Proposes a short change to the tree for the API thread. The outcomes of all changes that
+   * complete in the same commit are sent back in one message.
    */
   async #change(id: number, ask: ChangeRequest): Promise<void> {
     let outcome: Outcome;

@@ -6,6 +6,7 @@ import { type BootId, bootId } from "../../base/id.ts";
 import { type ProblemCode, ProblemError } from "../../base/problem/problem.ts";
 import type { Settings } from "../../base/settings.ts";
 import type { FreeSpace } from "../../host/linux/fs/free_space.ts";
+import { pause } from "../../host/linux/process/process_tracker.ts";
 import { randomBytes } from "../../host/linux/system/random.ts";
 import { treeGroup } from "../../host/linux/fuse/group.ts";
 import { RecordedCore } from "../../replay/recorded_core.ts";
@@ -24,6 +25,12 @@ import { RecordingFile } from "../recorder/recording_file.ts";
 import { type Running, surround } from "./running.ts";
 import type { Identity } from "./identity.ts";
 import type { ThreadWatch } from "./thread_watch.ts";
+
+/**
+ * Another node's last words are found in the middle of a takeover. Recording them starts a Worker,
+ * which waits this long so that it does not compete with the services that are starting.
+ */
+const LAST_WORDS_WAIT_MS = 2000;
 
 /** What is needed to start a member. */
 export interface Beginning {
@@ -105,7 +112,8 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
     });
     lastWords = new LastWords({
       ...{ trouble, keys: identity, self: identity.node, random: randomBytes },
-      past: (ask) => pool.ask("events", { state: settings.state, ask }),
+      past: (ask) =>
+        pause(LAST_WORDS_WAIT_MS).then(() => pool.ask("events", { state: settings.state, ask })),
       memberOf: (node) => memberOf(runtime.spec, node),
       request: (request) => runtime.request(request),
     });
