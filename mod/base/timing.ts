@@ -32,6 +32,16 @@ export function profileNamed(name: string | undefined): ProfileName {
   return PROFILE_NAMES.find((each) => each === name) ?? "standard";
 }
 
+/**
+ * The profiles through which a cluster gets from one to another; it stays at each for that profile's
+ * `deadMs`. No faster profile is skipped: with `quiet`, the usual gap between two heartbeats of
+ * `standard` would mean that a node is DOWN.
+ */
+export function profileSteps(from: ProfileName, to: ProfileName): readonly ProfileName[] {
+  const [start, end] = [PROFILE_NAMES.indexOf(from), PROFILE_NAMES.indexOf(to)];
+  return end < start ? [to] : PROFILE_NAMES.slice(start + 1, end + 1);
+}
+
 /** A node is DOWN if more than this many heartbeats in a row are lost. */
 export const BEAT_LOSS_MAX = 5;
 /**

@@ -1,14 +1,14 @@
 /** A simulated cluster changes its timing profile: services keep running, and none runs twice. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../mod/base/id.ts";
-import { type ProfileName, timingOf } from "../../mod/base/timing.ts";
+import { type ProfileName, profileSteps, timingOf } from "../../mod/base/timing.ts";
 import { Admin } from "../../mod/sim/admin.ts";
 import { Checks, SimCluster, type SimNode } from "../../mod/sim/mod.ts";
 import { CALM } from "../../mod/sim/options.ts";
 import type { Outcome } from "../../mod/streams.ts";
 
 const WEB = resourceId("exec:web");
-const SEEDS = Number(Deno.env.get("PENTAD_PROFILE_SEEDS") || 4);
+const SEEDS = Number(Deno.env.get("PENTAD_PROFILE_SEEDS") || 5);
 const LIMIT_MS = 120_000;
 const STEP_MS = 5;
 const PAUSE_MS = 500;
@@ -112,7 +112,10 @@ for (const [from, to] of CHANGES) {
       const asked = site.cluster.node(seed % 2);
       site.order("disarm", asked);
       site.until("all are released", () => nodes.every(({ host }) => !host.watchdog.armed));
-      assert.ok(site.change(asked, to).ok);
+      for (const step of profileSteps(from, to)) {
+        assert.ok(site.change(asked, step).ok);
+        if (step !== to) site.pass(timingOf(step).deadMs);
+      }
       site.order("arm", asked);
       const alarms = site.said.filter((text) => /DOWN|ISOLATED|lease expired|web/.test(text))
         .filter((text) => !text.includes("ha_state"));

@@ -13,7 +13,8 @@ import { toHex } from "../../base/codec/bytes.ts";
 import { type Member as ClusterMember, nameOf } from "../../base/cluster/cluster.ts";
 import { type NodeId, requestId } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
-import type { ProfileName } from "../../base/timing.ts";
+import { type ProfileName, profileSteps, timingOf } from "../../base/timing.ts";
+import { pause } from "../../host/linux/process/process_tracker.ts";
 import { randomBytes } from "../../host/linux/system/random.ts";
 import type { NodeRuntime } from "../../runtime/mod.ts";
 import { forgetKeys } from "./remove_ssh_keys.ts";
@@ -95,12 +96,16 @@ export class Membership implements MembershipNode {
     throw new ProblemError("config.member-in-use", `"${name}" still has ${ids}`);
   }
 
-  async changeProfile(profile: ProfileName): Promise<void> {
-    if (this.#runtime.spec.profile === profile) return;
-    await this.#member.changeSpec({ change: "profile", profile }, () => {
-      this.#mustAllFollow();
-      return Promise.resolve();
-    });
+  async changeProfile(wanted: ProfileName): Promise<void> {
+    for (const profile of profileSteps(this.#runtime.spec.profile, wanted)) {
+      // deno-lint-ignore no-await-in-loop -- one step after the other
+      await this.#member.changeSpec({ change: "profile", profile }, () => {
+        this.#mustAllFollow();
+        return Promise.resolve();
+      });
+      // deno-lint-ignore no-await-in-loop
+      if (profile !== wanted) await pause(timingOf(profile).deadMs);
+    }
   }
 
   /**

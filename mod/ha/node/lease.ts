@@ -113,10 +113,11 @@ export class Guard {
 
   /**
    * Ends a suspension: begins a new lease tenure, counted from the newest heartbeat that the other
-   * nodes are known to have received. Returns false if such a lease would already have expired.
+   * nodes are known to have received. Returns false unless such a lease would last more than
+   * `leftMs` from now.
    */
-  resume(now: Instant): boolean {
-    if (!this.#suspended || this.#until <= now) return false;
+  resume(now: Instant, leftMs: Millis): boolean {
+    if (!this.#suspended || this.#until <= after(now, leftMs)) return false;
     this.#suspended = false;
     this.#held = true;
     this.#tenure++;

@@ -49,8 +49,10 @@ export class Duty {
    */
   tend(fresh: boolean): boolean {
     const { files, lease, arming } = this.#parts;
-    const { self, now } = this.#context;
-    if (lease.suspended) return files.mode !== "disarmed" && lease.resume(now);
+    const { self, now, timing: { leaseMs, deadMs } } = this.#context;
+    // After a change to a faster profile, the newest confirmed heartbeat can be almost a whole lease
+    // old. Wait for a newer one: otherwise the lease would expire at once, and kill the resources.
+    if (lease.suspended) return files.mode !== "disarmed" && lease.resume(now, leaseMs - deadMs);
     if (!this.#isUnguarded || !fresh || !(lease.held || this.waits)) return false;
     lease.suspend();
     this.#context.do({ kind: "guard-until", until: NEVER });

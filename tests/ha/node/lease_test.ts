@@ -48,6 +48,17 @@ Deno.test("Guard: a new tenure requires a beat sent after the lapse, and a compl
   assert.equal(lease.prove(at(1301), LEASE, at(1350)), "began");
 });
 
+Deno.test("Guard: a suspended lease is not resumed on a proof that is about to expire", () => {
+  const lease = new Guard();
+  lease.prove(at(0), 10 * LEASE, at(10));
+  lease.suspend();
+  lease.limit(LEASE);
+  assert.equal(lease.resume(at(976), 400), false);
+  assert.equal(lease.check(at(1001)), "none", "the resources keep running");
+  lease.prove(at(1000), LEASE, at(1100));
+  assert.deepEqual([lease.resume(at(1100), 400), lease.deadline()], [true, 2000]);
+});
+
 Deno.test("Guard: a lapse outside a tenure still requires a cleanup", () => {
   const lease = new Guard();
   assert.equal(lease.lapse(at(50)), "none");
