@@ -27,6 +27,9 @@ Deno.test("heartbeat timing --proven evaluates each profile", async () => {
     assert.match(all.out, /fast\t4.2 s\t1.0 s\tpossible: 1 close call, late by 500 ms or more/);
     assert.match(all.err, /less than a week/);
     assert.equal(json(await proven("--last", "2d", "--json")).fastest, "quiet");
+    assert.match(done(await proven("--last", "2d")).out, /run pentad heartbeat profile quiet$/m);
+    node.lateness = node.lateness.slice(-1).map((each) => ({ ...each, spanMs: 10_000 }));
+    assert.match(done(await proven()).out, /is quiet, but it needs a day of recorded heartbeats/);
   });
 });
 

@@ -8,14 +8,9 @@ import type { StatusDocument } from "../../../node/view.ts";
 import type { Cli } from "../../cli.ts";
 import { untilMode } from "../../client/outcome.ts";
 import { settledStatus } from "../../client/settled_status.ts";
-import { provenOf, WEEK_MS, worstText } from "./proven.ts";
+import { provenOf, QUIET_RECORD_MS, WEEK_MS, worstText } from "./proven.ts";
 
 const RISK = "false-alarms";
-/**
- * How much heartbeat history is needed before the `quiet` profile is allowed. A full day
- * covers the nightly backups and the busiest hour.
- */
-const QUIET_RECORD_MS = 24 * 3_600_000;
 
 export function profileCommand(cli: Cli): CommandUnknownOpts {
   return new Command("profile")

@@ -13,6 +13,11 @@ import type { Cli } from "../../cli.ts";
  * and other scheduled jobs.
  */
 export const WEEK_MS: Millis = 7 * 24 * 3_600_000;
+/**
+ * How much heartbeat history is needed before the `quiet` profile is allowed. A full day
+ * covers the nightly backups and the busiest hour.
+ */
+export const QUIET_RECORD_MS = 24 * 3_600_000;
 
 /** Evaluates the heartbeats of the last `lastMs`, or all recorded heartbeats if it is omitted. */
 export async function provenOf(cli: Cli, lastMs?: Millis): Promise<ProvenTiming> {
@@ -36,13 +41,19 @@ export function printProven({ print }: Cli, proven: ProvenTiming): void {
     ]),
   );
   print.line("");
-  print.line(
-    fastest === null
-      ? "every profile had a close call; pentad explain --list shows what happened"
-      : `the fastest profile without a close call is ${fastest}: run pentad heartbeat ` +
-        `profile ${fastest}`,
-  );
+  print.line(adviceText(fastest, recordedMs));
   if (recordedMs < WEEK_MS) print.note("less than a week of data: peak load may not be covered");
+}
+
+/** Never suggests a command that would be refused for lack of data. */
+function adviceText(fastest: ProvenTiming["fastest"], recordedMs: Millis): string {
+  if (fastest === null) {
+    return "every profile had a close call; pentad explain --list shows what happened";
+  }
+  const found = `the fastest profile without a close call is ${fastest}`;
+  return fastest === "quiet" && recordedMs < QUIET_RECORD_MS
+    ? `${found}, but it needs a day of recorded heartbeats: run this command again later`
+    : `${found}: run pentad heartbeat profile ${fastest}`;
 }
 
 /** Describes the most delayed heartbeat. */
