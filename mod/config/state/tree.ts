@@ -368,6 +368,7 @@ export class Tree {
       this.#rows.forget(ino);
     }
     const afters = edits.map(({ after }) => after);
+    // Rows wait for the database, and `filter` would reserve room for many more.
     const rows = afters.every(isThere) ? afters : afters.filter(isThere);
     const changes = [...this.#touched].map((path): Change => {
       const row = this.find(path);

@@ -55,3 +55,16 @@ Deno.test("every() reports how long a blocked thread has kept another timer wait
   stop();
   assert.ok(heldMs >= 59, `${heldMs} ms`);
 });
+
+Deno.test("every() also reports a thread that is blocked by another timer's work", async () => {
+  const held = Promise.withResolvers<number>();
+  let hasBlocked = false;
+  const stop = every(10, (heldMs) => hasBlocked && held.resolve(heldMs));
+  new Timer(() => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60);
+    hasBlocked = true;
+  }).set(boottime());
+  const heldMs = await held.promise;
+  stop();
+  assert.ok(heldMs >= 59, `${heldMs} ms`);
+});

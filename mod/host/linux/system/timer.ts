@@ -26,7 +26,7 @@ export class Timer implements TimerHandle {
   readonly #fire: () => void;
   readonly #slackMs: Millis;
   #at: Instant = NEVER;
-  /** The longest that a wake-up of this thread was overdue since this timer was last set. */
+  /** The longest that this thread was kept from its timers since this one was last set. */
   heldMs: Millis = 0;
 
   /** The timer may fire up to `slackMs` late. */
@@ -72,6 +72,9 @@ export class Timer implements TimerHandle {
         timer.#fire();
       }
     } finally {
+      // No sleep was running while the timers fired, so none will be overdue for that time.
+      const busyMs = boottime() - now;
+      for (const timer of pending) timer.heldMs = Math.max(timer.heldMs, busyMs);
       Timer.#arm();
     }
   }
