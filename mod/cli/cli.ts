@@ -58,6 +58,7 @@ export class Cli {
   #globals: Globals = {};
   #client: Client | null = null;
   #printer: Printer | null = null;
+  #unwanted: AbortSignal | null = null;
 
   /**
    * `wiring` is null in the status-only entry point (`status_main.ts`), which just queries the
@@ -85,6 +86,14 @@ export class Cli {
 
   get client(): Client {
     return this.#client ??= new Client(this.#target(), (line) => this.io.err(`${line}\n`));
+  }
+
+  /**
+   * Ends a command that has no end of its own: aborted when it is cancelled, or when nobody reads
+   * its output any more. Other commands use `io.signal`, and finish even without a reader.
+   */
+  get unwanted(): AbortSignal {
+    return this.#unwanted ??= AbortSignal.any([this.io.signal, this.io.outputClosed]);
   }
 
   /** How long a change may take, in milliseconds. */

@@ -28,6 +28,8 @@ export interface Io {
   openToOthers(path: string): boolean;
   /** Aborted to cancel a command that otherwise runs until the user stops it (`-f`, `-w`). */
   readonly signal: AbortSignal;
+  /** Aborted when a write finds that standard output has no reader any more. */
+  readonly outputClosed: AbortSignal;
 }
 
 const COLUMNS_DEFAULT = 100;
@@ -38,8 +40,9 @@ const OTHERS_READ = 0o004;
 /** The terminal, files and environment of this process. */
 export function realIo(): Io {
   const encoder = new TextEncoder();
+  const closed = new AbortController();
   return {
-    out: (data) => print(typeof data === "string" ? encoder.encode(data) : data),
+    out: (data) => print(typeof data === "string" ? encoder.encode(data) : data, closed),
     err: (text) => complain(encoder.encode(text)),
     terminal: Deno.stdout.isTerminal(),
     inputTerminal: Deno.stdin.isTerminal(),
@@ -62,6 +65,7 @@ export function realIo(): Io {
     },
     openToOthers: (path) => ((Deno.statSync(path).mode ?? 0) & OTHERS_READ) !== 0,
     signal: new AbortController().signal,
+    outputClosed: closed.signal,
   };
 }
 
@@ -93,12 +97,14 @@ export function unreadable(error: unknown): string {
   return `cannot be read: ${error instanceof Error ? error.message : String(error)}`;
 }
 
-function print(data: Uint8Array): void {
+function print(data: Uint8Array, closed: AbortController): void {
+  if (closed.signal.aborted) return;
   try {
     writeAll(Deno.stdout, data);
   } catch (error) {
-    // Exit quietly if the reader has closed the pipe, as in `pentad events | head`.
-    if (error instanceof Deno.errors.BrokenPipe) Deno.exit(0);
+    // The reader has closed the pipe, as in `pentad status | head -1`. Exiting here would lose the
+    // command's exit code, and could leave a change half done.
+    if (error instanceof Deno.errors.BrokenPipe) return closed.abort();
     const why = error instanceof Error ? error.message : String(error);
     throw new ProblemError("cli.output", `standard output: ${why}`, { cause: error });
   }

@@ -106,6 +106,44 @@ Deno.test("a full disk on standard output is reported, but a closed pipe is not"
   });
 });
 
+/** Runs a command whose standard output has no reader, as after `| head -1`. */
+async function unread(socket: string, ...words: readonly string[]): Promise<Ran> {
+  // The shell starts the command only once its input has ended, and so after the reader has gone.
+  const child = new Deno.Command("sh", {
+    args: ["-c", 'read -r _; exec "$@"', "sh", ...command(), ...words, "--socket", socket],
+    ...{ stdin: "piped", stdout: "piped", stderr: "piped" },
+  }).spawn();
+  await child.stdout.cancel();
+  await child.stdin.close();
+  const err = await new Response(child.stderr).text();
+  return { code: (await child.status).code, out: "", err };
+}
+
+Deno.test("a closed pipe does not change the exit code", async () => {
+  await withDaemon(async ({ node, socket }) => {
+    const healthy = node.document;
+    assert.deepEqual(await unread(socket, "status"), { code: 0, out: "", err: "" });
+    const dry = ["heartbeat", "profile", "standard", "--dry-run"];
+    assert.equal((await unread(socket, ...dry)).code, 10);
+    node.document = { ...healthy, armed: false };
+    assert.deepEqual(await unread(socket, "status"), { code: 3, out: "", err: "" });
+    node.document = { ...healthy, quorate: false };
+    assert.equal((await unread(socket, "status", "--json")).code, 4);
+  });
+});
+
+Deno.test("commands that run until Ctrl-C end when their reader has gone", async () => {
+  await withDaemon(async ({ node, socket }) => {
+    node.say("one");
+    assert.deepEqual(await unread(socket, "events", "-f"), { code: 0, out: "", err: "" });
+    node.captured = [new Uint8Array(8)];
+    assert.equal((await unread(socket, "capture")).code, 0);
+    assert.equal((await unread(socket, "page", "--listen", "127.0.0.1:0")).code, 0);
+    node.document = { ...node.document, armed: false };
+    assert.equal((await unread(socket, "status", "--watch")).code, 3);
+  });
+});
+
 Deno.test("events -f prints events as they happen, and exits with 5 when the daemon stops", async () => {
   await withDaemon(async ({ node, socket, stop }) => {
     node.say("one");

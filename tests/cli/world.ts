@@ -59,6 +59,7 @@ export async function cli(args: readonly string[], given: Given = {}): Promise<R
     isSpecial: () => false,
     openToOthers: () => given.openToOthers ?? false,
     signal: given.signal ?? new AbortController().signal,
+    outputClosed: new AbortController().signal,
   };
   const wiring = {
     file: given.file ?? null,

@@ -21,10 +21,11 @@ export class DemoPlace {
   }
 
   /**
-   * Starts the demo, and stops it after this number of checks: by SIGINT, or by closing its output.
+   * Starts the demo, and after this number of checks sends it SIGINT or closes its output. Without
+   * a reader it plays to its end, and then ignores `--keep`.
    */
   async cutOff(command: readonly string[], checks: number, how: "SIGINT" | "output") {
-    const child = this.start(command);
+    const child = this.start(command, "--keep");
     const errors = new Response(child.stderr).text();
     const reader = child.stdout.pipeThrough(new TextDecoderStream()).getReader();
     for (let told = ""; told.split("✓").length <= checks;) {
@@ -35,7 +36,6 @@ export class DemoPlace {
     assert.ok([...Deno.readDirSync(this.temporary)].length > 0);
     if (how === "SIGINT") {
       child.kill("SIGINT");
-      // A closed output would also stop the demo, and might be noticed before the signal.
       while (!(await reader.read()).done);
     } else await reader.cancel();
     const { code } = await child.status;

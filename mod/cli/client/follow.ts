@@ -34,7 +34,7 @@ export function tellGap(cli: Cli, what: string, data: string): void {
  */
 export async function followEvents(cli: Cli, options: FollowOptions): Promise<void> {
   const { address, follow, print, why } = options;
-  const { signal } = cli.io;
+  const signal = follow ? cli.unwanted : cli.io.signal;
   let { last } = options;
   const ended = (cause: unknown) => new ProblemError("node.unreachable", why(last), { cause });
   try {

@@ -38,7 +38,7 @@ export function captureCommand(cli: Cli): CommandUnknownOpts {
     .action(async ({ stream, lines = cli.io.terminal }) => {
       const query = new URLSearchParams({ format: lines ? "lines" : "pcapng" });
       if (stream !== undefined) query.set("stream", stream);
-      const { signal } = cli.io;
+      const signal = cli.unwanted;
       const ended = (cause: unknown) =>
         new ProblemError("node.unreachable", "the daemon stopped the capture", { cause });
       try {

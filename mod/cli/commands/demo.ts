@@ -53,7 +53,7 @@ export function demoCommand(cli: Cli): CommandUnknownOpts {
 
 /** Runs the demo, and cleans up no matter how this process exits. */
 async function run(cli: Cli, demo: Demo, keep: boolean): Promise<void> {
-  // `unload` also fires on an exit caused by a closed pipe, as in `pentad demo | head`.
+  // `unload` also fires on an exit caused by a signal, which skips the `finally` below.
   globalThis.addEventListener("unload", () => demo.remove());
   let isKept = false;
   const released = new Promise<void>((resolve) => {
@@ -67,8 +67,8 @@ async function run(cli: Cli, demo: Demo, keep: boolean): Promise<void> {
   try {
     await demo.play();
     seconds = Math.round((performance.now() - started) / 1000);
-    isKept = keep;
-    if (keep) {
+    isKept = keep && !cli.unwanted.aborted;
+    if (isKept) {
       cli.print.note("\nThe cluster is left running. To inspect it:");
       for (const command of demo.commands) cli.print.note(`  ${command}`);
       cli.print.note("Ctrl-C stops it and removes everything.");

@@ -33,8 +33,7 @@ export function pageCommand(cli: Cli): CommandUnknownOpts {
         );
       };
       try {
-        const { signal } = cli.io;
-        const options = { hostname, port, onListen, signal, ...pair };
+        const options = { hostname, port, onListen, signal: cli.unwanted, ...pair };
         await Deno.serve(options, page.handle).finished;
       } catch (error) {
         if (error instanceof ProblemError) throw error;

@@ -23,7 +23,7 @@ export function statusCommand(cli: Cli): CommandUnknownOpts {
     .action(async ({ watch }) => {
       do {
         await showStatus(cli, watch && cli.io.terminal ? CLEAR : "");
-      } while (watch && await pause(cli.io.signal));
+      } while (watch && await pause(cli.unwanted));
     });
 }
 

@@ -26,7 +26,7 @@ export async function shadow(
   const boot = (await Deno.readTextFile(BOOT_ID)).trim();
   const start = { form: 1, node, boot, config } as const;
   const writer = await JournalWriter.open(journal, start, Date.now());
-  const ended = endedByPerson(cli.io.signal);
+  const ended = endedByPerson(cli.unwanted);
   await giveUpPowers({ programs: observer.needsPrograms });
   cli.print.note(`watching ${config.origin} as ${node} until Ctrl-C; journal: ${journal}`);
   let last = "";

@@ -35,7 +35,7 @@ export function plainOptions(words: readonly string[]): WitnessOptions | null {
 export async function serveWitness(io: Io, options: WitnessOptions): Promise<number> {
   const { listen, state } = witnessSettings(options);
   refuseMember();
-  // Log to standard error, because writing to a closed standard output would terminate the program.
+  // Log to standard error, because a failed write to standard output would terminate the program.
   const log = (line: string) => io.err(`${line}\n`);
   const files = new VolumeFiles(state);
   const refuse = (why: string) => new ProblemError("witness.no-server", why);

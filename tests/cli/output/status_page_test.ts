@@ -29,6 +29,7 @@ function page(status: StatusDocument, look: Look = {}): string {
     isSpecial: () => false,
     openToOthers: () => false,
     signal: new AbortController().signal,
+    outputClosed: new AbortController().signal,
   };
   printStatus(new Printer(io, look.format ?? null, look.quiet), status);
   return out;
