@@ -164,6 +164,9 @@ export const STATUS = z.strictObject({
     free_bytes: z.int().nullable().meta({
       description: "Free space on the file system of the state directory",
     }),
+    state_directory: z.string().optional().meta({
+      description: "Path of this node's state directory",
+    }),
     verified: z.strictObject({ age_ms: z.int(), rows: z.int(), damaged: z.array(z.string()) })
       .nullable().meta({ description: "The last verification of the database" }),
   }),

@@ -21,7 +21,7 @@ import type { TicketNode } from "../api/node/ticket_node.ts";
 import { nameOf } from "../base/cluster/cluster.ts";
 import { lowSpaceText } from "../base/cluster/vitals.ts";
 import type { ResourceId } from "../base/id.ts";
-import { type ProblemCode, ProblemError } from "../base/problem/problem.ts";
+import { type Problem, type ProblemCode, ProblemError } from "../base/problem/problem.ts";
 import type { VerifyReport } from "../base/cluster/verify_report.ts";
 import { toHex } from "../base/codec/bytes.ts";
 import { KEY_BYTES } from "../base/codec/seal.ts";
@@ -253,7 +253,7 @@ export class Daemon implements RunningNode {
     const narrowPaths = this.#paths.narrow;
     const head = {
       ...{ name, at, backup, mount, failed, cluster, freeBytes, stall, interfaces, death },
-      ...{ narrowPaths, incident: this.#incident.status },
+      ...{ narrowPaths, incident: this.#incident.status, stateDirectory: this.#settings.state },
       disks: this.#running?.copies.status() ?? [],
       scheduled: this.#running?.scheduled.status() ?? [],
       databases: this.#running?.databases.status() ?? [],
@@ -625,10 +625,16 @@ export class Daemon implements RunningNode {
    * daemon still answers read requests, and restarts the node once the cause is gone.
    */
   #onFatal(code: ProblemCode, why: string): void {
-    const failure = new ProblemError(code, why);
+    const failure = new ProblemError(code, this.#located({ code, why }));
     this.#running?.member.fail(failure.problem);
     if (this.#running === null || !LASTING.includes(code)) return this.#onEnd(1, failure.message);
     this.#outlasting = this.#outlast(failure, this.#running, () => this.#beginAnew());
+  }
+
+  /** Adds the state directory to why its disk cannot be written: SQLite's errors name no path. */
+  #located({ code, why }: Problem): string {
+    const { state } = this.#settings;
+    return LASTING.includes(code) && !why.includes(state) ? `"${state}": ${why}` : why;
   }
 
   /** Waits until the state directory is writable, then starts the node. Never rejects. */
@@ -638,8 +644,8 @@ export class Daemon implements RunningNode {
     begin: () => Promise<void>,
     failures = 0,
   ): Promise<void> {
-    this.#failed = problem;
     const { code } = problem;
+    this.#failed = { code, why: this.#located(problem) };
     this.#recorder.write({ stream: "config", text: message, routine: false, code });
     console.error(`pentad ${this.#settings.name}: ${message}`);
     running?.runtime.onStoodDown(() => {

@@ -16,7 +16,12 @@ import {
   type ResourceStatus,
   type StatusDocument,
 } from "../node/view.ts";
-import { formatSpace, LOW_SPACE_BYTES, lowSpaceText } from "../base/cluster/vitals.ts";
+import {
+  formatSpace,
+  LEAST_SPACE_BYTES,
+  LOW_SPACE_BYTES,
+  lowSpaceText,
+} from "../base/cluster/vitals.ts";
 import { warningsOfDatabases } from "./database_warnings.ts";
 import { warningsOfBootTests, warningsOfDisks, warningsOfScheduled } from "./disk_warnings.ts";
 import type { Warning } from "./warning.ts";
@@ -43,6 +48,9 @@ const PAIR_ALONE = "if one node fails, the other cannot take over or change anyt
 
 /** Tells the user why there is no takeover in a two-node cluster without a witness. */
 const ONE_OF_TWO = "without a third vote, the remaining node cannot take over";
+
+/** The failures that are repaired on the disk that holds the state directory. */
+const STATE_DISK_FAILURES = ["node.disk-full", "node.disk-read-only", "node.database-failed"];
 
 /** Useful information that does not indicate a problem; it does not affect the exit code. */
 export type Note = Omit<Warning, "grade">;
@@ -162,7 +170,8 @@ export function warningsOf(status: StatusDocument): Warning[] {
   const { failed } = status;
   if (failed !== null) {
     const known = isProblemCode(failed) ? PROBLEMS[failed] : null;
-    const fix = known?.remedy ?? "see journalctl -u pentad";
+    const fix = (known?.remedy ?? "see journalctl -u pentad") +
+      (STATE_DISK_FAILURES.includes(failed) ? whereStateIs(status) : "");
     const what = (known?.title ?? failed) + whatBecomesOf(status);
     return [{ grade: "bad", code: failed, what, fix }];
   }
@@ -192,6 +201,8 @@ export function warningsOf(status: StatusDocument): Warning[] {
   const found = [
     ...ofInterfaces(status),
     ...ofMode(status),
+    // The lost quorum and the waiting resources below are only consequences of these failures.
+    ...status.nodes.filter(hasFailed).map((node) => ofFailed(node, status)),
     ...ofQuorum(status),
     ...ofFiles(status),
     ...ofFenceDevices(status),
@@ -216,6 +227,11 @@ export function warningsOf(status: StatusDocument): Warning[] {
   ];
   return [...found, ...ofStreams(status, found)]
     .sort((a, b) => Number(b.grade === "bad") - Number(a.grade === "bad"));
+}
+
+/** A clause that names this node's state directory; empty if its daemon does not report it. */
+function whereStateIs({ config: { state_directory: path } }: StatusDocument): string {
+  return path === undefined ? "" : `; the state directory is "${path}"`;
 }
 
 /** Describes what happens to the resources that were killed here when this node failed. */
@@ -344,15 +360,21 @@ function ofFenceDevices({ ha: { fence_devices: ill = [] }, nodes }: StatusDocume
     }));
 }
 
+/** Suspects the network only if a node is missing without having said why. */
+function howToRegainQuorum(status: StatusDocument): string {
+  if (isCutOff(status)) return "repair this host's network";
+  const missing = status.nodes.filter(({ self, state }) => !self && !isThere(state));
+  const first = missing.length > 0 && missing.every(hasFailed)
+    ? `repair ${missing.map(({ name }) => name).join(" and ")}`
+    : "bring the silent nodes back, or repair this host's network";
+  return `${first}; if all others are lost for good, see pentad config force-single`;
+}
+
 function ofQuorum(status: StatusDocument): Warning[] {
   const { quorate, guard, config, stall } = status;
   if (!quorate) {
     const what = "this node has no quorum: the configuration can be read, but not changed";
-    const fix = isCutOff(status)
-      ? "repair this host's network"
-      : "bring the silent nodes back, or repair this host's network; if all others are " +
-        "lost for good, see pentad config force-single";
-    return [{ grade: "bad", code: "config.no-quorum", what, fix }];
+    return [{ grade: "bad", code: "config.no-quorum", what, fix: howToRegainQuorum(status) }];
   }
   const found: Warning[] = [];
   if (guard.state === "lapsed" && guard.left !== undefined) {
@@ -473,7 +495,7 @@ function ofDeathOf(node: NodeStatus | undefined): string {
 function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
   const { name, self, state, links, links_out = [], disk_pulse_s } = node;
   const { ha, quorate } = status;
-  if (self || isCutOff(status)) return [];
+  if (self || isCutOff(status) || hasFailed(node)) return [];
   const warn = (code: string, what: string, fix: string): Warning[] => [
     { grade: "warn", code, what: `${name} ${what}`, fix },
   ];
@@ -509,7 +531,6 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
     const what = `is alive, but has no contact with a majority${when}`;
     return warn("heartbeat.unheard", what, "check its cables and the switch");
   }
-  if (state === "down" && node.failed !== undefined) return [ofFailed(node, status)];
   if (state === "down") {
     // Do not suggest `confirm-dead`: without a quorum, the cluster cannot even record that the node
     // is dead.
@@ -532,6 +553,11 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
   );
 }
 
+/** True for another node that is missing, and has reported why it stopped. */
+function hasFailed({ self, state, failed }: NodeStatus): boolean {
+  return !self && !isThere(state) && failed !== undefined;
+}
+
 /**
  * Warns about a silent node that reported why it stopped, so that the user does not have to look
  * for the cause.
@@ -545,7 +571,7 @@ function ofFailed(node: NodeStatus, { ha, quorate, votes }: StatusDocument): War
     ? `; its resources will stay down until it is back: ${ONE_OF_TWO}`
     : "";
   return {
-    grade: "warn",
+    grade: quorate ? "warn" : "bad",
     code: "heartbeat.silent",
     what: `${name} has failed: ${known ? clauseOf(known.title) : failed}${then}`,
     fix: `on ${name}: ${known?.remedy ?? "see journalctl -u pentad"}`,
@@ -648,22 +674,22 @@ function ofDatabase({ config }: StatusDocument): Warning[] {
 }
 
 /** Warns about low disk space, because a node with a full disk stops its resources. */
-function ofSpace({ config: { free_bytes }, low_space = [] }: StatusDocument): Warning[] {
+function ofSpace(status: StatusDocument): Warning[] {
+  const { config: { free_bytes: free }, low_space = [] } = status;
+  const code = "node.low-disk";
   const fix = "free some space or enlarge the disk: a node whose disk is full stops its resources";
-  const warning = (what: string): Warning => ({ grade: "warn", code: "node.low-disk", what, fix });
-  const own = free_bytes !== null && free_bytes < LOW_SPACE_BYTES
-    ? [warning(lowSpaceText(free_bytes))]
-    : [];
-  return [
-    ...own,
-    // A heartbeat says only that space is low, not how much is left.
-    ...low_space.map((node) =>
-      warning(
-        `the disk that holds ${node}'s state directory has less than the ` +
-          `${formatSpace(LOW_SPACE_BYTES)} free that it should have`,
-      )
-    ),
-  ];
+  // A heartbeat says only that space is low, not how much is left.
+  const others = low_space.map((node): Warning => ({
+    ...{ grade: "warn", code, fix },
+    what: `the disk that holds ${node}'s state directory has less than the ` +
+      `${formatSpace(LOW_SPACE_BYTES)} free that it should have`,
+  }));
+  if (free === null || free >= LOW_SPACE_BYTES) return others;
+  const isUrgent = free < LEAST_SPACE_BYTES;
+  return [{
+    ...{ grade: isUrgent ? "bad" : "warn", code, what: lowSpaceText(free) },
+    fix: (isUrgent ? "free some space or enlarge the disk now" : fix) + whereStateIs(status),
+  }, ...others];
 }
 
 function ofPaths({ narrow_paths = [] }: StatusDocument): Warning[] {

@@ -69,6 +69,7 @@ export interface StatusHead {
   readonly failedBoots?: readonly BootTestStatus[];
   /** Free space on the file system of the state directory; null if unknown. */
   readonly freeBytes?: number | null;
+  readonly stateDirectory?: string;
   readonly interfaces?: readonly InterfaceStatus[];
 }
 
@@ -85,7 +86,7 @@ const NOTHING_KEPT = {
  * not running.
  */
 export function overviewOf(source: StatusSource | null, head: StatusHead): Overview {
-  if (source === null) return silentStatus(head);
+  if (source === null) return withDirectory(silentStatus(head), head);
   const {
     failed = null,
     stall = null,
@@ -98,7 +99,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     failedBoots = [],
   } = head;
   const document = {
-    ...memberStatus(source, head),
+    ...withDirectory(memberStatus(source, head), head),
     ...(stall && { stall }),
     ...(death && { death }),
     ...(incident && { incident }),
@@ -111,6 +112,11 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...lowSpace(source),
   };
   return failed === null ? document : failedStatus(document, failed);
+}
+
+function withDirectory(document: Overview, { stateDirectory }: StatusHead): Overview {
+  if (stateDirectory === undefined) return document;
+  return { ...document, config: { ...document.config, state_directory: stateDirectory } };
 }
 
 /**

@@ -58,6 +58,8 @@ export interface StatusDocument {
     readonly writable: boolean;
     /** Free space on the file system of the state directory; null if unknown. */
     readonly free_bytes: number | null;
+    /** Path of this node's state directory; absent in version 0.1.0. */
+    readonly state_directory?: string | undefined;
     readonly verified: VerifiedStatus | null;
   };
   /** State of this node's scheduled backups; null on a host that is not a member. */

@@ -7,6 +7,12 @@ import type { Millis } from "../time.ts";
  */
 export const LOW_SPACE_BYTES = 100e6;
 
+/**
+ * Below this much free space, a node may have to stop at any time. One that has stopped because its
+ * disk was full restarts only with at least this much; with less it would soon stop again.
+ */
+export const LEAST_SPACE_BYTES = 16 * 1024 * 1024;
+
 /** Formats free space in the unit of its limit, rounded down so that it never seems to reach it. */
 export function formatSpace(bytes: number): string {
   return `${Math.floor(bytes / 1e6)} MB`;
@@ -14,6 +20,10 @@ export function formatSpace(bytes: number): string {
 
 /** Says how little space this node has left, and what the limit is. */
 export function lowSpaceText(freeBytes: number): string {
+  if (freeBytes < LEAST_SPACE_BYTES) {
+    return `the disk that holds the state directory is ${freeBytes < 1e6 ? "" : "almost "}full ` +
+      `(${formatSpace(freeBytes)} free): as soon as a write fails, the node stops its resources`;
+  }
   return `the disk that holds the state directory has ${formatSpace(freeBytes)} free; ` +
     `it should have at least ${formatSpace(LOW_SPACE_BYTES)}`;
 }

@@ -104,9 +104,8 @@ export const NODE_PROBLEMS = {
   },
   "node.disk-full": {
     title: "Cannot write the database: its disk is full",
-    remedy:
-      "free up space on the disk that holds the state directory (by default /var/lib/pentad; see " +
-      "df -h, and df -i for inodes); once 16 MiB are free, the node continues automatically",
+    remedy: "free up space on the disk that holds the state directory (see df -h, and df -i for " +
+      "inodes); once 16 MiB are free, the node continues automatically",
     status: 507,
     exit: EXIT.failed,
   },

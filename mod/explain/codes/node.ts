@@ -27,7 +27,7 @@ export const NODE: Explanations = {
   "node.low-disk": [
     "a node whose disk is full stops its resources, so free up space before that happens",
     "logs, images or backups on the same file system, or a very small file system",
-    "run df -h on the state directory (by default /var/lib/pentad), then remove unneeded files",
+    "run df -h on the state directory (pentad status on that node names it), then remove unneeded files",
   ],
   "node.power": [
     "a few seconds after restarting, a node that went down unexpectedly reports whether its " +

@@ -515,3 +515,45 @@ Deno.test("a warning about disk space says what is free and what the limit is", 
   assert.match(own?.what ?? "", /has 99 MB free; it should have at least 100 MB$/);
   assert.match(others?.what ?? "", /nodeB's state directory has less than the 100 MB free/);
 });
+
+Deno.test("a disk that is almost full is told apart from one that is merely low", () => {
+  const status = healthy();
+  const at = (free_bytes: number) => {
+    const config = { ...status.config, free_bytes, state_directory: "/srv/state" };
+    return warningsOf({ ...status, config })[0] ?? assert.fail();
+  };
+  assert.deepEqual([90e6, 17e6, 16e6, 0].map((free) => at(free).grade), [
+    ...["warn", "warn", "bad", "bad"],
+  ]);
+  assert.equal(at(0).code, "node.low-disk");
+  assert.match(at(0).what, /is full \(0 MB free\): .* stops its resources/);
+  assert.match(at(5e6).what, /is almost full \(5 MB free\)/);
+  for (const free of [0, 90e6]) assert.match(at(free).fix, /"\/srv\/state"/);
+});
+
+Deno.test("the advice for an unwritable disk names the state directory that is in use", () => {
+  const status = healthy();
+  const config = { ...status.config, state_directory: "/srv/state" };
+  for (const failed of ["node.disk-full", "node.disk-read-only", "node.database-failed"]) {
+    const fix = (known: StatusDocument) => warningsOf({ ...known, failed })[0]?.fix ?? "";
+    assert.match(fix({ ...status, config }), /the state directory is "\/srv\/state"$/);
+    // A daemon of version 0.1.0 does not report the directory.
+    assert.doesNotMatch(fix(status), /\/var\/lib|undefined/);
+  }
+});
+
+Deno.test("a node's reported failure comes before its consequences, and the network is not blamed", () => {
+  const votes = { present: 1, expected: 2, needed: 2 };
+  for (const state of ["down", "isolated", "unheard"] as const) {
+    const status = other({ state, failed: "node.disk-full", proofs: [] });
+    const warnings = warningsOf({ ...status, quorate: false, votes });
+    assert.match(warnings[0]?.fix ?? "", /^on nodeB: free up space/);
+    assert.equal(warnings[1]?.code, "config.no-quorum");
+    for (const { fix } of warnings) assert.doesNotMatch(fix, /network|cable/);
+  }
+  // Another node is silent for no known reason, so the network remains a suspect.
+  const status = other({ state: "down", failed: "node.disk-full", proofs: [] });
+  const silent = status.nodes.find(({ self }) => !self) ?? assert.fail();
+  const nodes = [...status.nodes, { ...silent, name: "nodeC", failed: undefined }];
+  assert.match(warningsOf({ ...status, nodes, quorate: false })[1]?.fix ?? "", /network/);
+});

@@ -67,7 +67,10 @@ Deno.test({
     assert.match(await solo.run("ha", "log", "exec:web"), ended);
     const refused = await put(solo, "c", "x");
     assert.equal(refused.status, 507);
-    assert.match(await refused.text(), /node\.disk-full/);
+    const { code, why } = await refused.json();
+    assert.equal(code, "node.disk-full");
+    assert.ok(why.includes(state), why);
+    assert.ok((await solo.cli("status")).stdout.includes(`the state directory is "${state}"`));
     assert.equal(await (await solo.api("GET", "/v1/config/a")).text(), "one");
     // There is space again: the daemon rereads its database and continues.
     const { pid } = solo;
@@ -165,6 +168,7 @@ for (const names of [["nodeA", "nodeB"], ["nodeA", "nodeB", "nodeC"]]) {
       const named = /nodeA has failed: cannot write the database: its disk is full/;
       const { stdout } = await other.cli("status");
       assert.match(stdout, named);
+      if (isPair) assert.match(/^! .*/m.exec(stdout)?.[0] ?? "", named);
       assert.match(stdout, /last incident: .* nodeA: Cannot write the database: its disk is full/);
       if (isPair) assert.equal(await runs(command), false);
       else {
@@ -201,6 +205,7 @@ Deno.test({
     assert.deepEqual([named?.name, config.writable], ["local", false]);
     const { stdout } = await solo.cli("status");
     assert.match(stdout, /! node\.disk-full .* fix: free up space/);
+    assert.ok(stdout.includes(`the state directory is "${state}"`), stdout);
     const checked = await solo.cli("check", "--settings", solo.settings);
     assert.match(checked.stdout, /daemon\t.*disk is full.*see pentad status/);
     assert.match(await (await solo.api("GET", "/v1/config/a")).text(), /node\.disk-full/);

@@ -1,13 +1,8 @@
 /** Measures how much can still be written to a file system. @module */
-import { LOW_SPACE_BYTES } from "../../../base/cluster/vitals.ts";
+import { LEAST_SPACE_BYTES, LOW_SPACE_BYTES } from "../../../base/cluster/vitals.ts";
 import { capacity, capacitySync } from "../../ffi/statvfs.ts";
 import { mustHold } from "./atomic_write.ts";
 
-/**
- * A node that stopped because the disk was full restarts only with this much free space; with less
- * it would soon stop again.
- */
-const ENOUGH_BYTES = 16 * 1024 * 1024;
 /** Number of bytes that are written to test whether the free space can really be used. */
 const TRIED_BYTES = 1024 * 1024;
 /**
@@ -67,7 +62,7 @@ export class FreeSpace {
    */
   async isThere(): Promise<boolean> {
     const free = await this.#look();
-    if (free === null || free < ENOUGH_BYTES) return false;
+    if (free === null || free < LEAST_SPACE_BYTES) return false;
     try {
       mustHold(this.#folder, TRIED_BYTES);
       return true;
