@@ -1,5 +1,6 @@
 /** `pentad heartbeat timing --proven`, and when `pentad heartbeat profile` refuses a change. */
 import assert from "node:assert/strict";
+import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { done, json, withDaemon } from "../world.ts";
 
@@ -23,13 +24,30 @@ Deno.test("heartbeat timing --proven evaluates each profile", async () => {
     record(node, [700, 3, 12]);
     const all = done(await proven());
     assert.match(all.out, /^72 h 00 m .* 700 ms late, between this node and nodeB/);
-    assert.match(all.out, /standard\t1 m 0 s\t5.0 s\tfewer than one in 24 h 02 m/);
+    assert.match(all.out, /standard \(current\)\t1 m 0 s\t5.0 s\tfewer than one in 24 h 02 m/);
     assert.match(all.out, /fast\t4.2 s\t1.0 s\tpossible: 1 close call, late by 500 ms or more/);
     assert.match(all.err, /less than a week/);
     assert.equal(json(await proven("--last", "2d", "--json")).fastest, "quiet");
     assert.match(done(await proven("--last", "2d")).out, /run pentad heartbeat profile quiet$/m);
     node.lateness = node.lateness.slice(-1).map((each) => ({ ...each, spanMs: 10_000 }));
     assert.match(done(await proven()).out, /is quiet, but it needs a day of recorded heartbeats/);
+  });
+});
+
+Deno.test("heartbeat timing --proven marks the current profile, and suggests no change to it", async () => {
+  await withDaemon(async ({ node, cli }) => {
+    const proven = (...more: string[]) => cli(["heartbeat", "timing", "--proven", ...more]);
+    record(node, [700, 3]);
+    const { out } = done(await proven());
+    assert.deepEqual(out.match(/^\w+(?= \(current\))/gm), ["standard"]);
+    assert.match(out, /is standard, which the cluster already uses$/m);
+    assert.equal(json(await proven("--json")).current, "standard");
+    // A stopped node's files have a record of heartbeats, but no status.
+    node.overview = () => {
+      throw new ProblemError("node.stopped", "there are only files");
+    };
+    assert.doesNotMatch(done(await proven()).out, /current/);
+    assert.equal(json(await proven("--json")).current, null);
   });
 });
 

@@ -7,7 +7,7 @@ import type { Cli } from "../../cli.ts";
 import { duration } from "../../options.ts";
 import { printView } from "../../output/tree_view.ts";
 import { profileCommand } from "./profile.ts";
-import { printProven, provenOf } from "./proven.ts";
+import { showProven } from "./proven.ts";
 
 const LAST = duration(60_000, 1000 * 24 * 3_600_000);
 
@@ -40,7 +40,7 @@ export function heartbeatCommand(cli: Cli): CommandUnknownOpts {
     .option("--proven", "show which profiles would have had no false alarms in the recorded period")
     .option("--last <time>", "like --proven, but look back only this far, such as 7d", LAST)
     .action(async ({ proven, last }) => {
-      if (proven === true || last !== undefined) return printProven(cli, await provenOf(cli, last));
+      if (proven === true || last !== undefined) return await showProven(cli, last);
       const answer = await cli.client.get<TimingAnswer>("/v1/heartbeat/timing");
       if (cli.print.format === "json") return cli.print.json(answer);
       cli.print.table(

@@ -4,8 +4,10 @@
  *
  * @module
  */
+import { ProblemError } from "../../../base/problem/problem.ts";
 import { formatMillis, type Millis } from "../../../base/time.ts";
 import { CONFIDENCE, type ProfileVerdict, type ProvenTiming } from "../../../explain/mod.ts";
+import type { StatusDocument } from "../../../node/view.ts";
 import type { Cli } from "../../cli.ts";
 
 /**
@@ -25,32 +27,50 @@ export async function provenOf(cli: Cli, lastMs?: Millis): Promise<ProvenTiming>
   return await cli.client.get<ProvenTiming>(`/v1/heartbeat/proven?from=${from}`);
 }
 
-export function printProven({ print }: Cli, proven: ProvenTiming): void {
-  if (print.format === "json") return print.json(proven);
-  const { recorded_ms: recordedMs, worst, profiles, fastest } = proven;
+/** The cluster's profile; null if there is no status that names it, as in a stopped node's files. */
+async function currentProfile(cli: Cli): Promise<string | null> {
+  try {
+    return (await cli.client.get<StatusDocument>("/v1/status")).cluster?.profile ?? null;
+  } catch (error) {
+    if (error instanceof ProblemError) return null;
+    throw error;
+  }
+}
+
+/** Prints how each profile would have performed in the last `lastMs`, or in the whole record. */
+export async function showProven(cli: Cli, lastMs?: Millis): Promise<void> {
+  const { print } = cli;
+  const proven = await provenOf(cli, lastMs);
+  const current = await currentProfile(cli);
+  if (print.format === "json") return print.json({ ...proven, current });
+  const { recorded_ms: recordedMs, worst, profiles } = proven;
   if (worst === null) return print.line("no heartbeats from other nodes have been recorded yet");
   print.line(`${formatMillis(recordedMs)} of heartbeats are on record; ${worstText(worst)}`);
   print.line("");
   print.table(
     ["PROFILE", "TAKEOVER", "TOLERATED PAUSE", `FALSE ALARMS (${100 * CONFIDENCE} % CONFIDENCE)`],
     profiles.map((each) => [
-      each.profile,
+      each.profile === current ? `${each.profile} (current)` : each.profile,
       formatMillis(each.takeover_ms),
       formatMillis(each.tolerance_ms),
       alarmsText(each),
     ]),
   );
   print.line("");
-  print.line(adviceText(fastest, recordedMs));
+  print.line(adviceText(proven, current));
   if (recordedMs < WEEK_MS) print.note("less than a week of data: peak load may not be covered");
 }
 
-/** Never suggests a command that would be refused for lack of data. */
-function adviceText(fastest: ProvenTiming["fastest"], recordedMs: Millis): string {
+/** Never suggests a command that would be refused for lack of data, or would change nothing. */
+function adviceText(
+  { fastest, recorded_ms: recordedMs }: ProvenTiming,
+  current: string | null,
+): string {
   if (fastest === null) {
     return "every profile had a close call; pentad explain --list shows what happened";
   }
   const found = `the fastest profile without a close call is ${fastest}`;
+  if (fastest === current) return `${found}, which the cluster already uses`;
   return fastest === "quiet" && recordedMs < QUIET_RECORD_MS
     ? `${found}, but it needs a day of recorded heartbeats: run this command again later`
     : `${found}: run pentad heartbeat profile ${fastest}`;
