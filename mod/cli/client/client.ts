@@ -47,6 +47,12 @@ const READ_LIMIT_MS = 10_000;
  */
 const STREAM_LIMIT_MS = 45_000;
 
+/**
+ * The size of `sun_path`, less its final zero byte (unix(7)). It is not imported from the settings,
+ * because loading their schema would slow down `pentad status`.
+ */
+const SOCKET_PATH_BYTES_MAX = 107;
+
 /** How to reach a daemon. */
 export type Target =
   | { readonly kind: "socket"; readonly path: string }
@@ -171,7 +177,7 @@ export class Client {
     { ask, signal }: { ask: RequestOptions; signal: AbortSignal },
   ): Promise<Answer> {
     const connection = await Deno.connect({ transport: "unix", path: socket }).catch((error) => {
-      throw unreachable(this.#where(), error);
+      throw this.#unreachable(error);
     });
     const stop = () => connection.close();
     signal.addEventListener("abort", stop);
@@ -210,8 +216,14 @@ export class Client {
       });
     } catch (error) {
       if (signal.aborted) throw error;
-      throw unreachable(this.#where(), error);
+      throw this.#unreachable(error);
     }
+  }
+
+  #unreachable(error: unknown): ProblemError {
+    const why = this.#target.kind === "socket" ? whyNoSocket(this.#target.path) : null;
+    if (why === null) return unreachable(this.#where(), error);
+    return new ProblemError("node.unreachable", `${this.#where()} ${why}`, { cause: error });
   }
 
   #where(): string {
@@ -239,6 +251,26 @@ export function configAddress(path: string): string {
   }
   const below = names.map(encodeURIComponent).join("/");
   return below === "" ? "/v1/config" : `/v1/config/${below}`;
+}
+
+/**
+ * Why no daemon can be listening at a path; null if the system's error will say it. connect(2)
+ * refuses a file of any other type with the same error as a socket that nobody listens on.
+ */
+function whyNoSocket(path: string): string | null {
+  if (new TextEncoder().encode(path).length > SOCKET_PATH_BYTES_MAX) {
+    return `is too long for the path of a socket (at most ${SOCKET_PATH_BYTES_MAX} bytes)`;
+  }
+  try {
+    const { isSocket, isFile, isDirectory } = Deno.statSync(path);
+    if (isSocket) return null;
+    const kind = isFile ? "a regular file" : isDirectory ? "a directory" : "a device or a FIFO";
+    return `is ${kind}, not a socket`;
+  } catch (error) {
+    return error instanceof Deno.errors.NotADirectory
+      ? "does not exist: a part of that path is not a directory"
+      : null;
+  }
 }
 
 /** Why the daemon cannot be reached, derived from the system's error message (errno(3)). */

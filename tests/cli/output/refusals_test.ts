@@ -166,12 +166,41 @@ Deno.test("a settings file that cannot be opened is reported with the reason", a
   assert.equal(unreadable(new Error("EIO")), "cannot be read: EIO");
 });
 
+Deno.test("a --socket that is not a socket is called what it is", async () => {
+  const directory = Deno.makeTempDirSync();
+  try {
+    Deno.writeTextFileSync(`${directory}/file`, "");
+    Deno.symlinkSync("file", `${directory}/link`);
+    await new Deno.Command("mkfifo", { args: [`${directory}/fifo`] }).output();
+    const cases = [
+      ["file", /file" is a regular file, not a socket$/],
+      ["link", /link" is a regular file, not a socket$/],
+      [".", /" is a directory, not a socket$/],
+      ["fifo", /fifo" is a device or a FIFO, not a socket$/],
+      ["file/api.sock", /sock" does not exist: a part of that path is not a directory$/],
+      ["x".repeat(120), /x" is too long for the path of a socket/],
+    ] as const;
+    // Reads, streams and changes each connect in their own way.
+    for (const command of [["status"], ["events"], ["ha", "arm"]]) {
+      for (const [name, why] of cases) {
+        const ran = await cli([...command, "--socket", `${directory}/${name}`]);
+        refused(ran, "node.unreachable", why);
+      }
+    }
+  } finally {
+    Deno.removeSync(directory, { recursive: true });
+  }
+});
+
 Deno.test("a daemon that is absent, has exited or denies access gets a distinct message", async () => {
   const directory = Deno.makeTempDirSync();
   try {
     const none = await cli(["status", "--socket", `${directory}/none`]);
     refused(none, "node.unreachable", /none" does not exist$/);
-    Deno.writeTextFileSync(`${directory}/stale`, "");
+    // Closing a listener removes its socket, so the test keeps a second name for it.
+    const listener = Deno.listen({ transport: "unix", path: `${directory}/live` });
+    Deno.linkSync(`${directory}/live`, `${directory}/stale`);
+    listener.close();
     const stale = await cli(["status"], { env: { PENTAD_SOCKET: `${directory}/stale` } });
     refused(stale, "node.unreachable", /no daemon is listening there$/);
   } finally {
