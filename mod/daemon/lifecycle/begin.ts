@@ -26,12 +26,6 @@ import { type Running, surround } from "./running.ts";
 import type { Identity } from "./identity.ts";
 import type { ThreadWatch } from "./thread_watch.ts";
 
-/**
- * Another node's last words are found in the middle of a takeover. Recording them starts a Worker,
- * which waits this long so that it does not compete with the services that are starting.
- */
-const LAST_WORDS_WAIT_MS = 2000;
-
 /** What is needed to start a member. */
 export interface Beginning {
   readonly identity: Identity;
@@ -111,9 +105,8 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
       onFatal: (why, code) => ready ? onFatal(code, why) : reject(new ProblemError(code, why)),
     });
     lastWords = new LastWords({
-      ...{ trouble, keys: identity, self: identity.node, random: randomBytes },
-      past: (ask) =>
-        pause(LAST_WORDS_WAIT_MS).then(() => pool.ask("events", { state: settings.state, ask })),
+      ...{ trouble, keys: identity, self: identity.node, random: randomBytes, pause },
+      past: (ask) => pool.ask("events", { state: settings.state, ask }),
       memberOf: (node) => memberOf(runtime.spec, node),
       request: (request) => runtime.request(request),
     });

@@ -11,6 +11,7 @@ import { concat } from "../../base/codec/bytes.ts";
 import { deriveKey, NONCE_BYTES, open, seal, TAG_BYTES } from "../../base/codec/seal.ts";
 import type { Member } from "../../base/cluster/cluster.ts";
 import type { NodeId } from "../../base/id.ts";
+import type { Millis } from "../../base/time.ts";
 import { DISTRESS_BYTES_MAX } from "../../storage/mod.ts";
 import type { Fact, Request } from "../../streams.ts";
 import type { PastEvent } from "../../node/view.ts";
@@ -23,6 +24,11 @@ const WORDS_BYTES_MAX = DISTRESS_BYTES_MAX - NONCE_BYTES - TAG_BYTES;
  * final events, saved on a shared disk) are already known.
  */
 const OWN_EVENTS_MAX = 1000;
+/**
+ * Another node's last words are found in the middle of a takeover. Recording them starts a Worker,
+ * which waits this long so that it does not compete with the services that are starting.
+ */
+const LAST_WORDS_WAIT_MS = 2000;
 const CLEAR = new Uint8Array(0);
 
 /**
@@ -46,6 +52,7 @@ export interface LastWordsParts {
   readonly random: (length: number) => Uint8Array;
   /** Reads past events from this node's event record. */
   readonly past: (ask: PastEventsRequest) => Promise<PastEvents>;
+  readonly pause: (ms: Millis) => Promise<void>;
 }
 
 /**
@@ -86,7 +93,7 @@ export class LastWords {
   onFact(fact: Fact): void {
     if (fact.fact === "join.keys") this.#keys = wordsKeys(fact.keys);
     if (fact.fact !== "storage.distress") return;
-    const { self, memberOf, trouble, past } = this.#parts;
+    const { self, memberOf, trouble, past, pause } = this.#parts;
     const member = memberOf(fact.node);
     const words = opened(fact.words, this.#keys);
     if (member === undefined || words === null) return;
@@ -95,7 +102,7 @@ export class LastWords {
     const ask = { ...range, below: Number.MAX_SAFE_INTEGER, limit: OWN_EVENTS_MAX };
     const isOfMember = ({ node }: PastEvent) =>
       node === member.name || (node === null && member.id === self);
-    past(ask).then(({ events }) => {
+    pause(LAST_WORDS_WAIT_MS).then(() => past(ask)).then(({ events }) => {
       const known = events.filter(isOfMember);
       trouble.onLastWords({ member, words, place: fact.place, known });
     }, () => {

@@ -1,5 +1,6 @@
 /** What a node leaves on a shared disk or the witness, and how it appears in the records. */
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers";
 import type { Member } from "../../../mod/base/cluster/cluster.ts";
 import type { NodeId } from "../../../mod/base/id.ts";
 import type { Told } from "../../../mod/daemon/recorder/recorded_event.ts";
@@ -14,7 +15,13 @@ const NOW = 1_000_000_000;
 const LIMIT_MS = 30_000;
 
 /** One daemon; `left` holds the last words that it has passed to its storage core, newest last. */
-function daemon(self: number, run: string, { key = KEY, past = [] as readonly PastEvent[] } = {}) {
+function daemon(
+  self: number,
+  run: string,
+  { key = KEY, past = [] as readonly PastEvent[] } = {},
+) {
+  const waits: { readonly ms: number; readonly end: () => void }[] = [];
+  const reads: unknown[] = [];
   const [recorded, left, sent]: [Told[], Uint8Array[], Uint8Array[]] = [[], [], []];
   const trouble = new SharedTrouble({
     run: run.repeat(16),
@@ -32,14 +39,24 @@ function daemon(self: number, run: string, { key = KEY, past = [] as readonly Pa
       if (request.request === "storage.distress") left.push(request.words);
     },
     random: (length) => crypto.getRandomValues(new Uint8Array(length)),
-    past: () => record,
+    past: (ask) => (reads.push(ask), record),
+    pause: (ms) => new Promise((end) => waits.push({ ms, end })),
   });
-  const find = async (node: number, found: Uint8Array) => {
+  const see = async (node: number, found: Uint8Array) => {
     words.onFact({ fact: "storage.distress", node: node as NodeId, place: "disk", words: found });
-    // Any earlier request for the record has been answered by now.
-    await record;
+    await settled();
   };
-  return { trouble, words, recorded, left, sent, find };
+  const endWaits = async () => {
+    for (const { end } of waits.splice(0)) end();
+    await settled();
+  };
+  const find = (node: number, found: Uint8Array) => see(node, found).then(endWaits);
+  return { trouble, words, recorded, left, sent, waits, reads, see, endWaits, find };
+}
+
+/** Resolves at the next turn of the event loop, when all pending promise callbacks have run. */
+function settled(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
 }
 
 function told(text: string, code: string): Told {
@@ -76,6 +93,18 @@ Deno.test("the other nodes record last words that they had not received, exactly
     await stranger.find(2, flipped.subarray(0, found.length - at % 3));
   }
   assert.equal(stranger.recorded.length, 0);
+});
+
+Deno.test("a dead node's last words wait 2 s, so that its services start first", async () => {
+  const [a, b] = [daemon(1, "a"), daemon(2, "b")];
+  b.trouble.note(told("eth0 has no carrier", "heartbeat.no-carrier"));
+  await settled();
+  await a.see(2, b.left.at(-1) ?? assert.fail());
+  assert.deepEqual(a.waits.map(({ ms }) => ms), [2000]);
+  assert.deepEqual([a.reads, a.recorded], [[], []], "reading the record would start a Worker");
+  await a.endWaits();
+  assert.equal(a.reads.length, 1);
+  assert.deepEqual(a.recorded.map(({ code }) => code), ["heartbeat.no-carrier"]);
 });
 
 Deno.test("a returning node adds only those of its last words that its own record lacks", async () => {
