@@ -9,11 +9,11 @@
  *
  * @module
  */
-import { parseArgs } from "node:util";
 import type { StatusDocument } from "../mod/node/view.ts";
 import { added, files } from "../tests/daemon/host_files.ts";
 import { Host } from "../tests/daemon/installed_host.ts";
 import { SystemdHost } from "../tests/support/systemd_host.ts";
+import { parseArguments } from "./usage.ts";
 
 const DIST = new URL("../dist", import.meta.url).pathname;
 /** The path of the packages contains spaces and non-ASCII letters. */
@@ -43,7 +43,7 @@ const WAYS: Readonly<Record<string, Way>> = {
   file: { install: "./pentad install", remove: PURGE },
 };
 
-const { values } = parseArgs({
+const { values } = parseArguments({
   options: {
     suite: { type: "string", multiple: true, default: ["bookworm", "trixie"] },
     way: { type: "string", multiple: true, default: Object.keys(WAYS) },

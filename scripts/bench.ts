@@ -39,6 +39,7 @@ import { benchTakeover } from "./bench/takeover.ts";
 import { benchWitness } from "./bench/witness.ts";
 import { buildFile } from "./build/build_file.ts";
 import { executable, pentad } from "../tests/support/pentad_command.ts";
+import { answerHelp, refuseArguments } from "./usage.ts";
 
 async function cliStart(): Promise<void> {
   const times: number[] = [];
@@ -72,9 +73,10 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   takeover: () => benchTakeover(words.slice(1)),
   "power-cuts": () => benchPowerCuts(words.slice(1)),
 };
+answerHelp();
 const words = Deno.args.filter((word) => word !== "--sources");
 const alone = words[0] === undefined ? all : ALONE[words[0]];
-if (alone === undefined) throw new Error(`There is no part "${words[0]}"`);
+if (alone === undefined) refuseArguments(`there is no part "${words[0]}"`);
 if (words[0] === "power-cuts") await withLoad(alone);
 else await withExecutable(alone);
 

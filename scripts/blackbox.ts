@@ -10,9 +10,9 @@
  *
  * @module
  */
-import { parseArgs } from "node:util";
 import { bareMachine, bareMissing } from "./blackbox/bare.ts";
 import { buildFile } from "./build/build_file.ts";
+import { parseArguments } from "./usage.ts";
 
 const ROOT = new URL("..", import.meta.url).pathname.replace(/\/$/, "");
 const TESTS = ["test", "-A", "--no-check", "--config", `${ROOT}/deno.json`];
@@ -24,8 +24,7 @@ const FIGURES = ["run", "-A", "--no-check", `${ROOT}/scripts/blackbox/figures.ts
  */
 const QUICK = ["files/past", "failures/run_lost", "disks/disk_tests"];
 
-const { values, positionals } = parseArgs({
-  args: Deno.args,
+const { values, positionals } = parseArguments({
   allowPositionals: true,
   options: {
     quick: { type: "boolean", default: false },

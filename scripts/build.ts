@@ -15,7 +15,6 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import { parseArgs } from "node:util";
 import manifest from "../deno.json" with { type: "json" };
 import { billOfMaterials, type Lock } from "./build/bom.ts";
 import { bundle, compacted } from "./build/bundle.ts";
@@ -27,10 +26,10 @@ import { isVersion, ownTarget, runtimeFault, targetNamed } from "./build/target.
 import { unpackingFile } from "./build/unpacking.ts";
 import { WORKERS } from "./build/workers.ts";
 import { V8_FLAGS } from "../mod/host/linux/system/runtime_flags.ts";
+import { parseArguments } from "./usage.ts";
 
 const ROOT = new URL("..", import.meta.url).pathname.replace(/\/$/, "");
-const { values } = parseArgs({
-  args: Deno.args,
+const { values } = parseArguments({
   options: {
     unpacking: { type: "boolean", default: false },
     target: { type: "string" },

@@ -81,16 +81,21 @@ async function rounds(count: string, seconds: string): Promise<number> {
   return code;
 }
 
+/** Only the first two words count, because later ones may belong to a command for a host. */
+function asksForHelp(command: string, next: string | undefined): boolean {
+  return command === "help" || [command, next].some((word) => word === "--help" || word === "-h");
+}
+
 async function run([command, ...args]: readonly string[]): Promise<number> {
+  if (command === undefined || asksForHelp(command, args[0])) {
+    console.log(HELP);
+    return 0;
+  }
   if (command === "up") {
     const missing = labMissing();
     if (missing !== null) throw new Error(`The lab cannot run here: ${missing}`);
     const lab = await Lab.make({ hosts: Number(args[0] ?? HOSTS), folder: FOLDER });
     console.log(lab.hosts.map(({ name }) => name).join(" "));
-    return 0;
-  }
-  if (command === undefined || command === "help" || command === "--help") {
-    console.log(HELP);
     return 0;
   }
   if (command === "rounds") return await rounds(args[0] ?? "20", args[1] ?? "300");

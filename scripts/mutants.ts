@@ -13,12 +13,14 @@
 import { FAST_CRYPTO, RUN_SEEDS } from "./checks/steps.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import { MUTANTS } from "./mutants/list.ts";
+import { answerHelp, refuseArguments } from "./usage.ts";
 
 const ROOT = new URL("..", import.meta.url).pathname;
 
+answerHelp();
 const [flag, nth] = Deno.args;
 const every = flag === "--every" ? Number(nth) : 1;
-if (!Number.isSafeInteger(every) || every < 1) throw new Error("--every takes a whole number");
+if (!Number.isSafeInteger(every) || every < 1) refuseArguments("--every takes a whole number");
 const wanted = flag === "--every" ? Deno.args.slice(2) : Deno.args;
 // Mutants of the same core are next to each other in the list, so running every Nth mutant covers
 // all cores.

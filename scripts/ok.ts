@@ -16,13 +16,15 @@ import {
   UNIT_STEPS,
 } from "./checks/steps.ts";
 import { readSources } from "./checks/tidy.ts";
+import { parseArguments } from "./usage.ts";
 
 /** Number of simulated seeds for each cluster shape. */
 const SEEDS = 25;
 const SIMULATOR = "scripts/sim.ts";
 
+const { values } = parseArguments({ options: { all: { type: "boolean", default: false } } });
 Deno.env.set(FEWER_RUNS, "1");
-const changed = Deno.args.includes("--all") ? null : changedFiles();
+const changed = values.all ? null : changedFiles();
 const related = changed === null ? null : relatedTo(changed, readSources("."));
 const tests = UNIT_STEPS.flatMap((step) => related === null ? step : onlyOf(step, related));
 const seeds = related?.has(SIMULATOR) === false ? [] : [{ ...simStep(SEEDS, 1), show: false }];

@@ -17,14 +17,13 @@
  *
  * @module
  */
-import { parseArgs } from "node:util";
 import { profileNamed } from "../mod/base/timing.ts";
 import { type ClusterShape, TAIL_MODES, type TailMode } from "../mod/sim/mod.ts";
 import { describe, flagsOf, planOf, playSeed, tellSeed } from "./sim/seed.ts";
 import type { SeedAsk, SeedResult, SeedSums } from "./sim/seed.ts";
+import { parseArguments, refuseArguments } from "./usage.ts";
 
-const { values } = parseArgs({
-  args: Deno.args,
+const { values } = parseArguments({
   options: {
     seed: { type: "string", default: "1" },
     count: { type: "string", default: "1" },
@@ -58,7 +57,7 @@ const FAILED_MAX = quiet ? 1 : 3;
 
 function tailModeNamed(name: string): TailMode {
   const mode = TAIL_MODES.find((each) => each === name);
-  if (mode === undefined) throw new Error(`--tail takes one of: ${TAIL_MODES.join(", ")}`);
+  if (mode === undefined) refuseArguments(`--tail takes one of: ${TAIL_MODES.join(", ")}`);
   return mode;
 }
 

@@ -29,15 +29,20 @@ import {
 import { buildFile, BUILT_VARIABLE, UNPACKING } from "./build/build_file.ts";
 import { labMissing } from "./lab/missing.ts";
 import { lookAgain } from "./checks/retry_flaky.ts";
+import { parseArguments, refuseArguments } from "./usage.ts";
 
 const started = performance.now();
-const seeds = numberAfter("--seeds", 40);
-const minutes = numberAfter("--minutes", 40);
+const { values } = parseArguments({
+  options: { seeds: { type: "string", default: "40" }, minutes: { type: "string", default: "40" } },
+});
+const seeds = wholeNumber("seeds");
+const minutes = wholeNumber("minutes");
 
-function numberAfter(flag: string, otherwise: number): number {
-  const at = Deno.args.indexOf(flag);
-  const value = at < 0 ? otherwise : Number(Deno.args[at + 1]);
-  if (!Number.isSafeInteger(value) || value < 1) throw new Error(`${flag} takes a whole number`);
+function wholeNumber(option: keyof typeof values): number {
+  const value = Number(values[option]);
+  if (!Number.isSafeInteger(value) || value < 1) {
+    refuseArguments(`--${option} takes a whole number`);
+  }
   return value;
 }
 

@@ -9,7 +9,6 @@
  *
  * @module
  */
-import { parseArgs } from "node:util";
 import {
   type CopyPlan,
   drawCopies,
@@ -18,9 +17,9 @@ import {
   printFault,
 } from "../../mod/sim/mod.ts";
 import { playSeries, withoutEach } from "./series.ts";
+import { parseArguments } from "../usage.ts";
 
-const { values } = parseArgs({
-  args: Deno.args,
+const { values } = parseArguments({
   options: {
     seed: { type: "string", default: "1" },
     count: { type: "string", default: "1" },

@@ -12,7 +12,6 @@
  *
  * @module
  */
-import { parseArgs } from "node:util";
 import { profileNamed } from "../../mod/base/timing.ts";
 import {
   drawRemote,
@@ -25,9 +24,9 @@ import {
   type TieBreakShape,
 } from "../../mod/sim/mod.ts";
 import { playSeries, withoutEach } from "./series.ts";
+import { parseArguments } from "../usage.ts";
 
-const { values } = parseArgs({
-  args: Deno.args,
+const { values } = parseArguments({
   options: {
     seed: { type: "string", default: "1" },
     count: { type: "string", default: "1" },

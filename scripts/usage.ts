@@ -1,0 +1,35 @@
+/**
+ * `--help` and usage errors for the scripts behind `deno task`. A script's usage is the comment at
+ * the top of its file, so that there is only one text to keep up to date.
+ *
+ * @module
+ */
+import { parseArgs, type ParseArgsConfig } from "node:util";
+import { EXIT } from "../mod/base/problem/exit.ts";
+
+/** Prints the usage and exits if the arguments ask for it. Call it before the script does anything. */
+export function answerHelp(): void {
+  if (!Deno.args.includes("--help") && !Deno.args.includes("-h")) return;
+  const source = Deno.readTextFileSync(new URL(Deno.mainModule));
+  const comment = source.slice("/**".length, source.indexOf("@module"));
+  console.log(comment.replace(/^ \* ?/gm, "").trim());
+  Deno.exit(EXIT.ok);
+}
+
+/** Exits because the arguments are wrong, without the stack trace that a throw would print. */
+export function refuseArguments(why: string): never {
+  console.error(`error: ${why}\n--help shows the usage`);
+  Deno.exit(EXIT.usage);
+}
+
+/** Parses the script's arguments; exits if they ask for help, or are wrong. */
+export function parseArguments<T extends ParseArgsConfig>(
+  config: T,
+): ReturnType<typeof parseArgs<T>> {
+  answerHelp();
+  try {
+    return parseArgs<T>({ ...config, args: Deno.args });
+  } catch (error) {
+    return refuseArguments(error instanceof Error ? error.message : String(error));
+  }
+}
