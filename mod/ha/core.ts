@@ -197,6 +197,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   step(event: HaEvent, now: Instant): HaEffect[] {
+    const isRoutine = this.#isRoutine(event) && now < earliest(this.#roundAt, this.#workAt());
     this.#context.now = now;
     this.#view = null;
     this.#known = null;
@@ -211,13 +212,35 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (idle && now < this.#roundAt) return this.#context.take();
     if (now >= this.#roundAt) this.#round();
     if (event.kind === "tick") this.#manager.proceed(this.#manages);
-    this.#review(event.kind === "tick");
+    if (!isRoutine || !this.#isCalm) this.#review(event.kind === "tick");
     // Do not advance power fencing when a transaction is applied (`config.applied`). The manager
     // logs its decisions only when the transaction's outcome arrives, just afterwards, and the log
     // must show that a node is dead before it shows that the node is being powered on again.
     if (event.kind !== "fact" || event.fact.fact !== "config.applied") this.#fencing.tend();
     this.#arming.pet(this.#lease.held);
     return this.#context.take();
+  }
+
+  /** True for an event that only confirms what this node knows, as most in an idle cluster do. */
+  #isRoutine(event: HaEvent): boolean {
+    if (event.kind === "tick" || event.kind === "sampled") return true;
+    if (event.kind === "frame") return this.#reports.repeats(event.from, event.bytes);
+    if (event.kind !== "fact") return false;
+    const { fact } = event;
+    if (fact.fact === "heartbeat.lease") {
+      return this.#lease.held && fact.majority === this.#heardByMajority;
+    }
+    return fact.fact === "storage.pulse" && fact.words === "none" && !this.#words.has(fact.node);
+  }
+
+  /**
+   * True if every member is online and this node holds its lease. No takeover is then waiting for
+   * time to pass, so a routine event can leave the review to the next round.
+   */
+  get #isCalm(): boolean {
+    if (!this.#isFresh || this.#departure.begun || this.#manager.awaited.size > 0) return false;
+    const { self, spec } = this.#context;
+    return spec.members.every(({ id }) => id === self || this.#healths.get(id)?.state === "online");
   }
 
   /** True if there are so many resources that a reconciliation pass over all of them is slow. */
@@ -274,13 +297,16 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   deadline(): Instant {
+    return earliest(this.#roundAt, this.#workAt(), this.#arming.deadline(this.#lease.held));
+  }
+
+  /** When something other than the next round or the watchdog's keepalive falls due. */
+  #workAt(): Instant {
     return earliest(
-      this.#roundAt,
       this.#manager.isPlanning ? this.#context.now : NEVER,
       this.#isReviewDue ? this.#reviewAt : NEVER,
       this.#lease.deadline(),
       this.#agent.deadline(),
-      this.#arming.deadline(this.#lease.held),
       this.#departure.deadline(),
       this.#fencing.deadline(),
     );

@@ -1,7 +1,11 @@
-/** With many resources, the events of a short time are processed together, in a separate step. */
+/**
+ * When the review of all resources runs: not for routine events, and with many resources, once for
+ * all the events of a short time.
+ */
 import assert from "node:assert/strict";
 import { instant } from "../../mod/base/time.ts";
 import type { HaEffect } from "../../mod/ha/mod.ts";
+import { Manager } from "../../mod/ha/manager/manager.ts";
 import { Desk, type DeskNode, TIMING } from "./desk.ts";
 
 const MANY = 1000;
@@ -63,4 +67,32 @@ Deno.test("after a slow review, the next one is delayed by as long as it took", 
   desk.now = ended + 150;
   desk.feed(node, { kind: "tick" });
   assert.ok(kinds(node.take()).includes("start"));
+});
+
+/** Counts the manager's turns during one renewal of the lease, right after a round. */
+function turnsAtRenewal(desk: Desk, node: DeskNode): number {
+  desk.now += TIMING.haRoundMs;
+  desk.feed(node, { kind: "tick" });
+  const { manage } = Manager.prototype;
+  let turns = 0;
+  Manager.prototype.manage = function (...args) {
+    turns++;
+    manage.apply(this, args);
+  };
+  try {
+    desk.now++;
+    desk.fact(node, { fact: "heartbeat.lease", majority: true, provenAt: instant(desk.now) });
+    return turns;
+  } finally {
+    Manager.prototype.manage = manage;
+  }
+}
+
+Deno.test("a renewal of the lease causes a review only while a member is missing", () => {
+  const desk = new Desk(3);
+  desk.run(2000);
+  assert.equal(turnsAtRenewal(desk, desk.node(0)), 0);
+  desk.node(2).joined = false;
+  desk.run(TIMING.beatMs);
+  assert.equal(turnsAtRenewal(desk, desk.node(0)), 1);
 });

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { equalBytes } from "../../base/codec/bytes.ts";
 import type { NodeId } from "../../base/id.ts";
 import type { MemberHealth, Vitals } from "../../streams.ts";
 import type { HostSample } from "../../host/ports.ts";
@@ -35,6 +36,8 @@ export class StatusReports {
   readonly #context: HaContext;
   readonly #parts: StatusReportParts;
   readonly #reports = new Map<NodeId, Report>();
+  /** The frames that contained those reports. */
+  readonly #frames = new Map<NodeId, Uint8Array>();
   readonly #news = new Map<NodeId, MigrationNews>();
   readonly #failures = new Map<
     NodeId,
@@ -74,8 +77,15 @@ export class StatusReports {
     const report = news === null ? decodeReport(bytes) : null;
     if (report === null) return null;
     this.#reports.set(from, report);
+    this.#frames.set(from, bytes);
     this.#outdated.delete(from);
     return report;
+  }
+
+  /** True if a frame only repeats the report that is in force for its sender. */
+  repeats(from: NodeId, bytes: Uint8Array): boolean {
+    const known = this.#frames.get(from);
+    return known !== undefined && !this.#outdated.has(from) && equalBytes(known, bytes);
   }
 
   #onFailure(from: NodeId, { boot, code }: Failure): void {
