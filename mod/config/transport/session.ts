@@ -25,7 +25,7 @@ export const ALIVE_MS = 1000;
 /** An open session that receives nothing for this long is closed. */
 export const IDLE_MS = 4000;
 /** How much later these three may be acted on, so that they need no wake-up of their own. */
-const SLACK_MS = 250;
+const SLACK_MS = 400;
 /** While more bytes than this are queued in the connection, frames are dropped. */
 export const QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 

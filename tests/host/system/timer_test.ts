@@ -1,7 +1,8 @@
-/** Timers and periodic work, which share one timer of the runtime. */
+/** Timers and periodic work, which share one alarm. */
 import assert from "node:assert/strict";
 import { after, NEVER } from "../../../mod/base/time.ts";
 import { boottime } from "../../../mod/host/ffi/pidfd.ts";
+import { Alarm } from "../../../mod/host/linux/system/alarm.ts";
 import { every } from "../../../mod/host/linux/system/periodic.ts";
 import { Timer } from "../../../mod/host/linux/system/timer.ts";
 
@@ -67,4 +68,35 @@ Deno.test("every() also reports a thread that is blocked by another timer's work
   const heldMs = await held.promise;
   stop();
   assert.ok(heldMs >= 59, `${heldMs} ms`);
+});
+
+Deno.test("an alarm that is moved to an earlier time does not wait for the later one", async () => {
+  const done = Promise.withResolvers<void>();
+  const alarm = new Alarm(done.resolve);
+  alarm.set(3_600_000);
+  alarm.set(1);
+  await done.promise;
+  alarm.stop();
+});
+
+Deno.test("an alarm rings neither for a setting that was replaced nor after it is stopped", async () => {
+  let rings = 0;
+  const [replaced, stopped] = [new Alarm(() => rings++), new Alarm(() => rings++)];
+  for (const alarm of [replaced, stopped]) alarm.set(1);
+  replaced.set(3_600_000);
+  stopped.stop();
+  await new Promise<void>((resolve) => new Timer(resolve).set(after(boottime(), 20)));
+  replaced.stop();
+  assert.equal(rings, 0);
+});
+
+Deno.test("a program runs until its last timer has fired, and no longer", async () => {
+  const module = (path: string) => JSON.stringify(import.meta.resolve(`../../../mod/host/${path}`));
+  const program = `
+    import { Timer } from ${module("linux/system/timer.ts")};
+    import { boottime } from ${module("ffi/pidfd.ts")};
+    new Timer(() => console.log("fired")).set(boottime() + 50);`;
+  const { code, stdout } = await new Deno.Command(Deno.execPath(), { args: ["eval", program] })
+    .output();
+  assert.deepEqual([code, new TextDecoder().decode(stdout)], [0, "fired\n"]);
 });

@@ -8,8 +8,8 @@ import { instant, type Millis, NEVER } from "../../../base/time.ts";
 import { boottime } from "../../ffi/pidfd.ts";
 import { Timer } from "./timer.ts";
 
-/** How long work may wait for another timer. */
-const SLACK_MS = 250;
+/** How long work may wait for another timer: longer than an idle leader's pause between heartbeats. */
+const SLACK_MS = 400;
 
 /**
  * Calls `work` once per period, until the returned function is called. Its argument is the longest

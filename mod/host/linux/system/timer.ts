@@ -1,5 +1,5 @@
 /**
- * Timers that never fire early, and share one timer of the runtime. In an idle daemon, waking up
+ * Timers that never fire early, and share one alarm. In an idle daemon, waking up
  * with cold caches costs more than the work itself, so a timer with slack waits for a wake-up that
  * another timer needs anyway.
  *
@@ -8,6 +8,7 @@
 import { after, earliest, type Instant, type Millis, NEVER } from "../../../base/time.ts";
 import { boottime } from "../../ffi/pidfd.ts";
 import type { TimerHandle } from "../../ports.ts";
+import { Alarm } from "./alarm.ts";
 
 /**
  * The longest that this thread sleeps before it checks the clock again. The runtime's timers pause
@@ -17,12 +18,12 @@ import type { TimerHandle } from "../../ports.ts";
 const SLEEP_MS_MAX = 1000;
 
 const pending = new Set<Timer>();
-let sleep: ReturnType<typeof setTimeout> | undefined;
 /** When the current sleep ends; in the past while timers fire, so that none starts a new sleep. */
 let wakeAt: Instant = NEVER;
 
 /** A timer on CLOCK_BOOTTIME. */
 export class Timer implements TimerHandle {
+  static readonly #alarm = new Alarm(() => Timer.#wake());
   readonly #fire: () => void;
   readonly #slackMs: Millis;
   #at: Instant = NEVER;
@@ -47,17 +48,16 @@ export class Timer implements TimerHandle {
   }
 
   static #arm(): void {
-    clearTimeout(sleep);
     let due = NEVER;
     for (const timer of pending) due = earliest(due, after(timer.#at, timer.#slackMs));
     wakeAt = NEVER;
-    if (due === NEVER) return;
+    if (due === NEVER) return Timer.#alarm.stop();
     const now = boottime();
     const left = Math.min(Math.max(Math.ceil(due - now), 0), SLEEP_MS_MAX);
     wakeAt = after(now, left);
     // The runtime's timers count whole milliseconds and may fire up to one early, which would cost
     // a second wake-up.
-    sleep = setTimeout(Timer.#wake, left === 0 ? 0 : left + 1);
+    Timer.#alarm.set(left + 1);
   }
 
   static #wake(): void {
