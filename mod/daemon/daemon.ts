@@ -348,15 +348,20 @@ export class Daemon implements RunningNode {
     return await this.#pool.ask("timing", { state: this.#settings.state, from });
   };
 
-  /** Writes a sample of the node's state to the event record. */
-  sample(): void {
+  /** Changes whenever an event that is not routine has been logged. */
+  get newestEvent(): number {
+    return this.#recorder.newest;
+  }
+
+  /** Writes the node's current state to the event record. */
+  sample(now: Overview): void {
     const runtime = this.#running?.runtime;
-    if (runtime === undefined) return this.record.sample(this.overview());
+    if (runtime === undefined) return this.record.sample(now);
     const late = runtime.node.heartbeat.mostLateAfter(this.#sampledAt);
     this.#sampledAt = runtime.now();
     const { spec } = runtime;
     this.record.sample(
-      this.overview(),
+      now,
       late
         ? [nameOf(spec, late.node), Math.round(late.ms), timingOf(spec.profile).beatMs]
         : undefined,

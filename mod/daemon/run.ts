@@ -19,7 +19,7 @@ import { goFirst, startWorker } from "../host/ffi/priority.ts";
 import { takeDirectoryLock } from "../host/linux/database/port.ts";
 import { readersSocket } from "../host/linux/process/run_directory.ts";
 import { groupId } from "../host/linux/fuse/group.ts";
-import { giveBackMemory, MemoryWatch } from "../host/linux/system/memory.ts";
+import { anonymousBytes, giveBackMemory, MemoryWatch } from "../host/linux/system/memory.ts";
 import { every } from "../host/linux/system/periodic.ts";
 import { Daemon } from "./daemon.ts";
 import { makeRunDirectory, makeStateDirectory } from "./lifecycle/identity.ts";
@@ -136,12 +136,21 @@ class Service {
     // Resources and helper processes must not report to systemd on behalf of the service.
     for (const name of ["NOTIFY_SOCKET", "JOURNAL_STREAM"]) Deno.env.delete(name);
     const memory = new MemoryWatch();
+    let shownEvent = -1;
+    const show = () => {
+      shownEvent = daemon.newestEvent;
+      const now = daemon.overview();
+      notifier.status(headline(now));
+      return now;
+    };
     const notify = () => {
       if (daemon.isAlive()) notifier.alive();
-      notifier.status(headline(daemon.overview()));
+      // Whatever changes the headline is logged, and the next sample would show it anyway.
+      if (daemon.newestEvent !== shownEvent) show();
       daemon.look();
-      const { user, system } = process.cpuUsage();
-      const spare = memory.look(Deno.memoryUsage().rss, (user + system) / 1000);
+      // The database's thread verifies its file after a burst of writes, which is no reason to wait.
+      const { user, system } = process.threadCpuUsage();
+      const spare = memory.look(anonymousBytes(), (user + system) / 1000);
       if (spare === "free") giveBackMemory(spare);
       else if (spare === "garbage") {
         api.rest();
@@ -151,7 +160,7 @@ class Service {
     this.#cancels = [
       every(WATCH_MS, (heldMs) => daemon.watch.look(heldMs)),
       every(NOTIFY_MS, notify),
-      every(SAMPLE_MS, () => daemon.sample()),
+      every(SAMPLE_MS, () => daemon.sample(show())),
     ];
   }
 

@@ -43,6 +43,11 @@ export class Recorder {
     this.#record = record;
   }
 
+  /** Sequence number of the newest event that is not routine; 0 if there is none. */
+  get newest(): number {
+    return this.#lines.at(this.#lines.length - 1)?.seq ?? 0;
+  }
+
   /** Records a log line from a core. */
   say(saying: Saying): void {
     const { stream, text, routine, because } = saying;

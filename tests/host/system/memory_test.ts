@@ -6,7 +6,9 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import {
   AGAIN_CHECKS,
+  anonymousBytes,
   giveBackMemory,
+  LATER_CHECKS,
   MemoryWatch,
   REST_CHECKS,
   untouchedOf,
@@ -61,6 +63,26 @@ Deno.test("MemoryWatch returns memory twice once the process is idle, and then w
   assert.deepEqual(givesAt(idle(90)), twice(0));
   assert.deepEqual(givesAt([...idle(90), ...idle(101)]), twice(0), "11 MiB more");
   assert.deepEqual(givesAt([...idle(90), ...idle(102)]), [...twice(0), ...twice(50)]);
+});
+
+Deno.test("MemoryWatch goes on returning free memory, but collects no garbage without growth", () => {
+  const second = REST_CHECKS + AGAIN_CHECKS;
+  assert.deepEqual(givesAt(times(second + 2 * LATER_CHECKS + 1, () => [90, 0])), [
+    `${REST_CHECKS} garbage`,
+    ...times(3, (at) => `${second + at * LATER_CHECKS} free`),
+  ]);
+});
+
+Deno.test("MemoryWatch notices growth that is spread over several releases", () => {
+  const gives = givesAt(times(4 * LATER_CHECKS, (at) => [90 + 4 * at / LATER_CHECKS, 0]));
+  assert.equal(gives.filter((each) => each.endsWith("garbage")).length, 2);
+});
+
+Deno.test("anonymousBytes() counts the heap, but not the program's file", () => {
+  const before = anonymousBytes();
+  const filled = new Uint8Array(64 * MIB).fill(1);
+  assert.ok(anonymousBytes() - before > filled.length / 2);
+  assert.ok(anonymousBytes() < Deno.memoryUsage().rss - MIB);
 });
 
 Deno.test("MemoryWatch returns no memory between bursts of work", () => {

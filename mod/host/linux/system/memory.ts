@@ -11,6 +11,7 @@
  * @module
  */
 import { collectGarbage } from "./garbage.ts";
+import { readableText } from "../fs/readable.ts";
 import { HERE } from "../../ffi/abi.ts";
 import { openLibc } from "../../ffi/libc.ts";
 
@@ -24,7 +25,7 @@ const GROWN_BYTES = 12 * 2 ** 20;
  */
 const REST_BYTES = 2 * 2 ** 20;
 /**
- * A process counts as idle if it uses less CPU time than this between two checks. Only an idle
+ * A process counts as idle if its main thread uses less CPU time than this between two checks. Only an idle
  * process releases memory, because a busy one would need it again immediately.
  */
 const REST_MS = 200;
@@ -35,10 +36,15 @@ const REST_MS = 200;
  */
 export const REST_CHECKS = 12;
 /**
- * Number of checks after which memory is released to the kernel a second time. By then V8 has
- * collected garbage in the other threads, and the C library is holding on to the freed memory.
+ * Number of checks after which memory is released to the kernel a second time. By then the other
+ * threads have collected their garbage too, and the C library is holding on to the freed memory.
  */
 export const AGAIN_CHECKS = 14;
+/**
+ * Number of checks between later releases. They drop the code that has run since but is no longer
+ * needed, such as V8's compilers.
+ */
+export const LATER_CHECKS = 120;
 
 const SYMBOLS = {
   // int madvise(void *addr, size_t length, int advice);
@@ -62,7 +68,7 @@ export type Spare = "free" | "garbage";
 export class MemoryWatch {
   #seen = 0;
   #spentMs = 0;
-  /** The lowest memory usage since memory was last returned. */
+  /** The lowest memory usage since garbage was last collected. */
   #least = 0;
   /** Number of checks in a row at which the process was idle. */
   #rested = 0;
@@ -71,7 +77,7 @@ export class MemoryWatch {
 
   /**
    * Decides which memory to release to the kernel now; null if none. Called every few seconds with
-   * the resident memory in bytes and the processor time since the process started.
+   * {@link anonymousBytes} and the main thread's processor time so far.
    */
   look(resident: number, spentMs: number): Spare | null {
     const rests = resident - this.#seen < REST_BYTES && spentMs - this.#spentMs < REST_MS;
@@ -82,12 +88,21 @@ export class MemoryWatch {
     this.#againIn--;
     this.#rested = rests ? this.#rested + 1 : 0;
     if (this.#rested < REST_CHECKS || !(hasGrown || this.#againIn <= 0)) return null;
-    this.#againIn = hasGrown ? AGAIN_CHECKS : Infinity;
-    // Growth is measured from the lowest memory usage. Let the next check set that baseline: by
-    // then, the process will have reloaded the released pages that it still needs.
-    this.#least = Infinity;
+    this.#againIn = hasGrown ? AGAIN_CHECKS : LATER_CHECKS;
+    // Growth is measured from the lowest memory usage since the last collection.
+    if (hasGrown) this.#least = Infinity;
     return hasGrown ? "garbage" : "free";
   }
+}
+
+/**
+ * The resident memory of this process that no file backs (`RssAnon` in proc_pid_status(5)). The
+ * pages of the program's file do not count: a collection discards compiled code, compiling it again
+ * loads the compilers, and that growth would cause the next collection.
+ */
+export function anonymousBytes(): number {
+  const kib = /^RssAnon:\s+(\d+) kB$/m.exec(readableText("/proc/self/status") ?? "")?.[1];
+  return kib === undefined ? Deno.memoryUsage().rss : 1024 * Number(kib);
 }
 
 /** A range of addresses in a process. */
