@@ -176,7 +176,8 @@ export class MountSeat {
   onApplied(entry: Entry, step: Step): void {
     for (const { path } of step.changes) this.#ages.note(path);
     const request = entry.kind === "transaction" ? entry.transaction.request : null;
-    this.#mount.onApplied({ request, ...step }, this.#parts.raft.now);
+    const { outcome, changes, edits } = step;
+    this.#mount.onApplied({ request, outcome, changes, edits }, this.#parts.raft.now);
     if (step.locks === null) return;
     this.#courier.onApplied(entry.kind === "locks" ? entry : null, step.locks);
     if (step.locks.freed.size > 0) this.#mount.onFreed(step.locks.freed, this.#parts.raft.now);

@@ -259,9 +259,20 @@ export function onAppend(raft: Raft, from: NodeId, message: MessageOf<"append">)
     const { term: now, applied, stateCrc: state, content, diverged } = raft;
     // Do not echo the heartbeat round number of an older term. Its sender may have restarted and
     // been re-elected since, and could mistake the number for one of its new rounds.
-    const rest = { applied, state, content, round: term < now ? 0 : round, diverged };
+    const echo = term < now ? 0 : round;
     if (term >= now) sayRecovery(raft, from);
-    raft.send(from, { kind: "append-reply", term: now, ok, index, chain, ...rest });
+    raft.send(from, {
+      kind: "append-reply",
+      term: now,
+      ok,
+      index,
+      chain,
+      applied,
+      state,
+      content,
+      round: echo,
+      diverged,
+    });
   };
   if (term < raft.term) return reply(false, raft.log.last + 1, 0);
   const hardState = hearLeader(raft, from, term);
@@ -303,7 +314,8 @@ export function onAppend(raft: Raft, from: NodeId, message: MessageOf<"append">)
     // Copy the entries' bodies: they are views into the received frame, which the log outlives.
     const copies = entries.slice(fresh).map((e) => ({ term: e.term, body: e.body.slice() }));
     const added = raft.append(copies);
-    raft.persist({ ...hardState, ...(truncated ? { truncateFrom: first } : {}), entries: added });
+    const batch = truncated ? { truncateFrom: first, entries: added } : { entries: added };
+    raft.persist(hardState.hardState ? { ...hardState, ...batch } : batch);
     raft.applyAt = raft.now;
   } else if (hardState.hardState) raft.persist(hardState);
   if (message.prevIndex >= base.index && match >= raft.commit) raft.continuedIn = term;

@@ -15,9 +15,24 @@
  * saves 2 MiB of resident memory per thread, and makes no measurable difference in speed.
  *
  * `--expose-gc` lets an idle thread shrink its heap (`garbage.ts`).
+ *
+ * A write passes through hundreds of functions, and through most of them only once. By default, V8
+ * would still be compiling them after 20,000 writes, so it starts after a fifth as many calls.
+ *
+ * V8 discards compiled code when it collects the layouts of the objects that the code handles, and
+ * between two writes no such object exists. So layouts outlive many collections, and the collection
+ * that V8 starts by itself in a pause, which keeps none, waits for a much longer pause.
  */
-export const UNCACHED_V8_FLAGS =
-  "--max-semi-space-size=8,--single-threaded-gc,--no-short-builtin-calls,--expose-gc";
+export const UNCACHED_V8_FLAGS = [
+  "--max-semi-space-size=8",
+  "--single-threaded-gc",
+  "--no-short-builtin-calls",
+  "--expose-gc",
+  "--invocation-count-for-maglev=100",
+  "--invocation-count-for-turbofan=500",
+  "--retain-maps-for-n-gc=100",
+  "--memory-reducer-delay-ms=90000",
+].join();
 
 /**
  * V8 flags for the program and its helper processes. They must all use the same flags, because the
