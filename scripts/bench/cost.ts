@@ -24,6 +24,8 @@ const CLIENTS = 64;
  * collects the garbage of its start.
  */
 const SETTLE_MS = 60_000;
+/** Time after which the runtime has compiled the code that an idle daemon runs. */
+const COMPILED_MS = 600_000;
 /**
  * The kernel counts processor time in steps of 10 ms, so an idle process is observed for a long
  * time.
@@ -111,6 +113,14 @@ function memoryOf([own, peer, , empty]: Sides): readonly (number | null)[] {
   return [own, peer, null, empty].map((side) => side && residentMiB(side.pid));
 }
 
+async function idle(when: string, standard: Sides, fast: Sides): Promise<void> {
+  const shares = await Promise.all([idleShares(standard), idleShares(fast)]);
+  print(`2 idle nodes, ${when}`, []);
+  compare("  % of a processor, standard", 2, shares[0]);
+  compare("  % of a processor, fast", 2, shares[1]);
+  compare("  memory, MiB", 0, memoryOf(standard));
+}
+
 async function status(socket: string): Promise<void> {
   const [own, bare] = [[], []] as [number[], number[]];
   // Tests start the executable through a shell and env(1), which the bare runtime would not need.
@@ -145,14 +155,14 @@ export async function benchCost(): Promise<void> {
       await closeAll();
     }
     const [standard, fast] = [await start(2, "standard"), await start(2, "fast", false)];
+    const compiledAt = performance.now() + COMPILED_MS;
     const loaded = await start(2, "standard");
     await fill(loaded);
     await pause(SETTLE_MS);
     compare("memory a minute after 30,000 new files, MiB", 0, memoryOf(loaded));
-    const shares = await Promise.all([idleShares(standard), idleShares(fast)]);
-    compare("2 idle nodes: % of a processor, standard", 2, shares[0]);
-    compare("  the same with the profile fast", 2, shares[1]);
-    compare("  memory, MiB", 0, memoryOf(standard));
+    await idle("in their second minute", standard, fast);
+    await pause(compiledAt - performance.now());
+    await idle("after ten minutes", standard, fast);
     await status(standard[0].leader.socket);
   } finally {
     await closeAll();
