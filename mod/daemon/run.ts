@@ -4,7 +4,6 @@
  *
  * @module
  */
-import process from "node:process";
 import { startApi, type ThreadedApi } from "../api/thread/api_thread.ts";
 import { RUNTIME_CIPHER, useCipher } from "../base/codec/seal.ts";
 import { isProblemCode, ProblemError, PROBLEMS } from "../base/problem/problem.ts";
@@ -19,7 +18,12 @@ import { goFirst, startWorker } from "../host/ffi/priority.ts";
 import { takeDirectoryLock } from "../host/linux/database/port.ts";
 import { readersSocket } from "../host/linux/process/run_directory.ts";
 import { groupId } from "../host/linux/fuse/group.ts";
-import { anonymousBytes, giveBackMemory, MemoryWatch } from "../host/linux/system/memory.ts";
+import {
+  anonymousBytes,
+  effortMs,
+  giveBackMemory,
+  MemoryWatch,
+} from "../host/linux/system/memory.ts";
 import { every } from "../host/linux/system/periodic.ts";
 import { Daemon } from "./daemon.ts";
 import { makeRunDirectory, makeStateDirectory } from "./lifecycle/identity.ts";
@@ -61,8 +65,10 @@ export async function runDaemon(
     ended.resolve(code);
   });
   daemon.recordings = recordings;
+  let isBroken = false;
   addEventListener("unhandledrejection", (event) => {
     event.preventDefault();
+    isBroken = true;
     say(`bug: ${describe(event.reason)}`);
     ended.resolve(70);
   });
@@ -97,7 +103,8 @@ export async function runDaemon(
     await service.close();
     Deno.removeSignalListener("SIGTERM", stop);
     Deno.removeSignalListener("SIGINT", stop);
-    await Promise.all([api.close(), daemon.record.close()]);
+    // A broken node may never answer the requests in progress, and its lease would expire meanwhile.
+    await Promise.all([isBroken || api.close(), daemon.record.close()]);
     lock.release();
   }
 }
@@ -138,19 +145,17 @@ class Service {
     const memory = new MemoryWatch();
     let shownEvent = -1;
     const show = () => {
-      shownEvent = daemon.newestEvent;
       const now = daemon.overview();
+      shownEvent = now.starting_ms === null ? daemon.newestEvent : -1;
       notifier.status(headline(now));
       return now;
     };
     const notify = () => {
       if (daemon.isAlive()) notifier.alive();
-      // Whatever changes the headline is logged, and the next sample would show it anyway.
+      // After the start, the headline rarely changes without an event; the next sample covers that.
       if (daemon.newestEvent !== shownEvent) show();
       daemon.look();
-      // The database's thread verifies its file after a burst of writes, which is no reason to wait.
-      const { user, system } = process.threadCpuUsage();
-      const spare = memory.look(anonymousBytes(), (user + system) / 1000);
+      const spare = memory.look(anonymousBytes(), effortMs());
       if (spare === "free") giveBackMemory(spare);
       else if (spare === "garbage") {
         api.rest();

@@ -238,7 +238,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
    * time to pass, so a routine event can leave the review to the next round.
    */
   get #isCalm(): boolean {
-    if (!this.#isFresh || this.#departure.begun || this.#manager.awaited.size > 0) return false;
+    const awaits = this.#manager.isDc && this.#manager.awaited.size > 0;
+    if (!this.#isFresh || this.#departure.begun || awaits) return false;
     const { self, spec } = this.#context;
     return spec.members.every(({ id }) => id === self || this.#healths.get(id)?.state === "online");
   }

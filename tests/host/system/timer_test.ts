@@ -90,13 +90,23 @@ Deno.test("an alarm rings neither for a setting that was replaced nor after it i
   assert.equal(rings, 0);
 });
 
-Deno.test("a program runs until its last timer has fired, and no longer", async () => {
+/** Runs a program with one timer; returns its exit code and its output. */
+async function runTimer(work: string): Promise<[number, string]> {
   const module = (path: string) => JSON.stringify(import.meta.resolve(`../../../mod/host/${path}`));
   const program = `
     import { Timer } from ${module("linux/system/timer.ts")};
     import { boottime } from ${module("ffi/pidfd.ts")};
-    new Timer(() => console.log("fired")).set(boottime() + 50);`;
+    addEventListener("unhandledrejection", (event) => event.preventDefault());
+    new Timer(() => { ${work} }).set(boottime() + 50);`;
   const { code, stdout } = await new Deno.Command(Deno.execPath(), { args: ["eval", program] })
     .output();
-  assert.deepEqual([code, new TextDecoder().decode(stdout)], [0, "fired\n"]);
+  return [code, new TextDecoder().decode(stdout)];
+}
+
+Deno.test("a program runs until its last timer has fired, and no longer", async () => {
+  assert.deepEqual(await runTimer('console.log("fired")'), [0, "fired\n"]);
+});
+
+Deno.test("an exception in a timer's work ends the program, even one that handles rejections", async () => {
+  assert.deepEqual(await runTimer('throw new Error("a bug")'), [1, ""]);
 });

@@ -30,11 +30,12 @@ export class Alarm {
     // Without a delay, the call would return at once instead of waiting.
     const { value } = Atomics.waitAsync(this.#word, 0, 0, Math.max(delayMs, 1));
     const wait = this.#wait = Promise.resolve(value);
-    void wait.then(() => {
+    // As with any timer, an exception is an uncaught error, which ends the program at once.
+    wait.then(() => {
       if (this.#wait !== wait) return;
       this.#wait = null;
       this.#ring();
-    });
+    }).catch(reportError);
   }
 
   /** Cancels the alarm. Until this is called, the program keeps running, even after a ring. */

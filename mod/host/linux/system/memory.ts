@@ -25,7 +25,7 @@ const GROWN_BYTES = 12 * 2 ** 20;
  */
 const REST_BYTES = 2 * 2 ** 20;
 /**
- * A process counts as idle if its main thread uses less CPU time than this between two checks. Only an idle
+ * A process counts as idle if its {@link effortMs} grows by less than this between two checks. Only an idle
  * process releases memory, because a busy one would need it again immediately.
  */
 const REST_MS = 200;
@@ -77,7 +77,7 @@ export class MemoryWatch {
 
   /**
    * Decides which memory to release to the kernel now; null if none. Called every few seconds with
-   * {@link anonymousBytes} and the main thread's processor time so far.
+   * {@link anonymousBytes} and {@link effortMs}.
    */
   look(resident: number, spentMs: number): Spare | null {
     const rests = resident - this.#seen < REST_BYTES && spentMs - this.#spentMs < REST_MS;
@@ -103,6 +103,16 @@ export class MemoryWatch {
 export function anonymousBytes(): number {
   const kib = /^RssAnon:\s+(\d+) kB$/m.exec(readableText("/proc/self/status") ?? "")?.[1];
   return kib === undefined ? Deno.memoryUsage().rss : 1024 * Number(kib);
+}
+
+/**
+ * The processor time of this thread so far, and a quarter of that of the others. After a burst of
+ * writes, the database's thread verifies its file in slices, which does not make the process busy.
+ */
+export function effortMs(): number {
+  const [own = 0, all = 0] = [process.threadCpuUsage(), process.cpuUsage()]
+    .map(({ user, system }) => (user + system) / 1000);
+  return own + (all - own) / 4;
 }
 
 /** A range of addresses in a process. */
