@@ -24,13 +24,13 @@ const CLIENTS = 64;
  * collects the garbage of its start.
  */
 const SETTLE_MS = 60_000;
-/** Time after which the runtime has compiled the code that an idle daemon runs. */
-const COMPILED_MS = 600_000;
+/** Time after which the runtime has compiled most of the code that an idle daemon runs. */
+const COMPILED_MS = 1_200_000;
 /**
  * The kernel counts processor time in steps of 10 ms, so an idle process is observed for a long
  * time.
  */
-const IDLE_MS = 40_000;
+const IDLE_MS = 60_000;
 const STATUS_RUNS = 41;
 
 /** The columns: pentad, etcd (null if it is not installed), the skeleton, the empty program. */
@@ -162,7 +162,7 @@ export async function benchCost(): Promise<void> {
     compare("memory a minute after 30,000 new files, MiB", 0, memoryOf(loaded));
     await idle("in their second minute", standard, fast);
     await pause(compiledAt - performance.now());
-    await idle("after ten minutes", standard, fast);
+    await idle("after 20 minutes", standard, fast);
     await status(standard[0].leader.socket);
   } finally {
     await closeAll();
