@@ -25,7 +25,7 @@ import { noticesIn, packagesOf, sourceSeconds } from "./build/packages/packages.
 import { isVersion, ownTarget, runtimeFault, targetNamed } from "./build/target.ts";
 import { unpackingFile } from "./build/unpacking.ts";
 import { WORKERS } from "./build/workers.ts";
-import { V8_FLAGS } from "../mod/host/linux/system/runtime_flags.ts";
+import { DAEMON_V8_FLAGS, V8_FLAGS } from "../mod/host/linux/system/runtime_flags.ts";
 import { parseArguments } from "./usage.ts";
 
 const ROOT = new URL("..", import.meta.url).pathname.replace(/\/$/, "");
@@ -59,8 +59,8 @@ async function compile(): Promise<string | null> {
   await Deno.remove(fresh).catch(() => {});
   const { success, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [
-      ...["compile", "-A", "--no-check", `--v8-flags=${V8_FLAGS}`, "--target", target.name],
-      ...[...include, "--output", fresh, "main.ts"],
+      ...["compile", "-A", "--no-check", `--v8-flags=${V8_FLAGS},${DAEMON_V8_FLAGS}`],
+      ...["--target", target.name, ...include, "--output", fresh, "main.ts"],
     ],
     env: { NO_COLOR: "1" },
     cwd: ROOT,

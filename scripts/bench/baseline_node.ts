@@ -19,7 +19,7 @@ import { LAZY_BESIDE_MS } from "../../mod/config/persist/persist_driver.ts";
 import { hostCipher } from "../../mod/host/ffi/host_cipher.ts";
 import { type ProfileName, profileNamed, type Timing, timingOf } from "../../mod/base/timing.ts";
 import { fileLibrary, O_CLOEXEC, O_DSYNC, O_RDWR } from "../../mod/host/ffi/file.ts";
-import { V8_FLAGS } from "../../mod/host/linux/system/runtime_flags.ts";
+import { DAEMON_V8_FLAGS, V8_FLAGS } from "../../mod/host/linux/system/runtime_flags.ts";
 import type { Role } from "./baseline_threads.ts";
 import type { Measured, Writer } from "./commits.ts";
 
@@ -55,7 +55,7 @@ export async function startBaseline(
       "run",
       "-A",
       "--no-check",
-      `--v8-flags=${V8_FLAGS}`,
+      `--v8-flags=${V8_FLAGS},${DAEMON_V8_FLAGS}`,
       SELF,
       folder,
       form,

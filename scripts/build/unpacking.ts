@@ -8,7 +8,11 @@
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { tar, type TarFile } from "../../mod/cli/bundle/tar.ts";
-import { UNCACHED_V8_FLAGS, V8_FLAGS } from "../../mod/host/linux/system/runtime_flags.ts";
+import {
+  DAEMON_V8_FLAGS,
+  UNCACHED_V8_FLAGS,
+  V8_FLAGS,
+} from "../../mod/host/linux/system/runtime_flags.ts";
 import { BUNDLE_DAEMON, BUNDLE_MAIN, BUNDLE_STATUS, BUNDLE_WITNESS, filesBelow } from "./bundle.ts";
 import type { NpmPackage } from "./npm_packages.ts";
 
@@ -146,7 +150,7 @@ esac
 case "$#:\${1-}:\${2-}:\${3-}" in
   1:daemon:: | 3:daemon:--settings:[!-]*)
     main=${BUNDLE_DAEMON}
-    flags="--no-code-cache --v8-flags=${UNCACHED_V8_FLAGS}"
+    flags="--no-code-cache --v8-flags=${UNCACHED_V8_FLAGS},${DAEMON_V8_FLAGS}"
     ;;
 esac
 exec "$dir/deno" run -A --quiet --no-check --cached-only $flags "$dir/$main" "$@"

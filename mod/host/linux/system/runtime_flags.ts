@@ -15,6 +15,13 @@
  * saves 2 MiB of resident memory per thread, and makes no measurable difference in speed.
  *
  * `--expose-gc` lets an idle thread shrink its heap (`garbage.ts`).
+ */
+export const UNCACHED_V8_FLAGS =
+  "--max-semi-space-size=8,--single-threaded-gc,--no-short-builtin-calls,--expose-gc";
+
+/**
+ * Further V8 flags for the daemon. The other programs would only need more memory with them, but a
+ * linked executable has one set of flags for all.
  *
  * A write passes through hundreds of functions, and through most of them only once. By default, V8
  * would still be compiling them after 20,000 writes, so it starts after a fifth as many calls.
@@ -23,11 +30,7 @@
  * between two writes no such object exists. So layouts outlive many collections, and the collection
  * that V8 starts by itself in a pause, which keeps none, waits for a much longer pause.
  */
-export const UNCACHED_V8_FLAGS = [
-  "--max-semi-space-size=8",
-  "--single-threaded-gc",
-  "--no-short-builtin-calls",
-  "--expose-gc",
+export const DAEMON_V8_FLAGS = [
   "--invocation-count-for-maglev=100",
   "--invocation-count-for-turbofan=500",
   "--retain-maps-for-n-gc=100",
