@@ -1,6 +1,12 @@
 /** Network addresses as users write them: `HOST:PORT`, IPv6 as `[ADDRESS]:PORT`. @module */
 import { parseIp } from "./ip.ts";
 
+/**
+ * Maximum length of a socket's path: sockaddr_un.sun_path holds 108 bytes, including the
+ * terminating zero (unix(7)).
+ */
+export const SOCKET_PATH_BYTES_MAX = 107;
+
 /** A host and a port. */
 export interface Address {
   readonly hostname: string;

@@ -6,7 +6,7 @@
  * @module
  */
 import * as z from "zod";
-import { isWildcard, parseAddress } from "./address.ts";
+import { isWildcard, parseAddress, SOCKET_PATH_BYTES_MAX } from "./address.ts";
 import { LINKS_MAX } from "./cluster/cluster.ts";
 import { isNodeName } from "./id.ts";
 import { type JsonPath, parseJsonPlaces } from "./text/json_places.ts";
@@ -22,11 +22,6 @@ export const SETTINGS_BYTES_MAX = 64 * 1024;
 export const DISKS_MAX = 8;
 /** Maximum length of a path (PATH_MAX in linux/limits.h). */
 const PATH_BYTES_MAX = 4096;
-/**
- * Maximum length of a socket's path: sockaddr_un.sun_path holds 108 bytes, including the
- * terminating zero (unix(7)).
- */
-export const SOCKET_PATH_BYTES_MAX = 107;
 /** Minimum length of a token; a shorter one could be guessed. */
 export const TOKEN_CHARACTERS_MIN = 16;
 const TOKEN_CHARACTERS_MAX = 256;

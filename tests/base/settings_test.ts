@@ -3,15 +3,11 @@
  * probably meant.
  */
 import assert from "node:assert/strict";
+import { SOCKET_PATH_BYTES_MAX } from "../../mod/base/address.ts";
 import fc from "fast-check";
 import { parseJsonPlaces } from "../../mod/base/text/json_places.ts";
 import { ProblemError } from "../../mod/base/problem/problem.ts";
-import {
-  DISKS_MAX,
-  parseSettings,
-  SETTINGS_BYTES_MAX,
-  SOCKET_PATH_BYTES_MAX,
-} from "../../mod/base/settings.ts";
+import { DISKS_MAX, parseSettings, SETTINGS_BYTES_MAX } from "../../mod/base/settings.ts";
 
 const GOOD = `{
   "name": "nodeA",

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { SOCKET_PATH_BYTES_MAX } from "../../base/address.ts";
 import { type ProblemCode, ProblemError, PROBLEMS } from "../../base/problem/problem.ts";
 import { Silence } from "./idle_timeout.ts";
 import { getOver, type Head, type SocketAnswer } from "./socket_get.ts";
@@ -46,12 +47,6 @@ const READ_LIMIT_MS = 10_000;
  * are missed, the daemon is hung.
  */
 const STREAM_LIMIT_MS = 45_000;
-
-/**
- * The size of `sun_path`, less its final zero byte (unix(7)). It is not imported from the settings,
- * because loading their schema would slow down `pentad status`.
- */
-const SOCKET_PATH_BYTES_MAX = 107;
 
 /** How to reach a daemon. */
 export type Target =
