@@ -1,4 +1,5 @@
 /** The state of each core in the status document. Pure. @module */
+import { counted } from "../base/text/counted.ts";
 import { formatCrc } from "../base/codec/checksum.ts";
 import { formerName, nameOf } from "../base/cluster/cluster.ts";
 import { formatMillis } from "../base/time.ts";
@@ -15,7 +16,7 @@ export function streamsOf(source: StatusSource, view: View): StreamStatus[] {
     configOf(source, view),
     haOf(source),
     storageOf(source),
-    { name: "join", state: "idle", now: `${members.length} members` },
+    { name: "join", state: "idle", now: counted(members.length, "member") },
   ];
 }
 

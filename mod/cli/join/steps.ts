@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { counted } from "../../base/text/counted.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { needPrograms, scanHostKeys, type SshTarget } from "../../host/linux/net/ssh.ts";
 import {
@@ -230,7 +231,7 @@ async function copyTree(work: JoinWork): Promise<string> {
   refuseConflicts(files, work.copy);
   return files.length === 0
     ? "no file on this host conflicts with the tree"
-    : `${files.length} files from this host will be added to the tree`;
+    : `${counted(files.length, "file")} from this host will be added to the tree`;
 }
 
 async function mergeFiles(work: JoinWork): Promise<string> {
@@ -247,7 +248,8 @@ async function mergeFiles(work: JoinWork): Promise<string> {
   }
   const moved = here.mount === null ? null : retireKept(here.mount);
   if (moved === null) return "there are no files to copy";
-  return `${files.length} files are in the tree; the old directory is now "${moved}"`;
+  const added = files.length === 1 ? "1 file is" : `${files.length} files are`;
+  return `${added} in the tree; the old directory is now "${moved}"`;
 }
 
 async function untilVoter({ cli }: JoinWork): Promise<string> {

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { counted } from "../../base/text/counted.ts";
 import { COMMANDS_FILE } from "../../base/tree_paths.ts";
 import type { AddressChange, Addresses, ReaddressRequest } from "../../api/node/membership_node.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
@@ -55,7 +56,8 @@ export async function renameMember(
   if (files.length > 0) {
     const some = files.slice(0, NAMED_MAX).join(", ");
     throw refuse(
-      `"${folder}" contains ${files.length} files (${some}): move them to another node first`,
+      `"${folder}" contains ${counted(files.length, "file")} (${some}): ` +
+        "move its contents to another node first",
     );
   }
   if (name === to) return;

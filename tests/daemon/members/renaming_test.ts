@@ -36,7 +36,7 @@ Deno.test("a member is renamed only if nothing refers to it, and changes its add
     const guest = "/v1/config/nodes/nodeC/qemu-server/100.conf";
     const headers = { "If-None-Match": "*" };
     assert.equal((await a.api("PUT", guest, { body: "name: g\n", headers })).status, 201);
-    await refused(["nodeC", "nodeX"], /"nodes\/nodeC" contains 1 files .*100\.conf/);
+    await refused(["nodeC", "nodeX"], /"nodes\/nodeC" contains 1 file .*100\.conf/);
     const etag = (await a.api("GET", guest)).headers.get("ETag") ?? "";
     assert.ok((await a.api("DELETE", guest, { headers: { "If-Match": etag } })).ok);
     await a.run("ha", "add", "exec:web", "--command", "sleep 1000");

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { counted } from "../../../base/text/counted.ts";
 import { txnText } from "../../../base/id.ts";
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { BackupReport, RestoreReport } from "../../../api/node/running_node.ts";
@@ -24,7 +25,7 @@ export function exportCommand(cli: Cli): CommandUnknownOpts {
       const answer = { schema: "pentad.exported/1", directory, at: index, files, directories };
       if (cli.print.format === "json") return cli.print.json(answer);
       const txn = txnText(index);
-      cli.print.note(`exported ${files} files as of txn_id=${txn} into "${directory}"`);
+      cli.print.note(`exported ${counted(files, "file")} as of txn_id=${txn} into "${directory}"`);
     });
 }
 
