@@ -17,11 +17,10 @@
  *
  * @module
  */
-import { profileNamed } from "../mod/base/timing.ts";
 import { type ClusterShape, TAIL_MODES, type TailMode } from "../mod/sim/mod.ts";
 import { describe, flagsOf, planOf, playSeed, tellSeed } from "./sim/seed.ts";
 import type { SeedAsk, SeedResult, SeedSums } from "./sim/seed.ts";
-import { parseArguments, refuseArguments } from "./usage.ts";
+import { parseArguments, profileArgument, refuseArguments } from "./usage.ts";
 
 const { values } = parseArguments({
   options: {
@@ -45,7 +44,7 @@ const switches = values.switches ? { switches: true } : {};
 const tail = tailModeNamed(values.tail ?? (crowd || groups ? "off" : "some"));
 const first = Number(values.seed);
 const count = Number(values.count);
-const profile = profileNamed(values.profile);
+const profile = profileArgument(values.profile);
 const shapes: readonly ClusterShape[] = values.usual
   ? [{ nodes: 3, witness: false, profile }, { nodes: 2, witness: true, profile }]
   : [{ nodes: Number(values.nodes), witness: values.witness, profile, ...switches }];

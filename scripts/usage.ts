@@ -6,6 +6,7 @@
  */
 import { parseArgs, type ParseArgsConfig } from "node:util";
 import { EXIT } from "../mod/base/problem/exit.ts";
+import { PROFILE_NAMES, type ProfileName } from "../mod/base/timing.ts";
 
 /** Prints the usage and exits if the arguments ask for it. Call it before the script does anything. */
 export function answerHelp(): void {
@@ -20,6 +21,12 @@ export function answerHelp(): void {
 export function refuseArguments(why: string): never {
   console.error(`error: ${why}\n--help shows the usage`);
   Deno.exit(EXIT.usage);
+}
+
+/** Returns the timing profile that `--profile` names; exits if there is none. */
+export function profileArgument(name: string): ProfileName {
+  return PROFILE_NAMES.find((each) => each === name) ??
+    refuseArguments(`--profile takes one of: ${PROFILE_NAMES.join(", ")}`);
 }
 
 /** Parses the script's arguments; exits if they ask for help, or are wrong. */

@@ -12,7 +12,6 @@
  *
  * @module
  */
-import { profileNamed } from "../../mod/base/timing.ts";
 import {
   drawRemote,
   drawTieBreak,
@@ -24,7 +23,7 @@ import {
   type TieBreakShape,
 } from "../../mod/sim/mod.ts";
 import { playSeries, withoutEach } from "./series.ts";
-import { parseArguments } from "../usage.ts";
+import { parseArguments, profileArgument } from "../usage.ts";
 
 const { values } = parseArguments({
   options: {
@@ -47,7 +46,7 @@ const { values } = parseArguments({
  * witness.
  */
 const SHAPES = [[2, 1], [2, 3], [2, 3], [2, 2], [3, 1], [2, 3], [3, 3], [4, 2]] as const;
-const profile = profileNamed(values.profile);
+const profile = profileArgument(values.profile);
 
 function shapeOf(seed: number): TieBreakShape {
   if (values.remote) return { nodes: 2, disks: 1, witness: true, home: true, profile };

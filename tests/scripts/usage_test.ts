@@ -31,6 +31,7 @@ Deno.test("a task refuses a wrong argument without a stack trace", async () => {
     ...["ok", "test", "sim", "blackbox", "build", "bench"].map((name) => [name, "--nonsense"]),
     ["test", "--seeds", "many"],
     ["sim", "--tail", "long"],
+    ["sim", "--profile", "nonsense"],
     ["mutants", "--every", "other"],
   ];
   for (const [name, ...words] of cases) {
