@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { type Context, Hono } from "hono";
+import { Hono } from "hono";
 import { encodeText, toHex } from "../base/codec/bytes.ts";
 import { type Problem, problem, ProblemError } from "../base/problem/problem.ts";
 import { equalSecrets, sha256 } from "../base/codec/seal.ts";
@@ -16,7 +16,9 @@ import { readerFault } from "./http/readers.ts";
 import { openapi } from "./openapi.ts";
 import { problemOf, problemResponse } from "./http/problem_json.ts";
 import {
+  type Call,
   json,
+  JSON_TYPE,
   type JsonReply,
   mediaTypesOf,
   NOTHING,
@@ -46,6 +48,7 @@ const API_VERSION = "1";
  */
 export const CHANGES_MAX = 128;
 const REASON_CHARACTERS_MAX = 200;
+const NO_PARAMETERS = {};
 const REQUEST_ID = /^[0-9a-f]{16}$/;
 
 export interface AppOptions {
@@ -99,9 +102,11 @@ export function createApp(node: RunningNode, options: AppOptions = {}): Hono {
   const routes = allRoutes();
   for (const each of routes) {
     const path = each.path.replace(/\/\{path\}$/, "/*").replace(/\{(\w+)\}/g, ":$1");
+    const hasParameters = path.includes(":");
     app.on(each.method, path, async (context) => {
       const began = performance.now();
-      const answer = await handle(each, context, shared);
+      const parameters = hasParameters ? context.req.param() : NO_PARAMETERS;
+      const answer = await handle(each, { request: context.req.raw, parameters }, shared);
       return mark(answer, () => node.stamp(each.stampAgeMs ?? performance.now() - began));
     });
   }
@@ -132,15 +137,13 @@ export function allRoutes(): readonly Route[] {
 
 async function handle(
   each: Route,
-  context: Context,
+  { request, parameters }: Pick<Call<unknown, unknown>, "request" | "parameters">,
   shared: Shared,
 ): Promise<Response | JsonReply> {
-  const request = context.req.raw;
   const { id: requestId, own: mayBeRetry } = requestIdOf(request);
   const query = readQuery(request.url, each.query ?? NOTHING);
   mustAccept(request, each);
   const reason = reasonOf(request);
-  const parameters = context.req.param() as Record<string, string>;
   const weight = each.method === "GET" ? 0 : 1;
   if (weight > 0 && shared.changes >= CHANGES_MAX) {
     throw new ProblemError("api.busy", `${CHANGES_MAX} changes are already in progress`);
@@ -175,7 +178,7 @@ async function handle(
 }
 
 function mustAccept(request: Request, each: Route): void {
-  const header = request.headers.get("Accept");
+  const header = request.headers.get("accept");
   if (header === null || accepts(header, mediaTypesOf(each))) return;
   throw new ProblemError(
     "api.not-acceptable",
@@ -263,24 +266,28 @@ function tokenFault(header: string | null, token: string): Problem | null {
  */
 function mark(answer: Response | JsonReply, stamp: () => Stamp): Response {
   if (!(answer instanceof Response)) {
-    const { value, status, headers } = answer;
-    setStamp(stamp, (name, text) => headers[name] = text);
-    return json(value, status, headers);
+    const headers = stampHeaders(stamp);
+    headers.ETag = answer.etag;
+    headers["Content-Type"] = JSON_TYPE;
+    return new Response(answer.text, { status: answer.status, headers });
   }
   // A client without a valid token learns nothing about the node.
-  if (answer.status !== 401) setStamp(stamp, (name, text) => answer.headers.set(name, text));
+  if (answer.status === 401) return answer;
+  for (const [name, text] of Object.entries(stampHeaders(stamp))) answer.headers.set(name, text);
   return answer;
 }
 
-function setStamp(stamp: () => Stamp, set: (name: string, text: string) => void): void {
+function stampHeaders(stamp: () => Stamp): Record<string, string> {
   try {
-    const { node: name, quorate, version } = stamp();
-    set("Pentad-Node", name ?? "-");
-    set("Pentad-Quorate", String(quorate));
-    set("Pentad-Config-Version", String(version));
+    const { node, quorate, version } = stamp();
+    return {
+      "Pentad-Node": node ?? "-",
+      "Pentad-Quorate": String(quorate),
+      "Pentad-Config-Version": String(version),
+    };
   } catch {
     // The node's status is unavailable. That must not fail the request, because the status headers
     // are only informational.
-    set("Pentad-Node", "-");
+    return { "Pentad-Node": "-" };
   }
 }

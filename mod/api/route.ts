@@ -116,13 +116,13 @@ export const NOTHING = z.strictObject({});
 export const DONE = z.strictObject({ schema: z.literal("pentad.done/1"), done: z.literal(true) });
 
 /**
- * The arguments of {@link json}, for the routes that are called most often. The server adds its own
+ * A JSON response that has not been built yet, for the routes that are called most often. The server adds its own
  * headers before it builds the response, because the runtime builds a changed response twice.
  */
 export interface JsonReply {
-  readonly value: unknown;
+  readonly text: string;
   readonly status: number;
-  readonly headers: Record<string, string>;
+  readonly etag: string;
 }
 
 /** Returns an HTTP response that contains `value` as JSON. */

@@ -28,15 +28,26 @@ export function after(at: Instant, ms: Millis): Instant {
   return (at + ms) as Instant;
 }
 
+/** Chooses one of several instants. A wrapper around `Math.min` would build a list at each call. */
+type Choice = (...instants: readonly Instant[]) => Instant;
+
 /** The earliest of several instants; `NEVER` if there are none. */
-export function earliest(...instants: readonly Instant[]): Instant {
-  return Math.min(...instants) as Instant;
+export const earliest = Math.min as unknown as Choice;
+
+/** The earliest instant that `instantOf` returns for a value of the map; `NEVER` if it is empty. */
+export function earliestOf<Value>(
+  map: ReadonlyMap<unknown, Value>,
+  instantOf: (value: Value) => Instant,
+): Instant {
+  // Every event asks for every deadline, and most of the maps are empty.
+  if (map.size === 0) return NEVER;
+  let first = NEVER;
+  for (const value of map.values()) first = earliest(first, instantOf(value));
+  return first;
 }
 
 /** The latest of several instants; `EPOCH` if there are none. */
-export function latest(...instants: readonly Instant[]): Instant {
-  return Math.max(...instants) as Instant;
-}
+export const latest = Math.max as unknown as Choice;
 
 /** Formats a duration for display, for example `840 ms`, `4.2 s`, `1 m 32 s` or `3 h 05 m`. */
 export function formatMillis(ms: Millis): string {

@@ -62,6 +62,11 @@ export class NodeRequests {
   readonly #waiting = new ShortLivedMap<Tag, Waiting>();
   /** Writes received in this turn of the event loop; they are proposed together when it ends. */
   #gathered: Proposal[] = [];
+  /**
+   * True if the last writes were proposed together. Their clients are answered together, so the
+   * first one to return is followed by the others.
+   */
+  #wasGroup = false;
   #next = 1;
   #looking: ReturnType<typeof setTimeout> | undefined;
   /** Why the node no longer answers requests; null while it does. */
@@ -121,23 +126,24 @@ export class NodeRequests {
       reason: ask.reason,
       time: Math.floor(Date.now() / 1000),
     };
-    const propose = (tag: Tag) => this.#propose({ tag, transaction });
+    const propose = (tag: Tag) => this.#propose(tag, transaction);
     return this.#outcomeIn(await this.#wait(propose, "config.unknown-outcome"));
   }
 
   /**
-   * Proposes a write, immediately if no other request is waiting. Otherwise all writes that arrive
+   * Proposes a write, immediately if it seems to be the only one. Otherwise all writes that arrive
    * in one turn of the event loop are proposed together: the log, the disk and the peers handle
    * them as one, at little extra cost.
    */
-  #propose(proposal: Proposal): void {
-    if (this.#waiting.size === 1) {
-      return this.#runtime.request({ request: "config.propose", ...proposal });
+  #propose(tag: Tag, transaction: Transaction): void {
+    if (this.#waiting.size === 1 && !this.#wasGroup) {
+      return this.#runtime.request({ request: "config.propose", tag, transaction });
     }
-    this.#gathered.push(proposal);
+    this.#gathered.push({ tag, transaction });
     if (this.#gathered.length > 1) return;
     setImmediate(() => {
       const proposals = this.#gathered.splice(0);
+      this.#wasGroup = proposals.length > 1;
       this.#runtime.request({ request: "config.propose-all", proposals });
     });
   }

@@ -15,6 +15,7 @@ export interface TcpListener {
 /** The callbacks of one connection. */
 export interface TcpEvents {
   onOpen?(): void;
+  /** `bytes` may be a view of a larger buffer. */
   onData(bytes: Uint8Array): void;
   /** Called exactly once, when the connection has ended or could not be opened. */
   onClose(): void;

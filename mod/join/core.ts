@@ -95,7 +95,7 @@ export class JoinCore implements Core<JoinEvent, JoinEffect> {
   }
 
   deadline(): Instant {
-    return earliest(this.#renewal.deadline(), ...this.#tickets.ends());
+    return earliest(this.#renewal.deadline(), this.#tickets.deadline());
   }
 
   /**

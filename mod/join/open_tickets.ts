@@ -13,7 +13,7 @@
 import type { Member } from "../base/cluster/cluster.ts";
 import type { TicketState } from "../base/cluster/ticket_state.ts";
 import { type Problem, problem } from "../base/problem/problem.ts";
-import type { Instant } from "../base/time.ts";
+import { earliestOf, type Instant } from "../base/time.ts";
 import type { Hello } from "./wire.ts";
 
 /** Maximum number of valid tickets. */
@@ -43,12 +43,13 @@ export class OpenTickets {
   readonly #tickets = new Map<string, Ticket>();
 
   dropExpired(now: Instant): void {
+    if (this.#tickets.size === 0) return;
     for (const [id, ticket] of this.#tickets) if (ticket.expires <= now) this.#tickets.delete(id);
   }
 
-  /** The expiry time of each ticket. */
-  ends(): Instant[] {
-    return [...this.#tickets.values()].map(({ expires }) => expires);
+  /** When the next ticket expires. */
+  deadline(): Instant {
+    return earliestOf(this.#tickets, ({ expires }) => expires);
   }
 
   /**

@@ -52,6 +52,8 @@ export interface MountOptions {
   readonly onLost: (why: string) => void;
 }
 
+/** Steps that take less time are not reported. */
+const REPORTED_STEP_MS = 1;
 const CONFIG_TICK: NodeEvent = { stream: "config", event: { kind: "tick" } };
 
 /** Runs one node. */
@@ -363,7 +365,7 @@ export class NodeRuntime {
       if (this.#stopped) break;
       const ended = clock.now();
       this.#core.settled(began, ended);
-      if (ended > began) this.#options.onStep?.(nameOf(event), ended - began);
+      if (ended - began >= REPORTED_STEP_MS) this.#options.onStep?.(nameOf(event), ended - began);
       // A follower applies committed entries while the disk writes the new ones; a timer for that
       // would cost more than the work.
       if (this.#inbox.length === 0 && this.#core.config.isApplyDue) this.#inbox.push(CONFIG_TICK);

@@ -58,7 +58,7 @@ export interface RuntimeOptions extends KeyRing {
   /** Called when another member becomes reachable again. */
   readonly onConnected?: (node: NodeId) => void;
   readonly onSaying?: (saying: Saying) => void;
-  /** Reports how long the cores took to process an event, including carrying out its effects. */
+  /** Reports an event that took the cores a millisecond or more, including its effects. */
   readonly onStep?: (what: string, ms: Millis) => void;
   /** Called when the node has started. */
   readonly onReady?: () => void;

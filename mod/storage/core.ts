@@ -9,7 +9,7 @@ import type { Core } from "../base/core.ts";
 import type { NodeId } from "../base/id.ts";
 import { Prng } from "../base/prng.ts";
 import { type Reason, reason } from "../base/reason.ts";
-import { after, earliest, EPOCH, type Instant, latest, NEVER } from "../base/time.ts";
+import { after, earliest, EPOCH, type Instant, latest } from "../base/time.ts";
 import type { Fact, Request } from "../streams.ts";
 import { StorageContext } from "./context.ts";
 import type { StorageEffect, StorageEvent, StorageOptions, StorageView } from "./events.ts";
@@ -114,8 +114,8 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
   }
 
   deadline(): Instant {
-    const luns = this.#luns.map((lun) => lun.deadline());
-    const due = earliest(NEVER, this.#procedures.deadline(), this.#witness.deadline(), ...luns);
+    let due = earliest(this.#procedures.deadline(), this.#witness.deadline());
+    for (const lun of this.#luns) due = earliest(due, lun.deadline());
     return latest(due, this.#context.now());
   }
 

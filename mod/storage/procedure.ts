@@ -65,7 +65,7 @@ export class Procedures {
 
   /** The earliest time at which a paused sequence of disk calls is due to resume. */
   deadline(): Instant {
-    return earliest(NEVER, ...this.#pauses.map(({ at }) => at));
+    return this.#pauses.reduce((first, { at }) => earliest(first, at), NEVER);
   }
 
   #take(running: Running, next: IteratorResult<ProcedureStep, void>): void {

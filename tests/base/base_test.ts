@@ -97,6 +97,23 @@ Deno.test("text survives a schema round trip, even with a leading byte order mar
   }
 });
 
+Deno.test("Reader.name() reuses the previous name only for the same UTF-8", () => {
+  const names = schema.list(schema.text(8), 20);
+  fc.assert(fc.property(fc.array(fc.constantFrom("", "a", "ab", "ac", "é", "Ã©")), (texts) => {
+    assert.deepEqual(schema.decode(names, schema.encode(names, texts)), texts);
+  }));
+  // "é", and then its code in Latin-1, which is not UTF-8.
+  assert.equal(schema.decode(names, Uint8Array.of(0, 2, 0, 2, 0xc3, 0xa9, 0, 1, 0xe9)), null);
+});
+
+Deno.test("a struct may have any text as the name of a field or of a case", () => {
+  const odd = '"); throw 1; //\n${x}\\';
+  const shape = schema.union({ [odd]: [1, schema.struct({ [odd]: schema.u8 })] }, `${odd}2`);
+  const value = { [`${odd}2`]: odd, [odd]: 7 };
+  assert.deepEqual(schema.decode(shape, Uint8Array.of(1, 7)), value);
+  assert.deepEqual(schema.encode(shape, value as never), Uint8Array.of(1, 7));
+});
+
 Deno.test("Writer matches DataView, and Reader reads its output from any offset", () => {
   const u32 = fc.integer({ min: 0, max: 0xffffffff });
   const u64 = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));

@@ -231,7 +231,7 @@ async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<
   const { index, crc32 } = await propose(call, { expect, operations });
   const txn = txnText(index);
   const value = { schema: "pentad.change/1", txn_id: txn, version: index, crc32 };
-  return { value, status, headers: { ETag: etagOf(index) } };
+  return { text: `${JSON.stringify(value)}\n`, status, etag: etagOf(index) };
 }
 
 function mustBeBelowRoot(path: string): string {

@@ -20,6 +20,11 @@ import { SharedQueue } from "./shared_queue.ts";
 import { encodeChange, readSuccesses } from "./short_changes.ts";
 
 const NO_STAMP: Stamp = { node: null, quorate: false, version: 0 };
+/**
+ * The node's thread is woken at the latest after this many changes. Otherwise many clients would
+ * fall into step, and each thread and node would wait for the one before it to finish them all.
+ */
+const GROUP_MAX = 16;
 
 /** The connection between a {@link FarNode} and the node's thread. */
 export interface Line {
@@ -36,7 +41,8 @@ export class FarNode implements RunningNode {
   readonly #lock: Int32Array;
   readonly #waiting = new ShortLivedMap<number, PromiseWithResolvers<unknown>>();
   readonly #changes: SharedQueue;
-  #isWaking = false;
+  /** Number of changes in the queue for which the node's thread has not been woken yet. */
+  #unannounced = 0;
   readonly #watching = new Map<number, () => void>();
   /** Listeners for new events. */
   readonly #readers = new Set<() => void>();
@@ -119,23 +125,22 @@ export class FarNode implements RunningNode {
 
   /**
    * Sends a configuration change to the node's thread. If other calls are pending, that thread is
-   * woken only once for all changes from the same turn of the event loop.
+   * woken only once for a group of changes from the same turn of the event loop.
    */
   readonly change: RunningNode["change"] = (ask) => {
     const [id, outcome] = this.#expect();
     const short = encodeChange(id, ask);
     if (short === null || !this.#changes.push(short)) {
       this.#line.post({ kind: "call", id, call: { part: "node", name: "change", args: [ask] } });
-    } else if (this.#waiting.size === 1) this.#changes.wake();
-    else if (!this.#isWaking) {
-      this.#isWaking = true;
-      setImmediate(() => {
-        this.#isWaking = false;
-        this.#changes.wake();
-      });
-    }
+    } else if (this.#waiting.size === 1 || ++this.#unannounced === GROUP_MAX) this.#announce();
+    else if (this.#unannounced === 1) setImmediate(() => this.#announce());
     return outcome as Promise<Outcome>;
   };
+
+  #announce(): void {
+    this.#unannounced = 0;
+    this.#changes.wake();
+  }
 
   readonly exportTree: RunningNode["exportTree"] = async (at) =>
     this.#pulled(await this.#askStream("exportTree", at) as FarStream);

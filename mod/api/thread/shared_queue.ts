@@ -8,6 +8,7 @@
  * @module
  */
 import { setImmediate } from "node:timers";
+import { MESSAGE_SLABS } from "../../base/codec/slabs.ts";
 
 /** A power of two, so that a counter's position in the ring stays the same when it wraps. */
 export const RING_BYTES = 64 * 1024;
@@ -51,7 +52,7 @@ export class SharedQueue {
 
   /**
    * Passes on whatever has been pushed, until {@link close}: each time one or more whole messages,
-   * back to back, in a buffer of their own.
+   * back to back, in an array of their own.
    */
   listen(onMessages: (bytes: Uint8Array) => void): void {
     const look = () => {
@@ -75,7 +76,7 @@ export class SharedQueue {
   }
 
   #take(read: number, length: number): Uint8Array {
-    const bytes = new Uint8Array(length);
+    const bytes = MESSAGE_SLABS.allocate(length);
     const at = read & (RING_BYTES - 1);
     const first = Math.min(length, RING_BYTES - at);
     bytes.set(this.#ring.subarray(at, at + first));

@@ -21,6 +21,8 @@ const SHORT_BYTES = 64;
 const ASCII_END = 0x80;
 const [ZERO, NINE, SMALL_A] = [48, 57, 97] as const;
 const EMPTY = new Uint8Array(0);
+/** Converts between a double and its two halves. */
+const DOUBLE = new DataView(new ArrayBuffer(8));
 /** For each length, a reusable list for the character codes of a short name. */
 const CODES: number[][] = [];
 
@@ -130,6 +132,8 @@ export class Reader {
   readonly #bytes: Uint8Array;
   #at = 0;
   #failed = false;
+  /** The last name that was read. A transaction repeats its path, which then needs one string. */
+  #name = "";
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
@@ -184,8 +188,9 @@ export class Reader {
 
   f64(): number {
     if (!this.#take(8)) return 0;
-    const { buffer, byteOffset } = this.#bytes;
-    return new DataView(buffer, byteOffset + this.#at - 8, 8).getFloat64(0);
+    DOUBLE.setUint32(0, this.#word(-8));
+    DOUBLE.setUint32(4, this.#word(-4));
+    return DOUBLE.getFloat64(0);
   }
 
   /** The next `length` bytes, as a view of the input. */
@@ -196,9 +201,22 @@ export class Reader {
   /** The next `length` bytes as a name ({@link decodeName}); fails unless they are UTF-8. */
   name(length: number): string {
     if (!this.#take(length)) return "";
-    const name = nameIn(this.#bytes, this.#at - length, this.#at);
+    const from = this.#at - length;
+    if (this.#repeatsName(from)) return this.#name;
+    const name = nameIn(this.#bytes, from, this.#at);
     if (name === null) this.#failed = true;
-    return name ?? "";
+    return this.#name = name ?? "";
+  }
+
+  /** True if the bytes from `from` to the current position are the last name, and it is ASCII. */
+  #repeatsName(from: number): boolean {
+    const name = this.#name;
+    if (name.length !== this.#at - from) return false;
+    for (let at = 0; at < name.length; at++) {
+      const code = name.charCodeAt(at);
+      if (code !== this.#bytes[from + at] || code >= ASCII_END) return false;
+    }
+    return true;
   }
 
   /**
@@ -273,8 +291,9 @@ export class Writer {
 
   f64(value: number): this {
     this.#room(8);
-    new DataView(this.#bytes.buffer, this.#at, 8).setFloat64(0, value);
-    this.#at += 8;
+    DOUBLE.setFloat64(0, value);
+    this.#word(DOUBLE.getUint32(0));
+    this.#word(DOUBLE.getUint32(4));
     return this;
   }
 

@@ -14,6 +14,7 @@
  */
 import { assert } from "../assert.ts";
 import { encodeText, Reader, toHex, Writer } from "./bytes.ts";
+import type { Slabs } from "./slabs.ts";
 
 /**
  * The structure of the encoded bytes, for programs that read them without this module, such as the
@@ -40,8 +41,8 @@ export interface Schema<T> {
   readonly shape: Shape;
   write(writer: Writer, value: T): void;
   read(reader: Reader): T;
-  /** For a struct only: reads its fields into an object that already has other fields. */
-  into?(reader: Reader, value: Record<string, unknown>): T;
+  /** For a struct only. */
+  readonly fields?: Fields;
 }
 
 /** The TypeScript type that a schema describes. */
@@ -199,6 +200,7 @@ export function option<T>(item: Schema<T>): Schema<T | null> {
 }
 
 type Fields = Readonly<Record<string, Schema<never>>>;
+type Constants = Readonly<Record<string, string>>;
 type StructOf<F> = { readonly [K in keyof F]: Infer<F[K]> };
 
 /** A struct, whose fields are encoded in the order in which they are listed. */
@@ -206,22 +208,40 @@ type StructOf<F> = { readonly [K in keyof F]: Infer<F[K]> };
 export function struct<F extends Readonly<Record<string, Schema<any>>>>(
   fields: F,
 ): Schema<StructOf<F>> {
-  const entries = Object.entries(fields as unknown as Fields)
-    .map(([name, field]) => ({ name, field }));
-  const into = (reader: Reader, value: Record<string, unknown>): StructOf<F> => {
-    for (const { name, field } of entries) value[name] = field.read(reader);
-    return value as StructOf<F>;
+  return structWith(fields as unknown as Fields, {}) as Schema<StructOf<F>>;
+}
+
+/** A struct whose decoded values begin with the fields of `constants`, which are not encoded. */
+function structWith(fields: Fields, constants: Constants): Schema<unknown> {
+  const shapes = Object.entries(fields).map(([name, { shape }]) => [name, shape] as const);
+  // Most programs use few of the schemas, so each is compiled when it is first used.
+  const compiled = (): Schema<unknown> => Object.assign(schema, compile(fields, constants));
+  const schema: Schema<unknown> = {
+    shape: { is: "struct", fields: shapes },
+    write: (writer, value) => compiled().write(writer, value),
+    read: (reader) => compiled().read(reader),
+    fields,
   };
-  return {
-    shape: { is: "struct", fields: entries.map(({ name, field }) => [name, field.shape]) },
-    write(writer, value) {
-      for (const { name, field } of entries) {
-        field.write(writer, (value as Readonly<Record<string, never>>)[name] as never);
-      }
-    },
-    read: (reader) => into(reader, {}),
-    into,
-  };
+  return schema;
+}
+
+/**
+ * Generates the functions of a struct as one would write them by hand. A loop over the fields would
+ * be one piece of code for all structs, which the runtime cannot specialize for any of them. The
+ * generated text depends only on the schema, never on data.
+ */
+function compile(fields: Fields, constants: Constants): Pick<Schema<unknown>, "write" | "read"> {
+  const keys = Object.keys(fields).map((name) => JSON.stringify(name));
+  const writes = keys.map((key, at) => `field${at}.write(writer, value[${key}]);`);
+  const reads = [
+    ...Object.entries(constants).map((each) => each.map((text) => JSON.stringify(text)).join(":")),
+    ...keys.map((key, at) => `${key}: field${at}.read(reader)`),
+  ];
+  const source = `return {
+    write(writer, value) { ${writes.join(" ")} },
+    read: (reader) => ({ ${reads.join(", ")} }),
+  };`;
+  return new Function(...keys.map((_, at) => `field${at}`), source)(...Object.values(fields));
 }
 
 /** The type of a {@link union}: each case's fields, and `kind` with the case's name. */
@@ -239,7 +259,11 @@ export function union<C extends Readonly<Record<string, readonly [number, Schema
   named = "kind",
 ): Schema<UnionOf<C>> {
   const entries = Object.entries(cases) as [string, readonly [number, Schema<never>]][];
-  const byTag = new Map(entries.map(([name, [tag, schema]]) => [tag, { name, schema }]));
+  const byName = new Map(entries.map(([name, [tag, { fields }]]) => {
+    assert(fields !== undefined, "Every case of a union is a struct");
+    return [name, { tag, schema: structWith(fields, { [named]: name }) }];
+  }));
+  const byTag = new Map([...byName.values()].map(({ tag, schema }) => [tag, schema]));
   assert(byTag.size === entries.length, "The tags of a union are unique");
   return {
     shape: {
@@ -247,23 +271,15 @@ export function union<C extends Readonly<Record<string, readonly [number, Schema
       cases: entries.map(([name, [tag, { shape }]]) => ({ name, tag, of: shape })),
     },
     write(writer, value) {
-      const found = cases[(value as Readonly<Record<string, string>>)[named] ?? ""];
+      const found = byName.get((value as Constants)[named] ?? "");
       assert(found !== undefined, "The value matches a case of the union");
-      writer.u8(found[0]);
-      found[1].write(writer, value);
+      found.schema.write(writer.u8(found.tag), value);
     },
     read(reader) {
-      const found = byTag.get(reader.u8());
-      if (found === undefined) {
-        reader.fail();
-        return { [named]: entries[0]?.[0] } as UnionOf<C>;
-      }
-      const value: Record<string, unknown> = {};
-      value[named] = found.name;
-      const { schema } = found;
-      if (schema.into === undefined) Object.assign(value, schema.read(reader) as object);
-      else schema.into(reader, value);
-      return value as UnionOf<C>;
+      const schema = byTag.get(reader.u8());
+      if (schema !== undefined) return schema.read(reader) as UnionOf<C>;
+      reader.fail();
+      return { [named]: entries[0]?.[0] } as UnionOf<C>;
     },
   };
 }
@@ -281,14 +297,14 @@ const SPARE_BYTES_MAX = 64 * 1024;
 /** The buffer for encoding the next value; null while it is in use. */
 let spare: Writer | null = null;
 
-/** Encodes `value`. */
-export function encode<T>(schema: Schema<T>, value: T): Uint8Array {
+/** Encodes `value`, into `slabs` if they are given, and otherwise into a buffer of its own. */
+export function encode<T>(schema: Schema<T>, value: T, slabs?: Slabs): Uint8Array {
   const writer = spare ?? new Writer();
   // Mark the reusable buffer as taken, so that a nested call to `encode` uses a buffer of its own,
   // and a half-written buffer is not reused if the schema throws.
   spare = null;
   schema.write(writer, value);
-  const bytes = writer.take();
+  const bytes = slabs?.copy(writer.lend()) ?? writer.take();
   if (writer.capacity <= SPARE_BYTES_MAX) spare = writer;
   return bytes;
 }

@@ -269,7 +269,8 @@ export class Mount {
   take(): MountOutput[] {
     const replies = this.#shared.calls.take();
     if (this.#shared.texts.debug) { for (const reply of replies) this.#tell(reply); }
-    return [...replies, ...this.#shared.notices.take()];
+    const notices = this.#shared.notices.take();
+    return notices.length === 0 ? replies : [...replies, ...notices];
   }
 
   /** Starts over for a new kernel connection, which has nothing cached and nothing open. */

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { after, earliest, type Instant, NEVER } from "../../base/time.ts";
+import { after, earliest, earliestOf, type Instant, NEVER } from "../../base/time.ts";
 import type { MountOutput, MountParts, StepClock } from "./context.ts";
 import {
   CALLS_MAX,
@@ -155,7 +155,7 @@ export class Calls {
 
   /** Returns when the next request must be answered. */
   deadline(): Instant {
-    return earliest(...[...this.#open.values()].map((call) => call.deadline));
+    return earliestOf(this.#open, (call) => call.deadline);
   }
 
   /** True if the kernel keeps this inode locked until we have answered. */

@@ -11,7 +11,7 @@
 import type { RequestId } from "../../base/id.ts";
 import { nameOf } from "../../base/cluster/cluster.ts";
 import type { ProblemCode } from "../../base/problem/problem.ts";
-import { after, earliest, type Instant, NEVER } from "../../base/time.ts";
+import { after, earliestOf, type Instant, NEVER } from "../../base/time.ts";
 import type { Expectation, Operation, Outcome, Tag, Transaction } from "../../streams.ts";
 import type { FilePatch } from "../state/patch.ts";
 import type { MountParts, StepClock } from "./context.ts";
@@ -233,7 +233,7 @@ export class Flights {
 
   /** When the next transaction times out. */
   deadline(): Instant {
-    return earliest(...[...this.#byTag.values()].map(({ conflict }) => conflict?.until ?? NEVER));
+    return earliestOf(this.#byTag, ({ conflict }) => conflict?.until ?? NEVER);
   }
 
   /** Called when this node has applied the entry with this request ID. */

@@ -34,7 +34,8 @@ export function standsAlone(batch: DatabaseBatch): boolean {
 
 /** True if a batch of database changes only appends entries to the Raft log. */
 export function isPlain(batch: DatabaseBatch): boolean {
-  return batch.entries !== undefined && Object.keys(batch).length === 1;
+  for (const part in batch) if (part !== "entries") return false;
+  return batch.entries !== undefined;
 }
 
 /**
@@ -42,7 +43,8 @@ export function isPlain(batch: DatabaseBatch): boolean {
  * which the log is compacted.
  */
 export function isDerived(batch: DatabaseBatch): boolean {
-  return Object.keys(batch).every((part) => part === "applied" || part === "compact");
+  for (const part in batch) if (part !== "applied" && part !== "compact") return false;
+  return true;
 }
 
 /**

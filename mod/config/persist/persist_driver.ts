@@ -258,15 +258,18 @@ export class PersistDriver {
 
   /** Commits a group of writes. If `beside` is true, log entries may be written concurrently. */
   #commit(group: readonly Persist[], beside: boolean): void {
-    const numbers = group.map(({ number }) => number);
-    const oldest = Math.min(...numbers);
+    let [oldest, newest] = [Infinity, -1];
+    for (const { number } of group) {
+      oldest = Math.min(oldest, number);
+      newest = Math.max(newest, number);
+    }
     if (beside) this.#deriving = oldest;
     else this.#committing = oldest;
     const batch = joinBatches(group.map((each) => each.batch));
     this.#parts.database.commit(batch, (failure) => {
       if (beside) this.#deriving = null;
       else this.#committing = null;
-      this.#onDone(failure, Math.max(...numbers), beside);
+      this.#onDone(failure, newest, beside);
     });
   }
 
@@ -282,14 +285,15 @@ export class PersistDriver {
       this.close();
       return this.#parts.onFatal(failure);
     }
-    const open = [...this.#waiting.map(({ number }) => number), this.#committing ?? Infinity];
+    let open = this.#committing ?? Infinity;
+    for (const { number } of this.#waiting) open = Math.min(open, number);
     // A batch of deferred writes can finish before older log entries are durable. Do not count
     // those entries as durable yet, because that would release the frames that are waiting for
     // them.
-    const reached = beside ? Math.min(newest, ...open.map((number) => number - 1)) : newest;
+    const reached = beside ? Math.min(newest, open - 1) : newest;
     this.#durable = Math.max(this.#durable, reached);
-    const derived = [this.#later[0]?.number ?? Infinity, this.#deriving ?? Infinity];
-    this.#whole = Math.min(this.#newest, ...[...open, ...derived].map((number) => number - 1));
+    const derived = Math.min(this.#later[0]?.number ?? Infinity, this.#deriving ?? Infinity);
+    this.#whole = Math.min(this.#newest, open - 1, derived - 1);
     const upTo = this.#durable;
     this.#release(upTo);
     this.#readNext();
@@ -304,6 +308,7 @@ export class PersistDriver {
    * durable.
    */
   #release(upTo: number): void {
+    if (this.#held.length === 0) return;
     const first = this.#held.findIndex(({ behind }) => behind > upTo);
     // The frames are in the order of the writes that they wait for.
     const free = this.#held.splice(0, first < 0 ? this.#held.length : first);

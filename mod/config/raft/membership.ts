@@ -173,7 +173,9 @@ function holdsAll(raft: Raft, node: NodeId): boolean {
 
 /** Returns a learner that keeps up with the log and may get a vote; null if there is none. */
 export function readyLearner(raft: Raft): Member | null {
-  if (raft.role !== "leader") return null;
+  if (raft.role !== "leader" || raft.spec.members.every(({ role }) => role !== "learner")) {
+    return null;
+  }
   tendCatchUp(raft);
   if (raft.specAt.index > raft.commit || raft.commit < raft.termStart) return null;
   const learners = raft.spec.members.filter(({ role }) => role === "learner");

@@ -91,6 +91,8 @@ export class Specs {
    * entry.
    */
   before(index: number): SpecAt {
+    const last = this.#all.at(-1);
+    if (last !== undefined && last.index <= index) return last;
     const found = this.#all.findLast((each) => each.index <= index);
     assert(found !== undefined, "The cluster spec at the log's base is kept");
     return found;
@@ -123,8 +125,8 @@ export class Specs {
    * which is possible when one change affects several votes, or when several changes are under way.
    */
   open(commit: number): readonly ClusterSpec[] {
-    const told = this.committed(commit);
     if (this.newest.index <= commit || this.#lost !== null) return [];
+    const told = this.committed(commit);
     const known = this.#all.findLastIndex((each) => each.index <= commit);
     const chain = this.#all.slice(Math.max(0, known));
     const [first, second, ...more] = chain;

@@ -24,13 +24,15 @@ export interface Guest {
 
 /** Extracts the VMID from a file name such as `100.conf`; null for any other name. */
 export function vmidOf(name: string): string | null {
+  if (!name.endsWith(".conf")) return null;
   return /^([1-9]\d*)\.conf$/.exec(name)?.[1] ?? null;
 }
 
 /** Returns the guest that the file at a path configures, or null. */
 export function guestOf(path: string): Guest | null {
-  const [root, node, folder, name, ...deeper] = path.split("/");
-  if (root !== "nodes" || node === undefined || deeper.length > 0) return null;
+  if (!path.startsWith("nodes/")) return null;
+  const [, node, folder, name, ...deeper] = path.split("/");
+  if (node === undefined || deeper.length > 0) return null;
   const kind = Object.hasOwn(KINDS, folder ?? "") ? KINDS[folder ?? ""] : undefined;
   const vmid = name === undefined ? null : vmidOf(name);
   return kind === undefined || vmid === null ? null : { vmid, node, kind };

@@ -30,6 +30,7 @@ import {
 } from "../../base/codec/noise.ts";
 import { decode, encode, hex, struct, u16 } from "../../base/codec/schema.ts";
 import { deriveKey, TAG_BYTES } from "../../base/codec/seal.ts";
+import { MESSAGE_SLABS } from "../../base/codec/slabs.ts";
 
 /** Version of the handshake and framing protocol; a node refuses any other. */
 export const PEER_VERSION = 4;
@@ -185,7 +186,7 @@ export class Channel {
       payload.length <= FRAME_BYTES_MAX,
       `A payload of ${payload.length} bytes fits in a frame`,
     );
-    const plain = new Uint8Array(1 + payload.length);
+    const plain = MESSAGE_SLABS.allocate(1 + payload.length);
     plain[0] = stream;
     plain.set(payload, 1);
     return headed(this.#sending.seal(plain, NOTHING, LENGTH_BYTES));

@@ -22,6 +22,7 @@ import {
   u64,
   union,
 } from "../../base/codec/schema.ts";
+import { MESSAGE_SLABS, Slabs } from "../../base/codec/slabs.ts";
 import { PROFILE_NAMES } from "../../base/timing.ts";
 import type { Operation, Transaction } from "../../streams.ts";
 import { LOG_SHOWN_MAX, LOG_TEXT_MAX } from "../fuse/limits.ts";
@@ -415,7 +416,7 @@ export type Answer = MessageOf<"forward-reply">["answer"];
 
 /** Encodes a message. */
 export function encodeMessage(message: Message): Uint8Array {
-  return encode(MESSAGE, message);
+  return encode(MESSAGE, message, MESSAGE_SLABS);
 }
 
 /** Decodes a message from untrusted bytes; null if they are invalid. */
@@ -428,9 +429,12 @@ const ENTRY_SCHEMA = ENTRY as unknown as Schema<Entry>;
 /** A log entry that holds a cluster spec. */
 export type SpecEntry = Extract<Entry, { readonly kind: "spec" }>;
 
+/** Holds the bodies of log entries, which are dropped in the order in which they were made. */
+export const ENTRY_SLABS = new Slabs();
+
 /** Encodes a log entry. */
 export function encodeEntry(entry: Entry): Uint8Array {
-  return encode(ENTRY_SCHEMA, entry);
+  return encode(ENTRY_SCHEMA, entry, ENTRY_SLABS);
 }
 
 /** Decodes a log entry from stored or received bytes; null if they are invalid. */

@@ -10,7 +10,7 @@ import { textLength } from "../../base/codec/bytes.ts";
 import { isNodeName } from "../../base/id.ts";
 import { type Problem, problem } from "../../base/problem/problem.ts";
 import { locksFault } from "./locks.ts";
-import type { Expectation, Operation, SpecChange, Transaction } from "../../streams.ts";
+import type { Operation, SpecChange, Transaction } from "../../streams.ts";
 import type { ClientRequest } from "../client/pending.ts";
 import {
   decodeEntry,
@@ -44,6 +44,7 @@ const FRAME_BYTES = 16;
  * three bytes for each code unit, and the other fields.
  */
 const HEAD_BYTES = 3 * (AUTHOR_LENGTH_MAX + REASON_LENGTH_MAX) + 64;
+const LONG_PATH = `a path is longer than ${PATH_BYTES_MAX} bytes`;
 
 /** Why a transaction cannot be proposed; null if it can. */
 export function transactionFault(transaction: Transaction): string | null {
@@ -53,14 +54,21 @@ export function transactionFault(transaction: Transaction): string | null {
   }
   let data = 0;
   let size = HEAD_BYTES;
-  for (const each of [...expect, ...operations]) {
-    const fault = fieldFault(each);
-    if (fault !== null) return fault;
-    const bytes = "op" in each && each.op === "write" ? each.data.length : 0;
-    data += bytes;
+  for (const { path, version } of expect) {
+    const bytes = textLength(path);
+    if (bytes > PATH_BYTES_MAX) return LONG_PATH;
+    if (!isCount(version)) return "a version is not a whole number";
     size += FRAME_BYTES + bytes;
-    for (const path of pathsOf(each)) size += textLength(path);
   }
+  for (const each of operations) {
+    const from = textLength(each.path);
+    const to = each.op === "rename" ? textLength(each.to) : 0;
+    const fault = Math.max(from, to) > PATH_BYTES_MAX ? LONG_PATH : numberFault(each);
+    if (fault !== null) return fault;
+    if (each.op === "write") data += each.data.length;
+    size += FRAME_BYTES + from + to;
+  }
+  size += data;
   if (data > FILE_BYTES_MAX) {
     return `the transaction writes ${data} bytes, but the maximum is ${FILE_BYTES_MAX}`;
   }
@@ -77,13 +85,7 @@ export function transactionFault(transaction: Transaction): string | null {
     : "the transaction's base or time is not a whole number";
 }
 
-function fieldFault(each: Operation | Expectation): string | null {
-  for (const path of pathsOf(each)) {
-    if (path.length > PATH_BYTES_MAX || textLength(path) > PATH_BYTES_MAX) {
-      return `a path is longer than ${PATH_BYTES_MAX} bytes`;
-    }
-  }
-  if (!("op" in each)) return isCount(each.version) ? null : "a version is not a whole number";
+function numberFault(each: Operation): string | null {
   switch (each.op) {
     case "write":
       return isCount(each.offset, U32_MAX) ? null : `${each.offset} is not a valid offset`;
@@ -94,10 +96,6 @@ function fieldFault(each: Operation | Expectation): string | null {
     default:
       return null;
   }
-}
-
-function pathsOf(each: Operation | Expectation): readonly string[] {
-  return "op" in each && each.op === "rename" ? [each.path, each.to] : [each.path];
 }
 
 /** Why a change of the cluster spec cannot be requested; null if it can. */

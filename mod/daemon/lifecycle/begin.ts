@@ -11,6 +11,7 @@ import { randomBytes } from "../../host/linux/system/random.ts";
 import { treeGroup } from "../../host/linux/fuse/group.ts";
 import { RecordedCore } from "../../replay/recorded_core.ts";
 import { NodeRuntime, type RuntimeOptions } from "../../runtime/mod.ts";
+import type { Fact } from "../../streams.ts";
 import type { ArchivePool } from "../history/worker_pool.ts";
 import { DiskTests } from "../disks/test_results.ts";
 import { keepKeys } from "../members/key_renewal.ts";
@@ -80,9 +81,7 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
       bind: settings.bind,
       groupId: treeGroup(),
       onFact: (fact) => {
-        const { member, desk, folders, copies, scheduled, databases } = running ?? {};
-        const services = [member, desk, folders, copies, scheduled, databases];
-        for (const each of services) each?.onFact(fact);
+        if (running !== null) tellServices(running, fact);
         for (const each of [tests, drills, rehearsals, bootTests, lastWords]) each?.onFact(fact);
         const place = ports.places.onFact(fact, say("storage"));
         if (place !== undefined) runtime.setHome(place);
@@ -117,6 +116,16 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
     await ports.close();
     throw error;
   });
+}
+
+/** One call each, because the runtime could not inline them in a loop, and most return at once. */
+function tellServices(running: Running, fact: Fact): void {
+  running.member.onFact(fact);
+  running.desk.onFact(fact);
+  running.folders?.onFact(fact);
+  running.copies.onFact(fact);
+  running.scheduled.onFact(fact);
+  running.databases.onFact(fact);
 }
 
 /**

@@ -7,7 +7,7 @@
  */
 import { memberOf } from "../../base/cluster/cluster.ts";
 import type { BootId, NodeId } from "../../base/id.ts";
-import { earliest, type Instant, NEVER } from "../../base/time.ts";
+import { earliest, earliestOf, type Instant, NEVER } from "../../base/time.ts";
 import type { OperationResult } from "../../host/ports.ts";
 import type { MemberHealth } from "../../streams.ts";
 import type { HaContext } from "../context.ts";
@@ -74,8 +74,7 @@ export class Fencing {
   }
 
   deadline(): Instant {
-    const shots = [...this.#shots.values()].map((shot) => shot.deadline());
-    return earliest(NEVER, this.#switches.deadline(), ...shots);
+    return earliest(this.#switches.deadline(), earliestOf(this.#shots, (shot) => shot.deadline()));
   }
 
   onEnd(tag: number, result: OperationResult): void {

@@ -9,7 +9,7 @@ import type { MemberHealth } from "../../streams.ts";
 import { memberOf } from "../../base/cluster/cluster.ts";
 import type { NodeId } from "../../base/id.ts";
 import { reason } from "../../base/reason.ts";
-import { after, earliest, type Instant, type Millis, NEVER } from "../../base/time.ts";
+import { after, earliestOf, type Instant, type Millis, NEVER } from "../../base/time.ts";
 import type { OperationResult } from "../../host/ports.ts";
 import type { HaContext } from "../context.ts";
 import { answerOf, callOf, type DeviceAnswer, type FenceAction } from "./agent_interface.ts";
@@ -133,7 +133,7 @@ export class Switches {
 
   deadline(): Instant {
     if (this.#looking) return NEVER;
-    return earliest(NEVER, ...this.#due.values());
+    return earliestOf(this.#due, (at) => at);
   }
 
   /**

@@ -33,7 +33,7 @@ export interface MachineFile {
 
 /** True if the path is a virtual machine's definition, or a directory above one. */
 export function isMachinePath(path: string): boolean {
-  return FILE.test(path) || FOLDER.test(path);
+  return path.startsWith("nodes") && (FILE.test(path) || FOLDER.test(path));
 }
 
 /**
@@ -61,6 +61,7 @@ export class Machines {
   }
 
   apply({ path, kind, version, data }: Change): void {
+    if (!isMachinePath(path)) return;
     if (FOLDER.test(path)) {
       if (kind === "directory") this.#folders.add(path);
       else this.#folders.delete(path);

@@ -15,6 +15,7 @@ import {
   type SealInput,
   TAG_BYTES,
 } from "../../base/codec/seal.ts";
+import { MESSAGE_SLABS } from "../../base/codec/slabs.ts";
 
 const LIBRARY = "libcrypto.so.3";
 /** Constants from openssl/crypto.h and openssl/evp.h. */
@@ -84,6 +85,8 @@ class HostCipher implements Cipher {
    * still write here.
    */
   readonly #rest = new Uint8Array(TAG_BYTES);
+  /** The authentication tag, on its way to or from OpenSSL. */
+  readonly #tag = new Uint8Array(TAG_BYTES);
 
   constructor(
     library: Library,
@@ -95,25 +98,24 @@ class HostCipher implements Cipher {
   }
 
   seal(input: SealInput, plain: Uint8Array, room: number): Uint8Array {
-    const sealed = new Uint8Array(room + plain.length + TAG_BYTES);
-    const tag = new Uint8Array(TAG_BYTES);
+    const sealed = MESSAGE_SLABS.allocate(room + plain.length + TAG_BYTES);
     const done = this.#begin(this.#sealing, input) &&
       this.#update(this.#sealing, sealed.subarray(room), plain) &&
       this.#library.EVP_CipherFinal_ex(this.#sealing, this.#rest, this.#length) === 1 &&
-      this.#control(this.#sealing, EVP_CTRL_GCM_GET_TAG, tag);
+      this.#control(this.#sealing, EVP_CTRL_GCM_GET_TAG);
     assert(done, "Encryption with OpenSSL never fails");
-    sealed.set(tag, room + plain.length);
+    sealed.set(this.#tag, room + plain.length);
     return sealed;
   }
 
   open(input: SealInput, sealed: Uint8Array): Uint8Array | null {
     const split = sealed.length - TAG_BYTES;
     if (split < 0) return null;
-    const plain = new Uint8Array(split);
-    // Copy the authentication tag, because OpenSSL takes a pointer to it and may write there.
+    const plain = MESSAGE_SLABS.allocate(split);
+    for (let at = 0; at < TAG_BYTES; at++) this.#tag[at] = sealed[split + at] as number;
     const isAuthentic = this.#begin(this.#opening, input) &&
       this.#update(this.#opening, plain, sealed.subarray(0, split)) &&
-      this.#control(this.#opening, EVP_CTRL_GCM_SET_TAG, sealed.slice(split)) &&
+      this.#control(this.#opening, EVP_CTRL_GCM_SET_TAG) &&
       this.#library.EVP_CipherFinal_ex(this.#opening, this.#rest, this.#length) === 1;
     return isAuthentic ? plain : null;
   }
@@ -140,8 +142,8 @@ class HostCipher implements Cipher {
     return update(context, to, this.#length, ownBytes(part), part.length) === 1;
   }
 
-  #control(context: Deno.PointerValue, command: number, tag: Uint8Array<ArrayBuffer>): boolean {
-    return this.#library.EVP_CIPHER_CTX_ctrl(context, command, TAG_BYTES, tag) === 1;
+  #control(context: Deno.PointerValue, command: number): boolean {
+    return this.#library.EVP_CIPHER_CTX_ctrl(context, command, TAG_BYTES, this.#tag) === 1;
   }
 }
 

@@ -64,8 +64,9 @@ export class LogTail {
    * with true once the entries are durable, or with false if the write failed. Only one write may
    * be in progress at a time.
    */
-  append({ entries = [], ...rest }: DatabaseBatch, done: (ok: boolean) => void): boolean {
-    if (entries[0]?.index !== this.#last + 1 || Object.keys(rest).length > 0) return false;
+  append(batch: DatabaseBatch, done: (ok: boolean) => void): boolean {
+    const { entries = [] } = batch;
+    if (entries[0]?.index !== this.#last + 1 || Object.keys(batch).length > 1) return false;
     const size = recordSize(entries);
     if (size > RECORD_BYTES_MAX || this.#end + size > this.#file.size) return false;
     writeRecord(this.#buffer, { epoch: this.#epoch, number: this.#number }, entries);

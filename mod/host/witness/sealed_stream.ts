@@ -168,7 +168,7 @@ export class SealedStream {
   /** Sends a message after all earlier ones. Rejects if the connection is broken. */
   send(plain: Uint8Array): Promise<void> {
     const sealed = this.#sending.seal(plain, new Uint8Array(0), LENGTH_BYTES);
-    new DataView(sealed.buffer).setUint32(0, sealed.length - LENGTH_BYTES);
+    new DataView(sealed.buffer, sealed.byteOffset).setUint32(0, sealed.length - LENGTH_BYTES);
     const written = this.#written.then(() => writeAll(this.#socket, sealed));
     // Report a write error only to this message's sender: it must not reject the promise on which
     // later messages are queued.

@@ -65,7 +65,7 @@ export class LockDeaths {
   ): readonly DeadIncarnation[] {
     const dead: DeadIncarnation[] = [];
     for (const [node, health] of this.#health) {
-      if (table.count(node) === 0 || health.state !== "down") continue;
+      if (health.state !== "down" || table.count(node) === 0) continue;
       const known = table.incarnation(node);
       if (known === undefined || known.gone) continue;
       const before = this.#proposed.get(node);

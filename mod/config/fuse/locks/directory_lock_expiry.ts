@@ -35,7 +35,7 @@ export class LockAges {
    * first saw the current version of each.
    */
   look(rows: RowsView, leads: boolean, now: Instant): void {
-    if (!leads || !this.#leads) this.#sights.clear();
+    if (leads !== this.#leads) this.#sights.clear();
     const look = leads && (this.#changed || !this.#leads);
     this.#leads = leads;
     if (!look) return;

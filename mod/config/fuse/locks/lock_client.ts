@@ -178,8 +178,9 @@ export class LockCourier {
   /** Returns when the pending log entry with this node's lock commands must be resent. */
   deadline(): Instant {
     const sent = this.#batch?.sent ?? null;
+    if (sent === null) return NEVER;
     const { leader, retryMs } = this.#parts.lead();
-    if (sent === null || leader === null || leader === this.self) return NEVER;
+    if (leader === null || leader === this.self) return NEVER;
     return after(sent.at, retryMs);
   }
 

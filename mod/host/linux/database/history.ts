@@ -8,6 +8,7 @@
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { crc32 } from "../../../base/codec/checksum.ts";
 import { encode } from "../../../base/codec/schema.ts";
+import { MESSAGE_SLABS } from "../../../base/codec/slabs.ts";
 import type { HistoryPage, HistoryRecord, HistoryRequest, StoredHistory } from "../../ports.ts";
 import type { DiskReserve } from "./disk_reserve.ts";
 import { historyCrc, HistoryReader, UNDO } from "./history_rows.ts";
@@ -78,9 +79,9 @@ export class HistoryWriter {
    */
   put(record: HistoryRecord, storedAt: number): number {
     const { index, term, request, problem, why, body, undo } = record;
-    const before = undo === null ? null : encode(UNDO, undo);
+    const before = undo === null ? null : encode(UNDO, undo, MESSAGE_SLABS);
     const crc = historyCrc(record, storedAt);
-    const crcBefore = crc32(before ?? new Uint8Array(0));
+    const crcBefore = before === null ? 0 : crc32(before);
     const values = [index, term, storedAt, request, problem, why, body, crc] as const;
     this.#rows.put(...values, before, crcBefore);
     return body.length + (before?.length ?? 0) + ROW_BYTES;

@@ -293,7 +293,10 @@ export function crcOf(
     view.setFloat64(at, written);
     at = start + written;
   }
-  return crc32(bytes, crc32(place.subarray(0, at)));
+  if (at + bytes.length > place.length) return crc32(bytes, crc32(place.subarray(0, at)));
+  // Copying a few bytes takes less time than a second call.
+  place.set(bytes, at);
+  return crc32(place.subarray(0, at + bytes.length));
 }
 
 /** Writes UTF-8 and returns its length. Most texts are short and ASCII, and need no native call. */

@@ -1,6 +1,7 @@
 /** Byte streams over TCP and Unix sockets on Linux. @module */
 import { parseAddress } from "../../../base/address.ts";
 import { concat } from "../../../base/codec/bytes.ts";
+import { MESSAGE_SLABS } from "../../../base/codec/slabs.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { TcpConnection, TcpEvents, TcpListener, TcpPort } from "../../ports.ts";
 import { limitSegments, senderOf, type SendNow } from "../../ffi/runtime_socket.ts";
@@ -204,7 +205,7 @@ class Connection implements TcpConnection {
         return;
       }
       if (length === null) return;
-      if (!this.#closed) events.onData(buffer.slice(0, length));
+      if (!this.#closed) events.onData(MESSAGE_SLABS.copy(buffer.subarray(0, length)));
     }
   }
 
