@@ -37,6 +37,7 @@ import { appliedOf, Replica } from "./state/state_machine.ts";
 import {
   advanceCommit,
   answerBarriers,
+  batchDeadline,
   onAppend,
   onAppendReply,
   spreadCommit,
@@ -195,6 +196,7 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     const raft = this.#raft;
     return earliest(
       raft.role === "leader" ? earliest(raft.beatAt, raft.spreadAt) : raft.electionAt,
+      batchDeadline(raft),
       raft.applyAt,
       witnessDeadline(raft),
       this.#clients.deadline(),

@@ -39,6 +39,12 @@ export interface Progress {
    * last entry.
    */
   appends: number[];
+  /** When the last append message was sent to this member. */
+  sentAt: Instant;
+  /** True if the last commit did not need this voter (`batching.ts`). */
+  spare: boolean;
+  /** When the entries that are held back for a batch must be sent; `NEVER` if there are none. */
+  batchAt: Instant;
   /** The commit index that was last sent to this member. */
   told: number;
   /** Index up to which this member is known to have stored the log durably. */

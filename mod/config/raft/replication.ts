@@ -8,14 +8,15 @@
 import { crc32, formatCrc } from "../../base/codec/checksum.ts";
 import type { NodeId } from "../../base/id.ts";
 import { reason } from "../../base/reason.ts";
-import { after, NEVER } from "../../base/time.ts";
+import { after, earliestOf, type Instant, NEVER } from "../../base/time.ts";
 import type { DatabaseBatch, LogBase } from "../../host/ports.ts";
+import { nextBatchAt, noteCommit, noteWrite } from "./batching.ts";
 import { isMajority, reachedBy } from "./quorum.ts";
 import type { Barrier, Progress } from "./progress.ts";
 import { doubt, tendDoubt } from "./divergence_verdict.ts";
 import type { Raft } from "./state.ts";
 import { endSuspicion, noteLoss, sayRecovery, tendRecovery } from "./recovery.ts";
-import { APPEND_BYTES_MAX, type MessageOf } from "../wire/messages.ts";
+import { APPEND_BYTES_MAX, ENTRY_SLABS, type MessageOf } from "../wire/messages.ts";
 
 /**
  * Maximum number of entries that have been sent to a peer but not yet acknowledged; further ones
@@ -135,11 +136,27 @@ export function canCommit(raft: Raft): boolean {
   return isMajority(raft.electorates, counts, raft.witness.solo);
 }
 
-/** Sends new entries to every member immediately. */
+/** Called when the leader has appended entries: sends them to the members. */
 export function replicateAll(raft: Raft): void {
-  for (const [node, progress] of raft.progress) {
-    if (hasRoom(raft, progress)) sendAppend(raft, node, progress);
-  }
+  noteWrite(raft);
+  for (const [node, progress] of raft.progress) replicate(raft, node, progress);
+}
+
+function replicate(raft: Raft, to: NodeId, progress: Progress): void {
+  if (!hasRoom(raft, progress)) return;
+  const at = nextBatchAt(raft, progress);
+  if (raft.now < at && !fillsMessage(raft, progress)) progress.batchAt = at;
+  else sendAppend(raft, to, progress);
+}
+
+/** When the next batch is due (`batching.ts`). */
+export function batchDeadline(raft: Raft): Instant {
+  return earliestOf(raft.progress, ({ batchAt }) => batchAt);
+}
+
+/** True if the entries that a member has not been sent are enough for a whole message. */
+function fillsMessage({ log }: Raft, { next }: Progress): boolean {
+  return log.bytesBetween(next - 1, log.last) >= APPEND_BYTES_MAX;
 }
 
 /**
@@ -152,8 +169,7 @@ function hasRoom(raft: Raft, progress: Progress): boolean {
   if (transfer !== null || diverged) return false;
   const answered = Math.max(match, floor);
   while (appends[0] !== undefined && appends[0] <= answered) appends.shift();
-  const fills = raft.log.bytesBetween(next - 1, raft.log.last) >= APPEND_BYTES_MAX;
-  return (fills || appends.length < APPENDS_MAX) &&
+  return (appends.length < APPENDS_MAX || fillsMessage(raft, progress)) &&
     next - answered <= WINDOW_ENTRIES &&
     raft.log.bytesBetween(answered, next - 1) < WINDOW_BYTES;
 }
@@ -172,12 +188,15 @@ export function beginAt(progress: Progress, next: number): void {
  * Sends the commit index to members that have no other message coming: a change that a client of
  * this node sees as done should be visible on the other nodes soon, not a heartbeat later. The next
  * write carries the index too and usually comes sooner, so the leader waits `SPREAD_MS` for a
- * write.
+ * write. Batches that are due (`batching.ts`) are sent too.
  */
 export function spreadCommit(raft: Raft): void {
   if (raft.role !== "leader") return;
   let isDue = false;
-  for (const progress of raft.progress.values()) if (lacksCommit(raft, progress)) isDue = true;
+  for (const [node, progress] of raft.progress) {
+    if (raft.now >= progress.batchAt) sendAppend(raft, node, progress);
+    else if (lacksCommit(raft, progress)) isDue = true;
+  }
   if (!isDue) {
     if (raft.spreadAt !== NEVER) raft.carried++;
     raft.spreadAt = NEVER;
@@ -194,6 +213,7 @@ export function spreadCommit(raft: Raft): void {
 
 /** True if a member does not know the commit index, and no message to it is due. */
 function lacksCommit(raft: Raft, progress: Progress): boolean {
+  if (progress.batchAt !== NEVER) return false;
   return progress.told < raft.commit && hasRoom(raft, progress) && progress.appends.length === 0;
 }
 
@@ -216,6 +236,8 @@ function sendAppend(raft: Raft, to: NodeId, progress: Progress): void {
   progress.next += entries.length;
   if (entries.length > 0) progress.appends.push(progress.next - 1);
   progress.told = raft.commit;
+  progress.sentAt = raft.now;
+  progress.batchAt = NEVER;
   raft.send(to, {
     kind: "append",
     term: raft.term,
@@ -311,9 +333,7 @@ export function onAppend(raft: Raft, from: NodeId, message: MessageOf<"append">)
     }
     const truncated = first <= raft.log.last;
     if (truncated) raft.truncate(first);
-    // Copy the entries' bodies: they are views into the received frame, which the log outlives.
-    const copies = entries.slice(fresh).map((e) => ({ term: e.term, body: e.body.slice() }));
-    const added = raft.append(copies);
+    const added = raft.append(entries.slice(fresh).map(copyOf));
     const batch = truncated ? { truncateFrom: first, entries: added } : { entries: added };
     raft.persist(hardState.hardState ? { ...hardState, ...batch } : batch);
     raft.applyAt = raft.now;
@@ -321,6 +341,11 @@ export function onAppend(raft: Raft, from: NodeId, message: MessageOf<"append">)
   if (message.prevIndex >= base.index && match >= raft.commit) raft.continuedIn = term;
   raft.commit = Math.max(raft.commit, Math.min(commit, match));
   reply(true, match, raft.log.chainAt(match) ?? 0);
+}
+
+/** The body of a received entry is a view into its frame, which the log outlives. */
+function copyOf({ term, body }: MessageOf<"append">["entries"][number]) {
+  return { term, body: ENTRY_SLABS.copy(body) };
 }
 
 /**
@@ -403,7 +428,7 @@ export function onAppendReply(
     progress.transfer = null;
   }
   progress.next = Math.max(progress.next, progress.match + 1);
-  if (progress.next <= raft.log.last && hasRoom(raft, progress)) sendAppend(raft, from, progress);
+  if (progress.next <= raft.log.last) replicate(raft, from, progress);
 }
 
 /** Advances the commit index as far as a majority allows. */
@@ -412,7 +437,10 @@ export function advanceCommit(raft: Raft): void {
   const index = committable(raft);
   // An entry of an older term is committed only together with a later entry of the current term,
   // never by counting copies.
-  if (index > raft.commit && raft.log.termAt(index) === raft.term) raft.commit = index;
+  if (index > raft.commit && raft.log.termAt(index) === raft.term) {
+    raft.commit = index;
+    noteCommit(raft);
+  }
 }
 
 /**

@@ -108,6 +108,10 @@ export class Raft {
   spreadAt: Instant = NEVER;
   /** How many commit indexes in a row another message has carried before `spreadAt`. */
   carried = 0;
+  /** When the leader last appended entries. */
+  wroteAt: Instant = EPOCH;
+  /** How many times in a row it did so without a pause (`batching.ts`). */
+  series = 0;
   /**
    * When a follower should apply committed entries; `NEVER` if nothing has been deferred. A
    * follower that receives new entries starts writing them to disk first, and sets this to the
@@ -470,6 +474,7 @@ export class Raft {
         ackedAt: this.now,
         round: 0,
       },
+      ...{ sentAt: EPOCH, spare: false, batchAt: NEVER },
       ...{ diverged: false, divergedAt: 0, differs: false, confessed: false, agreed: 0 },
       ...{ behind: false, transfer: null },
       ...{ recovery: null, loss: null, catchUp: null, applied: 0 },
