@@ -318,7 +318,9 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
         this.#context.setOpen(fact.specs);
         return this.#roster.refreshView();
       case "config.description":
-        this.#description = { index: fact.index % 2 ** 32, settled: fact.settled };
+        // Not `% 2 ** 32`: that yields a boxed number, and V8 would then box the `index` of all
+        // objects with a similar layout, and recompile the write path again and again.
+        this.#description = { index: fact.index >>> 0, settled: fact.settled };
         return;
       case "ha.vitals":
         this.#vitals = fact.vitals;

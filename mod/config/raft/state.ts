@@ -277,11 +277,12 @@ export class Raft {
 
   /** Adds entries to the log; the caller writes them to the database. */
   append(entries: readonly { readonly term: number; readonly body: Uint8Array }[]): StoredEntry[] {
-    const added = entries.map(({ term, body }) => {
+    const added: StoredEntry[] = [];
+    for (const { term, body } of entries) {
       const entry = this.log.append(term, body);
       this.#noteSpec(entry);
-      return entry;
-    });
+      added.push(entry);
+    }
     return added;
   }
 

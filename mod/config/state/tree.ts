@@ -370,11 +370,12 @@ export class Tree {
     const afters = edits.map(({ after }) => after);
     // Rows wait for the database, and `filter` would reserve room for many more.
     const rows = afters.every(isThere) ? afters : afters.filter(isThere);
-    const changes = [...this.#touched].map((path): Change => {
+    const changes: Change[] = [];
+    for (const path of this.#touched) {
       const row = this.find(path);
-      if (row !== null) return changeOf(path, row);
-      return { path, kind: "gone", version: index, data: null, writer: nodeId(writer) };
-    });
+      if (row !== null) changes.push(changeOf(path, row));
+      else changes.push({ path, kind: "gone", version: index, data: null, writer: nodeId(writer) });
+    }
     return { rows, removed, changes, edits, undo };
   }
 }
