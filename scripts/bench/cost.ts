@@ -12,7 +12,7 @@ import { crowd, type Measured, median, residentMiB, spentBy, startPentad } from 
 import { startEtcd } from "./etcd.ts";
 import { timeOf } from "./machine_limits.ts";
 
-const ROUNDS = 5;
+const ROUNDS = 9;
 /** Rounds before those that count, during which the runtime is still compiling the code in use. */
 const WARM_ROUNDS = 3;
 /** Number of files that each client writes before memory is measured: about 30,000 in all. */
