@@ -116,8 +116,8 @@ export const NOTHING = z.strictObject({});
 export const DONE = z.strictObject({ schema: z.literal("pentad.done/1"), done: z.literal(true) });
 
 /**
- * A JSON response that has not been built yet, for the routes that are called most often. The server adds its own
- * headers before it builds the response, because the runtime builds a changed response twice.
+ * A JSON response that has not been built yet, for the routes that are called most often. The server
+ * adds its own headers first, because the runtime builds a changed response twice.
  */
 export interface JsonReply {
   readonly text: string;

@@ -1,7 +1,7 @@
 /**
  * Stores many short byte arrays in a few buffers. A buffer of its own costs an array about 250
- * bytes and several calls of the C library's allocator, and long-lived buffers that lie between freed
- * ones keep that library from returning memory to the kernel.
+ * bytes and several calls of the C library's allocator, and long-lived buffers that lie between
+ * freed ones keep that library from returning memory to the kernel.
  *
  * @module
  */
@@ -49,7 +49,7 @@ export class Slabs {
 
 /**
  * For messages, which are dropped once they have been sent or handled. Code that keeps many of them
- * for long must copy them, because each one keeps its whole buffer alive. The buffers are small, so
- * that even an idle node fills one before V8 moves it to the old generation.
+ * for long must copy them, because each one keeps its whole buffer alive. The buffers are small,
+ * because on an idle node they live long enough for V8 to move some to the old generation.
  */
 export const MESSAGE_SLABS = new Slabs(2 * SHARED_BYTES_MAX);
