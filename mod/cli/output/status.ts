@@ -69,15 +69,23 @@ export function printStatus(print: Printer, status: StatusDocument): void {
 
 /** Incidents older than this are not shown in the status. */
 const RECENT_MS = 7 * 86_400_000;
+/** For an incident that lasted this long, the status also says when its latest event happened. */
+const LONG_MS = 120_000;
 
 /** Describes the latest incident, so that the user can see whether anything happened overnight. */
 function lastIncident({ at, incident }: StatusDocument): string | null {
   if (incident === undefined) return null;
-  const { to, because, moved } = incident;
-  const agoMs = Date.parse(at) - Date.parse(to);
-  if (!(agoMs <= RECENT_MS)) return null;
-  const what = [because, ...(moved === "" ? [] : [`taken over: ${moved}`])].join("; ");
-  return `last incident: ${formatMillis(Math.max(0, agoMs))} ago, ${safeText(what)}`;
+  const { from, to, because, moved } = incident;
+  const msSince = (time: string) => Math.max(0, Date.parse(at) - Date.parse(time));
+  const [firstMs, lastMs] = [msSince(from), msSince(to)];
+  if (!(lastMs <= RECENT_MS)) return null;
+  const what = [
+    because,
+    ...(moved === "" ? [] : [`taken over: ${moved}`]),
+    ...(firstMs - lastMs < LONG_MS ? [] : [`latest event ${formatMillis(lastMs)} ago`]),
+  ].join("; ");
+  // The cause belongs to the beginning, and may be long gone when the last event happens.
+  return `last incident: ${formatMillis(firstMs)} ago, ${safeText(what)}`;
 }
 
 /**

@@ -72,7 +72,7 @@ Deno.test("printStatus() names the newest incident for a week", () => {
   const status = healthy();
   const before = (ms: number) => new Date(Date.parse(status.at) - ms).toISOString();
   const incident = {
-    from: before(0),
+    from: before(7_510_000),
     because: "nodeB is DOWN",
     moved: "exec:web from nodeB to nodeA",
   };
@@ -80,7 +80,11 @@ Deno.test("printStatus() names the newest incident for a week", () => {
     page({ ...status, incident: { ...incident, to: before(7_500_000) } }),
     /\n\nlast incident: 2 h 05 m ago, nodeB is DOWN; taken over: exec:web from nodeB to nodeA {3}see pentad explain\n$/,
   );
-  const old = { ...incident, to: before(8 * 86_400_000) };
+  assert.match(
+    page({ ...status, incident: { ...incident, to: before(3000) } }),
+    /last incident: 2 h 05 m ago, nodeB is DOWN; taken over: .*; latest event 3\.0 s ago/,
+  );
+  const old = { ...incident, from: before(9 * 86_400_000), to: before(8 * 86_400_000) };
   assert.equal(page({ ...status, incident: old }), page(status));
 });
 
