@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { decodeText } from "../base/codec/bytes.ts";
 import manifest from "../../deno.json" with { type: "json" };
 import { EXIT, type Problem, ProblemError, PROBLEMS } from "../base/problem/problem.ts";
 import { Cli, type Wiring } from "./cli.ts";
@@ -37,6 +38,7 @@ export async function run(
       await (await import("./client/show_status.ts")).showStatus(cli);
       return cli.exit;
     }
+    await mustBeUtf8(argv);
     const { parse } = await import("./program.ts");
     await parse(cli, argv);
     return cli.exit;
@@ -47,6 +49,19 @@ export async function run(
   } finally {
     await cli.close();
   }
+}
+
+/**
+ * The runtime replaces bytes that are not UTF-8 with U+FFFD, so a command would silently store
+ * another name or text than the user gave. Only the raw command line shows whether it did.
+ */
+async function mustBeUtf8(argv: readonly string[]): Promise<void> {
+  const replaced = argv.find((word) => word.includes("\ufffd"));
+  if (replaced === undefined) return;
+  const raw = await Deno.readFile("/proc/self/cmdline").catch(() => null);
+  if (raw === null || decodeText(raw) !== null) return;
+  const why = `the argument ${JSON.stringify(replaced.slice(0, 80))} is not valid UTF-8`;
+  throw new ProblemError("cli.usage", why);
 }
 
 function codeOf(result: unknown): number {
