@@ -64,6 +64,10 @@ export function isResourceId(text: string): text is ResourceId {
  * from `text`, because the usual mistake is to omit the kind.
  */
 export function resourceIdFault(text: string): string {
+  if (/^[a-z][a-z0-9]{0,15}:./.test(text)) {
+    return `"${text.slice(0, 80)}" has an invalid name: use at most 64 ASCII letters, digits, ` +
+      `"_", "." and "-", starting with a letter or a digit`;
+  }
   const kind = /^\d+$/.test(text) ? "vm" : "exec";
   const example = isResourceId(`${kind}:${text}`) ? `${kind}:${text}` : "exec:web";
   return `"${text.slice(0, 80)}" is not of the form kind:name (for example, "${example}")`;

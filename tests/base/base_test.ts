@@ -67,6 +67,12 @@ Deno.test("resourceIdFault() suggests a full id for a name without a kind", () =
   }
 });
 
+Deno.test("resourceIdFault() says which names are valid if only the name is wrong", () => {
+  for (const text of ["exec:büro", "exec:-a", `vm:${"1".repeat(65)}`]) {
+    assert.match(resourceIdFault(text), /has an invalid name: use at most 64 ASCII letters/);
+  }
+});
+
 Deno.test("a schema decodes what it encoded", () => {
   fc.assert(fc.property(sample, (value) => {
     const back = schema.decode(SAMPLE, schema.encode(SAMPLE, value));

@@ -84,7 +84,7 @@ export const PROBLEMS = {
     exit: EXIT.usage,
   },
   "api.precondition-required": {
-    title: "Cannot change the file without an If-Match header",
+    title: "Cannot change the file without If-Match or If-None-Match",
     remedy:
       "read the file first and send its ETag as If-Match; for a new file, send If-None-Match: *",
     status: 428,
