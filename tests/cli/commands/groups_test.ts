@@ -227,7 +227,7 @@ Deno.test("retrying a completed change to a group changes nothing", async () => 
 
 Deno.test("invalid group commands are refused before the daemon is contacted", async () => {
   refused(await cli(["ha", "set", "group:..", "--state", "x"]), "cli.usage", /choices/);
-  refused(await cli(["ha", "show", "group:.."]), "ha.no-such-resource", /kind:name/);
+  refused(await cli(["ha", "show", "group:.."]), "ha.no-such-resource", /has an invalid name/);
 });
 
 for (
