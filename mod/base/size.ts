@@ -1,4 +1,5 @@
 /** Human-readable disk sizes. Units are powers of 1024, as in LVM and Proxmox VE. @module */
+import { counted } from "./text/counted.ts";
 
 const UNITS = ["", "K", "M", "G", "T", "P"] as const;
 const SIZE = /^(\d+(?:\.\d+)?)\s*([KMGTP]?)(?:i?B)?$/i;
@@ -31,6 +32,6 @@ export function formatNeeds(needs: { readonly memory: number; readonly cores: nu
   const cores = Number(needs.cores.toFixed(1));
   return [
     ...(memory > 0 ? [`${formatBytes(memory)} of memory`] : []),
-    ...(cores > 0 ? [`${cores} ${cores === 1 ? "core" : "cores"}`] : []),
+    ...(cores > 0 ? [counted(cores, "core")] : []),
   ].join(" and ");
 }

@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { after, earliest, type Instant, type Millis, NEVER } from "../base/time.ts";
+import { after, earliestOf, type Instant, type Millis, NEVER } from "../base/time.ts";
 import type { ClockPort, Disk, DiskFailure, DiskPort, TimerHandle } from "../host/ports.ts";
 import type { DiskCall, DiskResult, StorageEffect, StorageEvent } from "./events.ts";
 
@@ -198,7 +198,7 @@ export class DiskDriver {
   }
 
   #arm(): void {
-    this.#timer.set(earliest(NEVER, ...[...this.#pending.values()].map(({ at }) => at)));
+    this.#timer.set(earliestOf(this.#pending, ({ at }) => at));
   }
 }
 

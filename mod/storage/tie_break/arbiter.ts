@@ -14,6 +14,7 @@
  *
  * @module
  */
+import { counted } from "../../base/text/counted.ts";
 import { memberOf, voters, witnessVotes } from "../../base/cluster/cluster.ts";
 import type { NodeId } from "../../base/id.ts";
 import { reason } from "../../base/reason.ts";
@@ -265,5 +266,5 @@ function failed(why: string): { readonly end: "failed"; readonly why: string } {
 }
 
 function count(locks: number): string {
-  return locks === 1 ? "1 disk lock" : `${locks} disk locks`;
+  return counted(locks, "disk lock");
 }

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { counted } from "../../../base/text/counted.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { formatMillis, type Millis } from "../../../base/time.ts";
 import { CONFIDENCE, type ProfileVerdict, type ProvenTiming } from "../../../explain/mod.ts";
@@ -84,6 +85,6 @@ export function worstText({ node, late_ms, at }: NonNullable<ProvenTiming["worst
 
 function alarmsText({ close_calls: calls, alarm_interval_ms: ms, tolerance_ms }: ProfileVerdict) {
   if (ms !== null) return `fewer than one in ${formatMillis(ms)}`;
-  const what = calls === 1 ? "1 close call" : `${calls} close calls`;
+  const what = counted(calls, "close call");
   return `possible: ${what}, late by ${formatMillis(tolerance_ms / 2)} or more`;
 }

@@ -1,4 +1,5 @@
 /** `pentad shadow`: what pentad would have done in place of another cluster manager. @module */
+import { counted } from "../../../base/text/counted.ts";
 import { INITIAL_PROFILES } from "../../../base/timing.ts";
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import type { Millis } from "../../../base/time.ts";
@@ -82,7 +83,7 @@ async function print(cli: Cli, report: ShadowReport): Promise<void> {
   );
   cli.print.note(
     `${origin} on ${nodes.join(", ")}, ${localDate(from)} to ${localDate(until)}: ` +
-      `${incidents.length} incident${incidents.length === 1 ? "" : "s"}`,
+      counted(incidents.length, "incident"),
   );
   if (unwatched.length > 0) cli.print.note(`journals are missing for ${unwatched.join(", ")}`);
   for (const { node, at } of ended) {
