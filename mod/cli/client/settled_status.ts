@@ -1,7 +1,7 @@
 /** Waits until the status shows reliably which nodes are alive. @module */
 import { timingOf } from "../../base/timing.ts";
 import type { StatusDocument } from "../../node/view.ts";
-import { profileOf } from "../../explain/mod.ts";
+import { isThere, outOfTouch, profileOf } from "../../explain/mod.ts";
 import type { Cli } from "../cli.ts";
 
 /**
@@ -14,14 +14,27 @@ const LOOK_MS = 100;
 /**
  * Returns the status once every node has either been heard from or is known to be down. A node that
  * has just died counts as online until enough heartbeats are missing, so a decision that depends on
- * live nodes has to wait.
+ * live nodes has to wait. So does a decision right after a node has joined or restarted, because
+ * each member needs a few heartbeats to get in contact with it.
  */
 export async function settledStatus(cli: Cli): Promise<StatusDocument> {
-  for (;;) {
+  for (const begun = performance.now();;) {
     const status = await cli.client.get<StatusDocument>("/v1/status");
-    if (overdue(status).length === 0 || cli.io.signal.aborted) return status;
+    // After the dead time, missing contact is a fault, which the caller reports.
+    const isEarly = performance.now() - begun < timingOf(profileOf(status)).deadMs;
+    const waits = overdue(status).length > 0 || (isEarly && lacksContact(status));
+    if (!waits || cli.io.signal.aborted) return status;
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }
+}
+
+/** True if a node that may be alive does not yet exchange heartbeats with all the others. */
+function lacksContact({ nodes }: StatusDocument): boolean {
+  return nodes.some(({ name, state }) =>
+    isThere(state)
+      ? outOfTouch({ nodes }, name).length > 0
+      : state === "unknown" || state === "isolated"
+  );
 }
 
 /**

@@ -116,13 +116,13 @@ export async function readyToLeave(
   isOut: boolean,
 ): Promise<Stay> {
   const { spec, self } = runtime;
-  await firstHeard(runtime);
+  await quorumOrTimeout(runtime);
   const [first, second] = voters(spec);
   if (second === undefined && first?.id === self) {
     throw new ProblemError("join.last-member", `"${nameOf(spec, self)}" is the last voter`);
   }
   if (mayJustGo(runtime, isOut)) return stays;
-  mustBeLetGo(runtime);
+  mustBeLetGo(runtime, "no resource was stopped");
   return await evacuate(runtime, member);
 }
 
@@ -144,11 +144,11 @@ export async function leaveCluster(
 
 /**
  * Refuses to leave the cluster unless it has a majority now and would still have one without this
- * node. Otherwise the removal could not be committed.
+ * node. Otherwise the removal could not be committed. `soFar` says what has happened to the resources.
  */
-function mustBeLetGo({ spec, self, node, board }: NodeRuntime): void {
+function mustBeLetGo({ spec, self, node, board }: NodeRuntime, soFar: string): void {
   if (!node.config.view().quorate) {
-    const why = "this node cannot be removed without a quorum; no resource was stopped";
+    const why = `this node cannot be removed without a quorum; ${soFar}`;
     const removed = "if the others removed this node while it was away, run pentad leave --removed";
     throw new ProblemError("config.no-quorum", `${why}; ${removed}`);
   }
@@ -162,9 +162,10 @@ function mustBeLetGo({ spec, self, node, board }: NodeRuntime): void {
 
 /**
  * Waits until this node hears from a majority, but no longer than it takes for a silent peer to
- * count as dead. A node that has just started has not heard from any peer yet.
+ * count as dead. A node that has just started has not heard from any peer yet, and a member has no
+ * quorum during an election.
  */
-async function firstHeard({ node, spec }: NodeRuntime): Promise<void> {
+async function quorumOrTimeout({ node, spec }: NodeRuntime): Promise<void> {
   const { deadMs, beatMs } = timingOf(spec.profile);
   const waits = () => !node.config.view().quorate && !node.config.view().removed;
   for (const end = performance.now() + deadMs; waits() && performance.now() < end;) {
@@ -214,7 +215,8 @@ async function evacuate(runtime: NodeRuntime, member: NodeRequests): Promise<Sta
   try {
     await emptied(runtime);
     // Moving the resources took time, so check again whether a majority remains.
-    mustBeLetGo(runtime);
+    await quorumOrTimeout(runtime);
+    mustBeLetGo(runtime, "its resources have already moved away");
   } catch (error) {
     throw withRest(error, await stay());
   }
