@@ -10,20 +10,25 @@
  * the values in memory and in SQLite, and Hono and SQLite have threads of their own
  * (`baseline_threads.ts`).
  *
+ * Both are bundled and started as the daemon is, and release memory as it does. Otherwise they would
+ * need more than they must, and be no lower bound.
+ *
  * @module
  */
-import { LeanHttp } from "./http_client.ts";
 import { concat, encodeText } from "../../mod/base/codec/bytes.ts";
 import { KEY_BYTES, NONCE_BYTES, RUNTIME_CIPHER } from "../../mod/base/codec/seal.ts";
 import { LAZY_BESIDE_MS } from "../../mod/config/persist/persist_driver.ts";
 import { hostCipher } from "../../mod/host/ffi/host_cipher.ts";
-import { type ProfileName, profileNamed, type Timing, timingOf } from "../../mod/base/timing.ts";
+import { profileNamed, type Timing, timingOf } from "../../mod/base/timing.ts";
 import { fileLibrary, O_CLOEXEC, O_DSYNC, O_RDWR } from "../../mod/host/ffi/file.ts";
-import { DAEMON_V8_FLAGS, V8_FLAGS } from "../../mod/host/linux/system/runtime_flags.ts";
+import {
+  anonymousBytes,
+  effortMs,
+  giveBackMemory,
+  MemoryWatch,
+} from "../../mod/host/linux/system/memory.ts";
 import type { Role } from "./baseline_threads.ts";
-import type { Measured, Writer } from "./commits.ts";
 
-const SELF = new URL(import.meta.url).pathname;
 const LOOPBACK = "127.0.0.1";
 /**
  * Length in bytes of the field before each group of writes, which contains the length of the group.
@@ -35,57 +40,8 @@ const BLOCKS = 1024;
 
 /** Size of each value that clients write, in bytes. */
 export const VALUE_BYTES = 200;
-
-/** Which baseline to run, and with the heartbeats of which profile. */
-export interface BaselineOptions {
-  readonly form: "empty" | "skeleton";
-  readonly profile: ProfileName;
-}
-
-/** Starts a baseline cluster. */
-export async function startBaseline(
-  count: number,
-  { form, profile }: BaselineOptions,
-): Promise<Measured> {
-  const value = new Uint8Array(VALUE_BYTES);
-  const folder = Deno.makeTempDirSync({ prefix: "pentad-empty-" });
-  const nodes: Deno.ChildProcess[] = [];
-  const start = async (...words: readonly string[]) => {
-    const args = [
-      "run",
-      "-A",
-      "--no-check",
-      `--v8-flags=${V8_FLAGS},${DAEMON_V8_FLAGS}`,
-      SELF,
-      folder,
-      form,
-      ...words,
-    ];
-    const node = new Deno.Command(Deno.execPath(), { args, stdout: "piped" }).spawn();
-    nodes.push(node);
-    const reader = node.stdout.getReader();
-    const { value: ports } = await reader.read();
-    await reader.cancel();
-    return new TextDecoder().decode(ports).trim();
-  };
-  const followers = await Promise.all(Array.from({ length: count - 1 }, () => start(profile)));
-  await start(profile, ...followers);
-  return {
-    pid: nodes.at(-1)?.pid ?? 0,
-    connect(): Writer {
-      const http = new LeanHttp({ transport: "unix", path: `${folder}/http` });
-      const put = async () => await http.send("PUT /", { body: value }) === 201;
-      return { put, close: () => http.close() };
-    },
-    async close() {
-      for (const node of nodes.toReversed()) {
-        node.kill("SIGKILL");
-        await node.status;
-      }
-      Deno.removeSync(folder, { recursive: true });
-    },
-  };
-}
+/** Interval at which a node checks whether it can release memory, as in the daemon. */
+const MEMORY_CHECK_MS = 2000;
 
 /** Stores groups of writes in a preallocated file, each in separate blocks. */
 class Disk {
@@ -146,10 +102,23 @@ interface Duties {
 
 const NO_DUTIES: Duties = { seal: (plain) => plain, open: (sealed) => sealed, keep: () => {} };
 
+const threads: Worker[] = [];
+
 function thread(role: Role): Worker {
-  const worker = new Worker(new URL("./baseline_threads.ts", import.meta.url), { type: "module" });
+  // The name that the file has in the bundle.
+  const worker = new Worker(new URL("./baseline_threads.js", import.meta.url), { type: "module" });
   worker.postMessage(role);
+  threads.push(worker);
   return worker;
+}
+
+function releaseMemoryWhenIdle(): void {
+  const memory = new MemoryWatch();
+  setInterval(() => {
+    const spare = memory.look(anonymousBytes(), effortMs());
+    if (spare === "garbage") { for (const each of threads) each.postMessage(null); }
+    if (spare !== null) giveBackMemory(spare);
+  }, MEMORY_CHECK_MS);
 }
 
 function skeletonDuties(folder: string): Duties {
@@ -269,6 +238,7 @@ if (import.meta.main) {
   const [folder = "", form, profile, ...ports] = Deno.args;
   const timing = timingOf(profileNamed(profile));
   const duties = form === "empty" ? NO_DUTIES : skeletonDuties(folder);
+  releaseMemoryWhenIdle();
   const serve = form === "empty" ? serveHere : serveInThread;
   if (ports.length === 0) await follow(folder, duties);
   else serve(`${folder}/http`, await lead(folder, { timing, ports, duties }));

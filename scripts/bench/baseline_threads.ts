@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { collectGarbage } from "../../mod/host/linux/system/garbage.ts";
 
 /** The first message to a thread: what it is to be, and the path of its socket or database. */
 export interface Role {
@@ -20,6 +21,11 @@ interface WorkerScope {
 
 const scope = globalThis as unknown as WorkerScope;
 
+/** Passes each further message to `handle`, except null, which asks for a garbage collection. */
+function listen<T>(handle: (message: T) => void): void {
+  scope.onmessage = ({ data }) => data === null ? collectGarbage() : handle(data);
+}
+
 /**
  * Sends the bodies of requests to the node's thread, which answers with the number of them that it
  * has stored. Like pentad, it batches the requests of one turn if others are already waiting.
@@ -28,7 +34,7 @@ async function serve(path: string): Promise<void> {
   const { Hono } = await import("hono");
   const waiting: (() => void)[] = [];
   const gathered: Uint8Array[] = [];
-  scope.onmessage = ({ data: count }) => waiting.splice(0, count).forEach((done) => done());
+  listen((count: number) => waiting.splice(0, count).forEach((done) => done()));
   const app = new Hono().put("/", async ({ req }) => {
     const body = await req.raw.bytes();
     await new Promise<void>((done) => {
@@ -46,11 +52,11 @@ async function store(path: string): Promise<void> {
   const database = new DatabaseSync(path);
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; CREATE TABLE file (data)");
   const put = database.prepare("INSERT INTO file VALUES (?)");
-  scope.onmessage = ({ data: { bytes, rowBytes } }) => {
+  listen(({ bytes, rowBytes }: { bytes: Uint8Array; rowBytes: number }) => {
     database.exec("BEGIN");
     for (let at = 0; at < bytes.length; at += rowBytes) put.run(bytes.subarray(at, at + rowBytes));
     database.exec("COMMIT");
-  };
+  });
 }
 
 scope.onmessage = ({ data: { role, path } }: MessageEvent<Role>) =>

@@ -7,7 +7,7 @@
  */
 import { pause } from "../../tests/support/local_cluster.ts";
 import { executable, pentad } from "../../tests/support/pentad_command.ts";
-import { startBaseline } from "./baseline_node.ts";
+import { startBaseline } from "./baseline.ts";
 import { crowd, type Measured, median, residentMiB, spentBy, startPentad } from "./commits.ts";
 import { startEtcd } from "./etcd.ts";
 import { timeOf } from "./machine_limits.ts";
@@ -108,9 +108,8 @@ async function idleShares(sides: Sides): Promise<readonly (number | null)[]> {
   );
 }
 
-/** Leaves out the skeleton: it loads Hono from source, which a built program does not pay for. */
-function memoryOf([own, peer, , empty]: Sides): readonly (number | null)[] {
-  return [own, peer, null, empty].map((side) => side && residentMiB(side.pid));
+function memoryOf(sides: Sides): readonly (number | null)[] {
+  return sides.map((side) => side && residentMiB(side.pid));
 }
 
 async function idle(when: string, standard: Sides, fast: Sides): Promise<void> {

@@ -39,13 +39,13 @@ const LOCK_SECONDS = 5;
  * Number of tasks after which the runtime polls for new packets. By default it does so after 61
  * tasks if it is never idle, and on a busy node that can take longer than a heartbeat's period.
  */
-const EVENT_INTERVAL = 1;
+export const EVENT_INTERVAL = 1;
 /**
  * Number of arenas (mallopt(3)) from which the program's threads allocate, unless the caller has set
  * one. By default each thread gets its own, with free memory that no other thread can use: 9 MiB in
  * an idle daemon. The C library reads this variable only when a program starts.
  */
-const ARENAS = 2;
+export const ARENAS = 2;
 const PLAIN = 0o644;
 const PROGRAM = 0o755;
 
