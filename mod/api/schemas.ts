@@ -1,6 +1,7 @@
 /**
  * The JSON responses of the API as zod schemas, for the OpenAPI document. The compiler checks that
- * they match the TypeScript types of the responses.
+ * they match the TypeScript types of the responses. Large ones are lazy, here and in the routes, so
+ * that they take no memory until the document is requested.
  *
  * @module
  */
@@ -19,70 +20,74 @@ import type {
   TreeEntry,
 } from "./node/running_node.ts";
 
-const NODE = z.strictObject({
-  name: z.string(),
-  id: z.int(),
-  self: z.boolean(),
-  boot: z.string().nullable().meta({
-    description: "Incarnation: identifies the current run of the node's daemon",
-  }),
-  role: z.enum(["voter", "learner"]),
-  state: z.string(),
-  vote: z.int(),
-  failed: z.string().optional().meta({
-    description: "Code of the problem that stopped the node, if it could report it",
-  }),
-  links: z.string(),
-  one_way: z.literal(true).optional().meta({
-    description: "The responding node hears from this member, but not the other way around",
-  }),
-  links_out: z.array(z.string()).meta({
-    description: "Heartbeat addresses at which this node cannot reach the member",
-  }),
-  losses: z.int().optional().meta({
-    description: "How often this node lost contact with the member in the last ten minutes",
-  }),
-  clock_s: z.number().nullable().meta({
-    description: "How many seconds the member's clock is ahead of this node's",
-  }),
-  dead_in_ms: z.number().nullable().meta({
-    description:
-      "Time until the node's silence proves it dead; null if the node is not silent, or if " +
-      "silence alone cannot prove its death",
-  }),
-  proofs: z.array(z.strictObject({
-    proof: z.enum(["wait", "clean-stop", "self-fenced", "fence-agent", "storage", "confirmed"]),
-    in_ms: z.number(),
-  })).optional().meta({
-    description:
-      "If the node is silent: the automatic ways to prove it dead, and the time remaining for each",
-  }),
-  touches: z.array(z.string()).meta({
-    description: "Members that exchange heartbeats with the node",
-  }),
-  rtt_ms: z.number().nullable(),
-  silent_ms: z.number().nullable().meta({ description: "Time since the node's last sign of life" }),
-  disk_pulse_s: z.number().nullable(),
-  armed: z.boolean().nullable(),
-  load: z.number().nullable(),
-  memory: z.number().nullable(),
-  io_delay: z.number().nullable(),
-  battery: z.enum(["battery", "low"]).optional()
-    .meta({ description: "The node is running on UPS battery power" }),
-  size: z.strictObject({
-    cores: z.number(),
-    memory_bytes: z.number(),
-    usable_bytes: z.number().meta({
-      description: "Memory left for resources after other programs have taken their share",
+const NODE = z.lazy(() =>
+  z.strictObject({
+    name: z.string(),
+    id: z.int(),
+    self: z.boolean(),
+    boot: z.string().nullable().meta({
+      description: "Incarnation: identifies the current run of the node's daemon",
     }),
-    free_bytes: z.number().meta({
+    role: z.enum(["voter", "learner"]),
+    state: z.string(),
+    vote: z.int(),
+    failed: z.string().optional().meta({
+      description: "Code of the problem that stopped the node, if it could report it",
+    }),
+    links: z.string(),
+    one_way: z.literal(true).optional().meta({
+      description: "The responding node hears from this member, but not the other way around",
+    }),
+    links_out: z.array(z.string()).meta({
+      description: "Heartbeat addresses at which this node cannot reach the member",
+    }),
+    losses: z.int().optional().meta({
+      description: "How often this node lost contact with the member in the last ten minutes",
+    }),
+    clock_s: z.number().nullable().meta({
+      description: "How many seconds the member's clock is ahead of this node's",
+    }),
+    dead_in_ms: z.number().nullable().meta({
       description:
-        "Usable memory minus what the node's resources need; negative if they need more than " +
-        "is available",
+        "Time until the node's silence proves it dead; null if the node is not silent, or if " +
+        "silence alone cannot prove its death",
     }),
-  }).optional().meta({ description: "Omitted if the node has not reported its capacity" }),
-  resources: z.array(z.string()),
-});
+    proofs: z.array(z.strictObject({
+      proof: z.enum(["wait", "clean-stop", "self-fenced", "fence-agent", "storage", "confirmed"]),
+      in_ms: z.number(),
+    })).optional().meta({
+      description:
+        "If the node is silent: the automatic ways to prove it dead, and the time remaining for each",
+    }),
+    touches: z.array(z.string()).meta({
+      description: "Members that exchange heartbeats with the node",
+    }),
+    rtt_ms: z.number().nullable(),
+    silent_ms: z.number().nullable().meta({
+      description: "Time since the node's last sign of life",
+    }),
+    disk_pulse_s: z.number().nullable(),
+    armed: z.boolean().nullable(),
+    load: z.number().nullable(),
+    memory: z.number().nullable(),
+    io_delay: z.number().nullable(),
+    battery: z.enum(["battery", "low"]).optional()
+      .meta({ description: "The node is running on UPS battery power" }),
+    size: z.strictObject({
+      cores: z.number(),
+      memory_bytes: z.number(),
+      usable_bytes: z.number().meta({
+        description: "Memory left for resources after other programs have taken their share",
+      }),
+      free_bytes: z.number().meta({
+        description:
+          "Usable memory minus what the node's resources need; negative if they need more than " +
+          "is available",
+      }),
+    }).optional().meta({ description: "Omitted if the node has not reported its capacity" }),
+    resources: z.array(z.string()),
+  })
+);
 
 export const RESOURCE = z.strictObject({
   id: z.string(),
@@ -120,224 +125,264 @@ export const FAULT = z.strictObject({
 
 export const MISNAMED = z.strictObject({ file: z.string(), meant: z.string() });
 
-export const STATUS = z.strictObject({
-  schema: z.literal("pentad.status/1"),
-  cluster: z.strictObject({ name: z.string(), id: z.string(), profile: z.string() }).nullable(),
-  node: z.strictObject({ name: z.string(), id: z.int(), boot: z.string() }).nullable(),
-  at: z.string().meta({ format: "date-time" }),
-  quorate: z.boolean(),
-  votes: z.strictObject({ present: z.int(), expected: z.int(), needed: z.int() }),
-  armed: z.boolean(),
-  watchdog: z.string(),
-  watchdog_why: z.string().optional().meta({ description: "Why there is no watchdog" }),
-  guard: z.strictObject({
-    state: z.enum(["held", "lapsed", "suspended"]),
-    margin_ms: z.number(),
-    left: z.string().optional().meta({
-      description:
-        "Leftover processes on this node that cannot be killed; until they are gone, nothing " +
-        "starts here",
+export const STATUS = z.lazy(() =>
+  z.strictObject({
+    schema: z.literal("pentad.status/1"),
+    cluster: z.strictObject({ name: z.string(), id: z.string(), profile: z.string() }).nullable(),
+    node: z.strictObject({ name: z.string(), id: z.int(), boot: z.string() }).nullable(),
+    at: z.string().meta({ format: "date-time" }),
+    quorate: z.boolean(),
+    votes: z.strictObject({ present: z.int(), expected: z.int(), needed: z.int() }),
+    armed: z.boolean(),
+    watchdog: z.string(),
+    watchdog_why: z.string().optional().meta({ description: "Why there is no watchdog" }),
+    guard: z.strictObject({
+      state: z.enum(["held", "lapsed", "suspended"]),
+      margin_ms: z.number(),
+      left: z.string().optional().meta({
+        description:
+          "Leftover processes on this node that cannot be killed; until they are gone, nothing " +
+          "starts here",
+      }),
     }),
-  }),
-  dc: z.string().nullable(),
-  dc_epoch: z.int(),
-  leader: z.string().nullable(),
-  nodes: z.array(NODE),
-  streams: z.array(z.strictObject({
-    name: z.enum(STREAMS),
-    state: z.enum(["ok", "degraded", "failed", "idle"]),
-    now: z.string(),
-  })),
-  resources: z.array(RESOURCE),
-  groups: z.array(GROUP_MEMBERS).optional().meta({
-    description: "Resource groups; the members of a group run on the same node and start in order",
-  }),
-  config: z.strictObject({
-    version: z.int(),
-    term: z.int(),
-    index: z.int(),
-    crc32: z.string(),
-    content: z.string().meta({
-      description: "Hash of the replicated tree and its locks at this log index",
-    }),
-    writable: z.boolean(),
-    free_bytes: z.int().nullable().meta({
-      description: "Free space on the file system of the state directory",
-    }),
-    state_directory: z.string().optional().meta({
-      description: "Path of this node's state directory",
-    }),
-    verified: z.strictObject({ age_ms: z.int(), rows: z.int(), damaged: z.array(z.string()) })
-      .nullable().meta({ description: "The last verification of the database" }),
-  }),
-  backup: z.strictObject({
-    state: z.enum(["none", "ok", "failed"]),
-    at: z.string().nullable(),
-    file: z.string().nullable(),
-    why: z.string().nullable(),
-    next: z.string().nullable(),
-  }).nullable(),
-  death: z.strictObject({ at: z.string(), why: z.string(), ran: z.array(z.string()) }).optional()
-    .meta({ description: "The last time that this node's daemon stopped unexpectedly" }),
-  incident: z.strictObject({
-    from: z.string(),
-    to: z.string(),
-    because: z.string(),
-    moved: z.string(),
-  }).optional().meta({ description: "The newest incident since this node's daemon started" }),
-  stall: z.strictObject({ at: z.string(), held_ms: z.int(), what: z.string() }).optional()
-    .meta({ description: "The last stall that delayed this node's heartbeats and lease renewal" }),
-  narrow_paths: z.array(z.strictObject({
-    node: z.string(),
-    link: z.string(),
-    sends: z.int(),
-    takes: z.int(),
-  })).optional().meta({
-    description:
-      "Network paths to other members on which this host's largest packets are lost (sizes in bytes)",
-  }),
-  lossy_paths: z.array(z.strictObject({
-    node: z.string(),
-    link: z.string(),
-    lost_percent: z.int(),
-  })).optional().meta({
-    description: "Links on which this node misses many of the heartbeats that a member sends",
-  }),
-  low_space: z.array(z.string()).optional().meta({
-    description: "Other members whose state directory is low on disk space",
-  }),
-  disks: z.array(z.strictObject({
-    name: z.string(),
-    device: z.string(),
-    nodes: z.array(z.string()),
-    current: z.array(z.string()),
-    since: z.string(),
-    size_bytes: z.int().nullable(),
-    writer: z.string().nullable(),
-    waits: z.boolean(),
-    work: z.strictObject({
-      doing: z.enum(["copying", "comparing"]),
-      percent: z.number(),
-      left_ms: z.int().nullable(),
-    }).nullable(),
-    faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
-  })).optional().meta({
-    description: "Disks that are replicated between two nodes, and which copies contain all data",
-  }),
-  databases: z.array(z.strictObject({
-    name: z.string(),
-    writer: z.string().nullable().meta({
-      description: "The node that most recently became the writer; the state of the database " +
-        "resource shows whether it is currently running",
-    }),
-    nodes: z.array(z.string()),
-    current: z.array(z.string()),
-    since: z.string(),
-    kept_apart: z.array(z.string()),
-    faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
-  })).optional().meta({
-    description: "Replicated databases, each with its writer and the nodes that have every " +
-      "transaction",
-  }),
-  failed_boot_tests: z.array(z.strictObject({
-    ...{ id: z.string(), node: z.string(), at: z.string(), said: z.string() },
-  })).optional().meta({
-    description: "Virtual machines that failed their latest test boot from the disk copy on " +
-      "another node",
-  }),
-  scheduled_copies: z.array(z.strictObject({
-    name: z.string(),
-    path: z.string(),
-    source: z.string(),
-    max_loss_ms: z.int(),
-    copies: z.array(z.strictObject({
-      node: z.string(),
-      as_of: z.string().nullable(),
-      fault: z.string().nullable(),
+    dc: z.string().nullable(),
+    dc_epoch: z.int(),
+    leader: z.string().nullable(),
+    nodes: z.array(NODE),
+    streams: z.array(z.strictObject({
+      name: z.enum(STREAMS),
+      state: z.enum(["ok", "degraded", "failed", "idle"]),
+      now: z.string(),
     })),
-  })).optional().meta({
-    description: "Directories that one node periodically sends to other nodes as snapshots",
-  }),
-  mount: z.strictObject({
-    path: z.string().nullable(),
-    state: z.enum(["mounted", "off", "failed"]),
-    why: z.string().nullable(),
-  }),
-  ha: z.strictObject({
-    mode: z.enum(["armed", "disarmed", "arming"]),
-    unguarded: z.array(z.string()).meta({
-      description: "Nodes that only an administrator can confirm as dead",
-    }),
-    dead: z.array(z.string()).meta({ description: "Members that are proven dead" }),
-    out: z.array(z.string()).meta({
+    resources: z.array(RESOURCE),
+    groups: z.array(GROUP_MEMBERS).optional().meta({
       description:
-        "Nodes that were removed by force; no resource starts until they are confirmed dead",
+        "Resource groups; the members of a group run on the same node and start in order",
     }),
-    faults: z.array(FAULT).meta({
-      description: "Invalid lines in HA files; the last valid definitions stay in force",
+    ...configFields(),
+    ...troubleFields(),
+    ...copyFields(),
+    mount: z.strictObject({
+      path: z.string().nullable(),
+      state: z.enum(["mounted", "off", "failed"]),
+      why: z.string().nullable(),
     }),
-    remarks: z.array(FAULT).optional().meta({
+    ...haFields(),
+    failed: z.string().nullable().meta({
+      description: "Code of the problem that keeps this node from taking part in the cluster",
+    }),
+    starting_ms: z.number().nullable().meta({
+      description: "Time since startup, if the node is still starting",
+    }),
+    interfaces: z.array(
+      z.strictObject({ address: z.string(), name: z.string().nullable(), up: z.boolean() }),
+    ).meta({
       description:
-        "Rules in force that name a node or a resource that does not exist, and resources whose " +
-        "names differ only in letter case",
+        "Network interfaces used by this node's links; up means enabled and with a carrier",
     }),
-    misnamed: z.array(MISNAMED).optional().meta({
-      description: "Files that pentad ignores, each with the file name that was probably intended",
+  })
+);
+
+/** The fields of the status that describe the configuration and its backup. */
+function configFields() {
+  return {
+    config: z.strictObject({
+      version: z.int(),
+      term: z.int(),
+      index: z.int(),
+      crc32: z.string(),
+      content: z.string().meta({
+        description: "Hash of the replicated tree and its locks at this log index",
+      }),
+      writable: z.boolean(),
+      free_bytes: z.int().nullable().meta({
+        description: "Free space on the file system of the state directory",
+      }),
+      state_directory: z.string().optional().meta({
+        description: "Path of this node's state directory",
+      }),
+      verified: z.strictObject({ age_ms: z.int(), rows: z.int(), damaged: z.array(z.string()) })
+        .nullable().meta({ description: "The last verification of the database" }),
     }),
-    fence_devices: z.array(
-      z.strictObject({ name: z.string(), node: z.string(), why: z.string() }),
-    ).optional().meta({ description: "Fence devices that failed this node's test" }),
-  }),
-  failed: z.string().nullable().meta({
-    description: "Code of the problem that keeps this node from taking part in the cluster",
-  }),
-  starting_ms: z.number().nullable().meta({
-    description: "Time since startup, if the node is still starting",
-  }),
-  interfaces: z.array(
-    z.strictObject({ address: z.string(), name: z.string().nullable(), up: z.boolean() }),
-  ).meta({
-    description:
-      "Network interfaces used by this node's links; up means enabled and with a carrier",
-  }),
-});
+    backup: z.strictObject({
+      state: z.enum(["none", "ok", "failed"]),
+      at: z.string().nullable(),
+      file: z.string().nullable(),
+      why: z.string().nullable(),
+      next: z.string().nullable(),
+    }).nullable(),
+  };
+}
 
-export const EVENT = z.strictObject({
-  seq: z.int(),
-  at: z.string().meta({ format: "date-time" }),
-  node: z.string(),
-  stream: z.enum([...STREAMS, "node"]),
-  text: z.string(),
-  routine: z.boolean(),
-  code: z.string().nullable(),
-});
+/** The fields of the status that report trouble on this node or its links. */
+function troubleFields() {
+  return {
+    death: z.strictObject({ at: z.string(), why: z.string(), ran: z.array(z.string()) }).optional()
+      .meta({ description: "The last time that this node's daemon stopped unexpectedly" }),
+    incident: z.strictObject({
+      from: z.string(),
+      to: z.string(),
+      because: z.string(),
+      moved: z.string(),
+    }).optional().meta({ description: "The newest incident since this node's daemon started" }),
+    stall: z.strictObject({ at: z.string(), held_ms: z.int(), what: z.string() }).optional()
+      .meta({
+        description: "The last stall that delayed this node's heartbeats and lease renewal",
+      }),
+    narrow_paths: z.array(z.strictObject({
+      node: z.string(),
+      link: z.string(),
+      sends: z.int(),
+      takes: z.int(),
+    })).optional().meta({
+      description:
+        "Network paths to other members on which this host's largest packets are lost (sizes in bytes)",
+    }),
+    lossy_paths: z.array(z.strictObject({
+      node: z.string(),
+      link: z.string(),
+      lost_percent: z.int(),
+    })).optional().meta({
+      description: "Links on which this node misses many of the heartbeats that a member sends",
+    }),
+    low_space: z.array(z.string()).optional().meta({
+      description: "Other members whose state directory is low on disk space",
+    }),
+  };
+}
 
-export const PAST_EVENT = z.strictObject({
-  seq: z.int().meta({ description: "Sequence number in this node's event history" }),
-  at: z.string().meta({ format: "date-time" }),
-  node: z.string().nullable().meta({
-    description: "The member on which the event occurred; null for this node's own events",
-  }),
-  stream: z.enum([...STREAMS, "node"]),
-  text: z.string(),
-  code: z.string().nullable(),
-  args: z.record(z.string(), z.union([z.string(), z.number()])).meta({
-    description: "The values that appear in the event's text, keyed by name",
-  }),
-});
+/** The fields of the status that describe replicated data. */
+function copyFields() {
+  return {
+    disks: z.array(z.strictObject({
+      name: z.string(),
+      device: z.string(),
+      nodes: z.array(z.string()),
+      current: z.array(z.string()),
+      since: z.string(),
+      size_bytes: z.int().nullable(),
+      writer: z.string().nullable(),
+      waits: z.boolean(),
+      work: z.strictObject({
+        doing: z.enum(["copying", "comparing"]),
+        percent: z.number(),
+        left_ms: z.int().nullable(),
+      }).nullable(),
+      faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
+    })).optional().meta({
+      description: "Disks that are replicated between two nodes, and which copies contain all data",
+    }),
+    databases: z.array(z.strictObject({
+      name: z.string(),
+      writer: z.string().nullable().meta({
+        description: "The node that most recently became the writer; the state of the database " +
+          "resource shows whether it is currently running",
+      }),
+      nodes: z.array(z.string()),
+      current: z.array(z.string()),
+      since: z.string(),
+      kept_apart: z.array(z.string()),
+      faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
+    })).optional().meta({
+      description: "Replicated databases, each with its writer and the nodes that have every " +
+        "transaction",
+    }),
+    failed_boot_tests: z.array(z.strictObject({
+      ...{ id: z.string(), node: z.string(), at: z.string(), said: z.string() },
+    })).optional().meta({
+      description: "Virtual machines that failed their latest test boot from the disk copy on " +
+        "another node",
+    }),
+    scheduled_copies: z.array(z.strictObject({
+      name: z.string(),
+      path: z.string(),
+      source: z.string(),
+      max_loss_ms: z.int(),
+      copies: z.array(z.strictObject({
+        node: z.string(),
+        as_of: z.string().nullable(),
+        fault: z.string().nullable(),
+      })),
+    })).optional().meta({
+      description: "Directories that one node periodically sends to other nodes as snapshots",
+    }),
+  };
+}
 
-export const STORY_LINE = z.strictObject({
-  txn_id: z.int(),
-  time: z.int(),
-  author: z.string(),
-  about: z.enum(["resource", "node", "order", "definition"]),
-  text: z.string(),
-  code: z.string().nullable().meta({ description: "Reason code" }),
-  why: z.string(),
-  cause: z.int().nullable().meta({
-    description: "Index, in this list, of the line that caused this one",
-  }),
-});
+/** The field of the status that describes HA as a whole. */
+function haFields() {
+  return {
+    ha: z.strictObject({
+      mode: z.enum(["armed", "disarmed", "arming"]),
+      unguarded: z.array(z.string()).meta({
+        description: "Nodes that only an administrator can confirm as dead",
+      }),
+      dead: z.array(z.string()).meta({ description: "Members that are proven dead" }),
+      out: z.array(z.string()).meta({
+        description:
+          "Nodes that were removed by force; no resource starts until they are confirmed dead",
+      }),
+      faults: z.array(FAULT).meta({
+        description: "Invalid lines in HA files; the last valid definitions stay in force",
+      }),
+      remarks: z.array(FAULT).optional().meta({
+        description:
+          "Rules in force that name a node or a resource that does not exist, and resources whose " +
+          "names differ only in letter case",
+      }),
+      misnamed: z.array(MISNAMED).optional().meta({
+        description:
+          "Files that pentad ignores, each with the file name that was probably intended",
+      }),
+      fence_devices: z.array(
+        z.strictObject({ name: z.string(), node: z.string(), why: z.string() }),
+      ).optional().meta({ description: "Fence devices that failed this node's test" }),
+    }),
+  };
+}
+
+export const EVENT = z.lazy(() =>
+  z.strictObject({
+    seq: z.int(),
+    at: z.string().meta({ format: "date-time" }),
+    node: z.string(),
+    stream: z.enum([...STREAMS, "node"]),
+    text: z.string(),
+    routine: z.boolean(),
+    code: z.string().nullable(),
+  })
+);
+
+export const PAST_EVENT = z.lazy(() =>
+  z.strictObject({
+    seq: z.int().meta({ description: "Sequence number in this node's event history" }),
+    at: z.string().meta({ format: "date-time" }),
+    node: z.string().nullable().meta({
+      description: "The member on which the event occurred; null for this node's own events",
+    }),
+    stream: z.enum([...STREAMS, "node"]),
+    text: z.string(),
+    code: z.string().nullable(),
+    args: z.record(z.string(), z.union([z.string(), z.number()])).meta({
+      description: "The values that appear in the event's text, keyed by name",
+    }),
+  })
+);
+
+export const STORY_LINE = z.lazy(() =>
+  z.strictObject({
+    txn_id: z.int(),
+    time: z.int(),
+    author: z.string(),
+    about: z.enum(["resource", "node", "order", "definition"]),
+    text: z.string(),
+    code: z.string().nullable().meta({ description: "Reason code" }),
+    why: z.string(),
+    cause: z.int().nullable().meta({
+      description: "Index, in this list, of the line that caused this one",
+    }),
+  })
+);
 
 export const ENTRY = z.strictObject({
   path: z.string(),

@@ -15,7 +15,7 @@ const FILE_BYTES_MAX = 1024 * 1024;
  */
 export async function readSettingsFile(io: Io, path: string): Promise<Settings> {
   // Load the schema library only here, so that other commands do not pay for it.
-  const { parseSettings } = await import("../base/settings.ts");
+  const { parseSettings } = await import("../base/settings_parser.ts");
   return parseSettings(await read(io, path), path);
 }
 

@@ -5,6 +5,7 @@
  * @module
  */
 import { startApi, type ThreadedApi } from "../api/thread/api_thread.ts";
+import { useCrc32 } from "../base/codec/checksum.ts";
 import { RUNTIME_CIPHER, useCipher } from "../base/codec/seal.ts";
 import { isProblemCode, ProblemError, PROBLEMS } from "../base/problem/problem.ts";
 import { formatMillis } from "../base/time.ts";
@@ -14,6 +15,7 @@ import { ServiceNotifier } from "../host/linux/system/systemd.ts";
 import type { EventLine, Overview } from "../node/mod.ts";
 import { leaveNoCore } from "../host/ffi/core_dump.ts";
 import { hostCipher } from "../host/ffi/host_cipher.ts";
+import { hostCrc32 } from "../host/ffi/host_crc.ts";
 import { goFirst, startWorker } from "../host/ffi/priority.ts";
 import { takeDirectoryLock } from "../host/linux/database/port.ts";
 import { readersSocket } from "../host/linux/process/run_directory.ts";
@@ -21,8 +23,9 @@ import { groupId } from "../host/linux/fuse/group.ts";
 import {
   anonymousBytes,
   effortMs,
-  giveBackMemory,
+  memoryReleaser,
   MemoryWatch,
+  type Spare,
 } from "../host/linux/system/memory.ts";
 import { every } from "../host/linux/system/periodic.ts";
 import { Daemon } from "./daemon.ts";
@@ -55,6 +58,8 @@ export async function runDaemon(
   leaveNoCore();
   goFirst();
   useCipher(hostCipher() ?? RUNTIME_CIPHER);
+  useCrc32(hostCrc32());
+  const release = memoryReleaser();
   makeStateDirectory(settings.state);
   makeRunDirectory(settings.run);
   const lock = takeDirectoryLock(settings.state);
@@ -85,7 +90,7 @@ export async function runDaemon(
         "see pentad events",
     );
   }
-  const service = new Service(daemon, api, settings.run);
+  const service = new Service(daemon, { api, run: settings.run, release });
   const stop = () => {
     service.notifier.stopping(STOP_LIMIT_MS);
     whyStopped().then((how) => daemon.shutdown(how)).catch((error) => {
@@ -131,7 +136,10 @@ class Service {
   readonly #unlisten: () => void;
   readonly #cancels: readonly (() => void)[];
 
-  constructor(daemon: Daemon, api: ThreadedApi, run: string) {
+  constructor(
+    daemon: Daemon,
+    { api, run, release }: { api: ThreadedApi; run: string; release(spare: Spare): Promise<void> },
+  ) {
     const notifier = this.notifier = new ServiceNotifier(run, Deno.env.get("NOTIFY_SOCKET"));
     const journaled = Deno.env.get("JOURNAL_STREAM") !== undefined;
     const journal = this.#journal = new Journal(run, journaled ? JOURNAL_SOCKET : null);
@@ -156,11 +164,10 @@ class Service {
       if (daemon.newestEvent !== shownEvent) show();
       daemon.look();
       const spare = memory.look(anonymousBytes(), effortMs());
-      if (spare === "free") giveBackMemory(spare);
-      else if (spare === "garbage") {
-        api.rest();
-        daemon.defragment().then(() => giveBackMemory(spare));
-      }
+      if (spare === null) return;
+      if (spare !== "free") api.rest();
+      if (spare === "garbage") daemon.defragment().then(() => release(spare));
+      else release(spare);
     };
     this.#cancels = [
       every(WATCH_MS, (heldMs) => daemon.watch.look(heldMs)),

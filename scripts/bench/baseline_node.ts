@@ -24,7 +24,7 @@ import { fileLibrary, O_CLOEXEC, O_DSYNC, O_RDWR } from "../../mod/host/ffi/file
 import {
   anonymousBytes,
   effortMs,
-  giveBackMemory,
+  memoryReleaser,
   MemoryWatch,
 } from "../../mod/host/linux/system/memory.ts";
 import type { Role } from "./baseline_threads.ts";
@@ -113,11 +113,13 @@ function thread(role: Role): Worker {
 }
 
 function releaseMemoryWhenIdle(): void {
+  const release = memoryReleaser();
   const memory = new MemoryWatch();
   setInterval(() => {
     const spare = memory.look(anonymousBytes(), effortMs());
-    if (spare === "garbage") { for (const each of threads) each.postMessage(null); }
-    if (spare !== null) giveBackMemory(spare);
+    if (spare === null) return;
+    for (const each of spare === "free" ? [] : threads) each.postMessage(null);
+    release(spare);
   }, MEMORY_CHECK_MS);
 }
 

@@ -31,6 +31,7 @@ const COMPILED_MS = 1_200_000;
  * time.
  */
 const IDLE_MS = 60_000;
+const MEMORY_SAMPLES = 30;
 const STATUS_RUNS = 41;
 
 /** The columns: pentad, etcd (null if it is not installed), the skeleton, the empty program. */
@@ -112,12 +113,26 @@ function memoryOf(sides: Sides): readonly (number | null)[] {
   return sides.map((side) => side && residentMiB(side.pid));
 }
 
+/** pentad releases memory at intervals, so a single sample would depend on its moment. */
+async function idleMemory(sides: Sides): Promise<readonly (number | null)[]> {
+  const samples: (readonly (number | null)[])[] = [];
+  while (samples.length < MEMORY_SAMPLES) {
+    await pause(IDLE_MS / MEMORY_SAMPLES);
+    samples.push(memoryOf(sides));
+  }
+  return sides.map((side, at) => side && median(samples.map((sample) => sample[at] ?? NaN)));
+}
+
 async function idle(when: string, standard: Sides, fast: Sides): Promise<void> {
-  const shares = await Promise.all([idleShares(standard), idleShares(fast)]);
+  const [memory, ...shares] = await Promise.all([
+    idleMemory(standard),
+    idleShares(standard),
+    idleShares(fast),
+  ]);
   print(`2 idle nodes, ${when}`, []);
   compare("  % of a processor, standard", 2, shares[0]);
   compare("  % of a processor, fast", 2, shares[1]);
-  compare("  memory, MiB", 0, memoryOf(standard));
+  compare("  memory, MiB", 0, memory);
 }
 
 async function status(socket: string): Promise<void> {

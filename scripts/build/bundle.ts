@@ -9,6 +9,7 @@ import { stop, transform } from "esbuild";
 import type { TarFile } from "../../mod/cli/bundle/tar.ts";
 import { listSources } from "../checks/imports.ts";
 import { withLateBuiltins } from "./late_builtins.ts";
+import { scripted } from "./scripted.ts";
 import { DAEMON_ENTRY, STATUS_ENTRY, WITNESS_ENTRY, WORKERS } from "./workers.ts";
 
 /** The program's entry file. */
@@ -19,6 +20,8 @@ export const BUNDLE_WITNESS = WITNESS_ENTRY.replace(/\.ts$/, ".js");
 export const BUNDLE_STATUS = STATUS_ENTRY.replace(/\.ts$/, ".js");
 /** The entry file for `daemon`. */
 export const BUNDLE_DAEMON = DAEMON_ENTRY.replace(/\.ts$/, ".js");
+/** The entry files of the daemon's threads. */
+const THREADS = [DAEMON_ENTRY, ...WORKERS].map((entry) => entry.replace(/\.ts$/, ".js"));
 const PLAIN = 0o644;
 /** Line length in the bundled files; longer lines are broken where possible. */
 const LINE_LENGTH = 200;
@@ -50,7 +53,7 @@ export async function bundle(root: string): Promise<readonly TarFile[]> {
         data: Deno.readFileSync(`${folder}/bundle/${path}`),
         mode: PLAIN,
       })),
-    ).map(withLateImports);
+    ).map(withLateImports).flatMap((file) => THREADS.includes(file.path) ? scripted(file) : file);
   } finally {
     await Deno.remove(folder, { recursive: true });
   }

@@ -43,9 +43,10 @@ export const EVENT_INTERVAL = 1;
 /**
  * Number of arenas (mallopt(3)) from which the program's threads allocate, unless the caller has set
  * one. By default each thread gets its own, with free memory that no other thread can use: 9 MiB in
- * an idle daemon. The C library reads this variable only when a program starts.
+ * an idle daemon. And malloc_trim(3) does not shrink any arena but the first. The C library reads
+ * this variable only when a program starts.
  */
-export const ARENAS = 2;
+export const ARENAS = 1;
 const PLAIN = 0o644;
 const PROGRAM = 0o755;
 

@@ -167,8 +167,8 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
   {
     name: "pages that the loader modified are released as if they were backed by the file",
     file: "host/linux/system/memory.ts",
-    find: "if (/^Anonymous: +0 kB$/m.test(mapping)) found",
-    put: "if (/^Anonymous: /m.test(mapping)) found",
+    find: "/^Anonymous: +0 kB$/m.test(mapping)) found",
+    put: "/^Anonymous: /m.test(mapping)) found",
     shape: "tests/host/system/memory_test.ts",
     seeds: 1,
   },

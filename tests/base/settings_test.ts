@@ -7,7 +7,8 @@ import { SOCKET_PATH_BYTES_MAX } from "../../mod/base/address.ts";
 import fc from "fast-check";
 import { parseJsonPlaces } from "../../mod/base/text/json_places.ts";
 import { ProblemError } from "../../mod/base/problem/problem.ts";
-import { DISKS_MAX, parseSettings, SETTINGS_BYTES_MAX } from "../../mod/base/settings.ts";
+import { DISKS_MAX, SETTINGS_BYTES_MAX } from "../../mod/base/settings.ts";
+import { parseSettings } from "../../mod/base/settings_parser.ts";
 
 const GOOD = `{
   "name": "nodeA",

@@ -10,7 +10,7 @@ import { allRoutes } from "../../mod/api/mod.ts";
 import { openapi } from "../../mod/api/openapi.ts";
 import { EXIT, PROBLEMS } from "../../mod/base/problem/problem.ts";
 import { REASONS } from "../../mod/base/reason.ts";
-import { settingsSchema } from "../../mod/base/settings.ts";
+import { settingsSchema } from "../../mod/base/settings_schema.ts";
 import { Cli } from "../../mod/cli/cli.ts";
 import { realIo } from "../../mod/cli/io.ts";
 import { buildProgram } from "../../mod/cli/program.ts";

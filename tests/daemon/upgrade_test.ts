@@ -131,6 +131,15 @@ async function versionAt(machines: ServedMachines, at: number): Promise<string> 
   return version;
 }
 
+/** The nodes write too, so their replicas are comparable only while all are at the same index. */
+async function checksumsAtOneIndex(machines: ServedMachines): Promise<string[]> {
+  for (;;) {
+    const all = await Promise.all(NAMES.keys().map((at) => whole(machines, at)));
+    const indexes = new Set(all.map(({ config }) => config.index));
+    if (indexes.size === 1) return all.map(({ config }) => config.crc32);
+  }
+}
+
 async function upgradeAll(machines: ServedMachines, next: string): Promise<void> {
   let before = await whatRuns(machines);
   // A starting process is briefly a shell, and then briefly has no command line.
@@ -158,8 +167,7 @@ async function upgradeAll(machines: ServedMachines, next: string): Promise<void>
   for (const at of NAMES.keys()) {
     assert.equal((await machines.api(at, "GET", "/v1/config?read=quorum"))?.status, 200);
   }
-  const states = await Promise.all(NAMES.keys().map((at) => machines.status(at)));
-  assert.equal(new Set(states.map((each) => `${each?.config.crc32}`)).size, 1);
+  assert.equal(new Set(await checksumsAtOneIndex(machines)).size, 1);
   for (const at of NAMES.keys()) {
     for (const [path, body] of load.done) {
       const found = await machines.api(at, "GET", `/v1/config/${path}`);

@@ -1,6 +1,9 @@
 /** The bundled program behaves like its sources. */
 import assert from "node:assert/strict";
+import { stripVTControlCharacters } from "node:util";
+import { concat } from "../../mod/base/codec/bytes.ts";
 import { bundle, compacted } from "../../scripts/build/bundle.ts";
+import { scripted } from "../../scripts/build/scripted.ts";
 import { listSources } from "../../scripts/checks/imports.ts";
 
 const ROOT = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");
@@ -46,6 +49,42 @@ Deno.test("compacted() keeps `using` declarations, and emits only ASCII", async 
     assert.equal(closed(data), closed(whole), path);
     assert.ok(data.length <= whole.length && data.every((byte) => byte < 0x80), path);
   }
+});
+
+Deno.test("a script gets its imports and its own URL, and stack traces name its file", async () => {
+  const folder = Deno.makeTempDirSync();
+  const text = `import {
+  one,
+  two as other
+} from "./chunk.js";
+import "./chunk.js";
+function where() { return new Error().stack.split("\\n")[1]; }
+const { three } = await import(import.meta.resolve("./chunk.js"));
+console.log(one, other, three, import.meta.filename, where());`;
+  try {
+    Deno.writeTextFileSync(`${folder}/chunk.js`, "export const [one, two, three] = [1, 2, 3];");
+    const entry = { path: "entry.js", data: new TextEncoder().encode(text), mode: 0o644 };
+    for (const { path, data } of await compacted(scripted(entry))) {
+      Deno.writeFileSync(`${folder}/${path}`, data);
+    }
+    const args = ["run", "-A", "--no-config", `${folder}/entry.js`];
+    const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
+    const printed = stripVTControlCharacters(new TextDecoder().decode(concat(stdout, stderr)));
+    assert.match(
+      printed,
+      /^1 2 3 \S+\/entry\.js +at where \(file:\S+\/entry\.script\.js\b/,
+    );
+    assert.throws(() => scripted({ ...entry, data: new TextEncoder().encode("export { a };") }));
+  } finally {
+    Deno.removeSync(folder, { recursive: true });
+  }
+});
+
+Deno.test("no module exports a variable, whose changes a script would not see", () => {
+  const exporting = listSources(`${ROOT}/mod`).filter((path) =>
+    /^export (?:let|var) /m.test(Deno.readTextFileSync(path))
+  );
+  assert.deepEqual(exporting, []);
 });
 
 Deno.test("bundle() leaks nothing about the build machine", async () => {

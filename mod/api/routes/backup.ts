@@ -35,7 +35,9 @@ export const backupRoutes: readonly Route[] = [
     }),
     answer: {
       status: 201,
-      content: z.strictObject({ schema: z.literal("pentad.backup/1"), ...BACKUP.shape }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.backup/1"), ...BACKUP.shape })
+      ),
     },
     problems: ["join.not-a-member", "config.backup-failed", "config.backup-exists"],
     async handle({ node, body: { file, sudoer } }) {
@@ -48,7 +50,9 @@ export const backupRoutes: readonly Route[] = [
     summary: "Verifies this node's entire database; works without quorum",
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.verified/1"), ...VERIFIED.shape }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.verified/1"), ...VERIFIED.shape })
+      ),
     },
     problems: ["join.not-a-member", "node.timeout", "api.busy"],
     async handle({ node }) {
@@ -70,7 +74,9 @@ export const backupRoutes: readonly Route[] = [
     }),
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.restore/1"), ...RESTORED.shape }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.restore/1"), ...RESTORED.shape })
+      ),
     },
     problems: ["join.already-member", "config.bad-backup", "config.not-alone", "node.disk-full"],
     async handle({ node, body }) {

@@ -73,11 +73,13 @@ export const eventRoutes: readonly Route[] = [
     query: PAST_QUERY,
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.past-events/1"),
-        events: z.array(PAST_EVENT),
-        more: z.boolean().meta({ description: "There are older events in this range" }),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.past-events/1"),
+          events: z.array(PAST_EVENT),
+          more: z.boolean().meta({ description: "There are older events in this range" }),
+        })
+      ),
     },
     problems: ["api.busy"],
     async handle({ node, query: { from, to, below, limit } }) {

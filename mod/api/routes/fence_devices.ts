@@ -80,10 +80,12 @@ export const fenceDeviceRoutes: readonly Route[] = [
     summary: "Lists the fence devices, and whether they respond to this node",
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.fence-devices/1"),
-        devices: z.array(DEVICE),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.fence-devices/1"),
+          devices: z.array(DEVICE),
+        })
+      ),
     },
     problems: ["join.not-a-member"],
     handle: (call) => {
@@ -151,10 +153,12 @@ export const fenceDeviceRoutes: readonly Route[] = [
     }),
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.power-cycle/1"),
-        devices: z.array(TRIED),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.power-cycle/1"),
+          devices: z.array(TRIED),
+        })
+      ),
     },
     problems: [
       ...["ha.no-such-node", "ha.node-unfit", "ha.no-such-fence-device"] as const,

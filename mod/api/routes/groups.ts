@@ -71,7 +71,9 @@ export const groupRoutes: readonly Route[] = [
     summary: "Lists the groups of resources, with the state of each group and its members",
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.groups/1"), groups: z.array(GROUP) }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.groups/1"), groups: z.array(GROUP) })
+      ),
     },
     problems: ["ha.bad-file"],
     handle: async (call) => json({ schema: "pentad.groups/1", groups: await allGroups(call) }),
@@ -95,7 +97,9 @@ export const groupRoutes: readonly Route[] = [
     body: EDIT,
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.rules-text/1"), text: z.string() }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.rules-text/1"), text: z.string() })
+      ),
     },
     problems: ["ha.exists", "ha.rule-exists", ...EDIT_PROBLEMS, ...RESOURCE_PROBLEMS],
     async handle(call) {

@@ -167,7 +167,9 @@ export const haRoutes: readonly Route[] = [
     summary: "Returns the state of the manager and of the agents, and the scores of the nodes",
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.ha/1"), view: z.unknown() }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.ha/1"), view: z.unknown() })
+      ),
     },
     problems: ["join.not-a-member"],
     handle: ({ node }) => json({ schema: "pentad.ha/1", view: node.streamView("ha") }),
@@ -178,13 +180,15 @@ export const haRoutes: readonly Route[] = [
     summary: "Lists all resources with their current and wanted states",
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.resources/1"),
-        resources: z.array(FULL),
-        faults: z.array(FAULT),
-        misnamed: z.array(MISNAMED).optional(),
-        groups: z.array(GROUP_MEMBERS),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.resources/1"),
+          resources: z.array(FULL),
+          faults: z.array(FAULT),
+          misnamed: z.array(MISNAMED).optional(),
+          groups: z.array(GROUP_MEMBERS),
+        })
+      ),
     },
     problems: [],
     async handle({ node }) {
@@ -243,12 +247,14 @@ export const haRoutes: readonly Route[] = [
     summary: "Returns the latest output of a resource and its agent on this node",
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.output/1"),
-        id: z.string(),
-        node: z.string(),
-        output: z.string(),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.output/1"),
+          id: z.string(),
+          node: z.string(),
+          output: z.string(),
+        })
+      ),
     },
     problems: ["ha.no-such-resource", "ha.bad-file"],
     handle: async (call) => {

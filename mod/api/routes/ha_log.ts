@@ -27,18 +27,20 @@ export const haLogRoutes: readonly Route[] = [
     query: QUERY,
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.story/1"),
-        id: z.string(),
-        lines: z.array(STORY_LINE),
-        more: z.boolean().meta({ description: "There are older entries" }),
-        since: z.int().meta({
-          description: "The node no longer has entries from before this index",
-        }),
-        here: z.array(EVENT).meta({
-          description: "Events about the resource on this node since its daemon started",
-        }),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.story/1"),
+          id: z.string(),
+          lines: z.array(STORY_LINE),
+          more: z.boolean().meta({ description: "There are older entries" }),
+          since: z.int().meta({
+            description: "The node no longer has entries from before this index",
+          }),
+          here: z.array(EVENT).meta({
+            description: "Events about the resource on this node since its daemon started",
+          }),
+        })
+      ),
     },
     problems: ["ha.no-such-resource", "config.no-history", "join.not-a-member", "api.busy"],
     async handle(call) {

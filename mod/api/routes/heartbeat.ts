@@ -41,7 +41,9 @@ export const heartbeatRoutes: readonly Route[] = [
     summary: "Returns the links, members and votes, as this node sees them",
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.heartbeat/1"), view: z.unknown() }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.heartbeat/1"), view: z.unknown() })
+      ),
     },
     problems: ["join.not-a-member"],
     handle: ({ node }) =>
@@ -54,16 +56,20 @@ export const heartbeatRoutes: readonly Route[] = [
       "proving a node dead",
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.timing/1"),
-        rows: z.array(z.strictObject({ name: z.string(), value: z.number(), formula: z.string() })),
-        takeovers: z.array(z.strictObject({
-          ...{ proof: z.string(), value: z.number(), formula: z.string() },
-          nodes: z.array(z.string()).meta({
-            description: "The nodes that can be proven dead in this way",
-          }),
-        })),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.timing/1"),
+          rows: z.array(
+            z.strictObject({ name: z.string(), value: z.number(), formula: z.string() }),
+          ),
+          takeovers: z.array(z.strictObject({
+            ...{ proof: z.string(), value: z.number(), formula: z.string() },
+            nodes: z.array(z.string()).meta({
+              description: "The nodes that can be proven dead in this way",
+            }),
+          })),
+        })
+      ),
     },
     handle: ({ node }) =>
       json({

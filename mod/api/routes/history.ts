@@ -38,7 +38,9 @@ export const historyRoutes: readonly Route[] = [
     query: LIST_QUERY,
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.history/1"), ...HISTORY.shape }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.history/1"), ...HISTORY.shape })
+      ),
     },
     problems: ["config.bad-path", "config.no-history"],
     handle: list,
@@ -49,7 +51,9 @@ export const historyRoutes: readonly Route[] = [
     summary: "Returns one transaction with its author, operations, diffs and outcome",
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.transaction/1"), ...TRANSACTION.shape }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.transaction/1"), ...TRANSACTION.shape })
+      ),
     },
     problems: ["config.no-transaction", "config.no-history", "api.busy"],
     async handle({ node, parameters: { txn = "" } }) {
@@ -65,15 +69,17 @@ export const historyRoutes: readonly Route[] = [
     body: z.strictObject({}),
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.undo/1"),
-        undone: z.int(),
-        dry_run: z.boolean(),
-        txn_id: z.string().nullable(),
-        version: z.int().nullable(),
-        crc32: z.int().nullable(),
-        ...DIFFS,
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.undo/1"),
+          undone: z.int(),
+          dry_run: z.boolean(),
+          txn_id: z.string().nullable(),
+          version: z.int().nullable(),
+          crc32: z.int().nullable(),
+          ...DIFFS,
+        })
+      ),
     },
     problems: [
       ...["config.no-transaction", "config.no-history", "config.cannot-undo"] as const,
@@ -92,12 +98,14 @@ export const historyRoutes: readonly Route[] = [
     }),
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.diff/1"),
-        from: z.int(),
-        to: z.int(),
-        ...DIFFS,
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.diff/1"),
+          from: z.int(),
+          to: z.int(),
+          ...DIFFS,
+        })
+      ),
     },
     problems: ["config.bad-path", "config.no-transaction", "config.no-history", "api.busy"],
     async handle({ node, query: { from, to, path } }) {

@@ -53,22 +53,24 @@ export const joinRoutes: readonly Route[] = [
       "addresses, guests, clock",
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.join-describe/1"),
-        version: z.string(),
-        join: z.int(),
-        cluster: z.strictObject({ id: z.string(), name: z.string() }).nullable(),
-        node: z.string(),
-        quorate: z.boolean(),
-        time_ms: z.int(),
-        mount: z.string().nullable(),
-        nodes: z.array(z.strictObject({
-          name: z.string(),
-          links: z.array(z.string()),
-          peer: z.string(),
-        })),
-        guests: z.array(z.string()),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.join-describe/1"),
+          version: z.string(),
+          join: z.int(),
+          cluster: z.strictObject({ id: z.string(), name: z.string() }).nullable(),
+          node: z.string(),
+          quorate: z.boolean(),
+          time_ms: z.int(),
+          mount: z.string().nullable(),
+          nodes: z.array(z.strictObject({
+            name: z.string(),
+            links: z.array(z.string()),
+            peer: z.string(),
+          })),
+          guests: z.array(z.string()),
+        })
+      ),
     },
     problems: ["node.starting", "node.stopped"],
     handle: ({ node }) => json(node.describe()),

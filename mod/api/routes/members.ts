@@ -39,11 +39,13 @@ export const memberRoutes: readonly Route[] = [
     summary: "Lists the members with their votes and replication lag, and names the leader",
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.members/1"),
-        leader: z.string().nullable(),
-        members: z.array(MEMBER),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.members/1"),
+          leader: z.string().nullable(),
+          members: z.array(MEMBER),
+        })
+      ),
     },
     problems: ["join.not-a-member"],
     handle: ({ node }) => json({ schema: "pentad.members/1", ...node.membership.members() }),
@@ -110,12 +112,14 @@ export const memberRoutes: readonly Route[] = [
     }),
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.readdress/1"),
-        node: z.string(),
-        before: ADDRESSES,
-        after: ADDRESSES,
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.readdress/1"),
+          node: z.string(),
+          before: ADDRESSES,
+          after: ADDRESSES,
+        })
+      ),
     },
     problems: [
       ...["ha.no-such-node", "config.readdress-refused", "config.membership-busy"] as const,
@@ -133,7 +137,9 @@ export const memberRoutes: readonly Route[] = [
     body: z.strictObject({ node: z.string().nullable().default(null) }),
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.leader/1"), leader: z.string() }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.leader/1"), leader: z.string() })
+      ),
     },
     problems: ["ha.no-such-node", "config.cannot-transfer", "config.no-quorum"],
     async handle({ node, body }) {
@@ -152,11 +158,13 @@ export const memberRoutes: readonly Route[] = [
     }),
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.force-single/1"),
-        done: z.boolean(),
-        report: REPORT,
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.force-single/1"),
+          done: z.boolean(),
+          report: REPORT,
+        })
+      ),
     },
     problems: ["api.socket-only", "config.force-refused", "join.not-a-member", "node.timeout"],
     async handle({ node, author, body: { accept_risk: risk, reason } }) {

@@ -25,11 +25,13 @@ export const notificationRoutes: readonly Route[] = [
     summary: "Lists the notification targets",
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.notifications/1"),
-        targets: z.array(TARGET),
-        faults: z.array(z.string()),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.notifications/1"),
+          targets: z.array(TARGET),
+          faults: z.array(z.string()),
+        })
+      ),
     },
     problems: ["join.not-a-member"],
     handle: ({ node }) => {

@@ -88,10 +88,12 @@ export const statusRoutes: readonly Route[] = [
     summary: "Lists the nodes, as this node sees them",
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.nodes/1"),
-        nodes: STATUS.shape.nodes,
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.nodes/1"),
+          nodes: STATUS.unwrap().shape.nodes,
+        })
+      ),
     },
     handle: ({ node }) => json({ schema: "pentad.nodes/1", nodes: node.overview().nodes }),
   }),

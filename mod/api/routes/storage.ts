@@ -19,7 +19,9 @@ export const storageRoutes: readonly Route[] = [
     summary: "Returns the shared disks, their SCSI registrations, and the witness",
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.storage/1"), view: z.unknown() }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.storage/1"), view: z.unknown() })
+      ),
     },
     problems: ["join.not-a-member"],
     async handle({ node }) {
@@ -33,12 +35,14 @@ export const storageRoutes: readonly Route[] = [
     body: z.strictObject({ path: DISK_PATH, with: DISK_PATHS, commit: z.boolean() }),
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.format/1"),
-        uuid: z.string(),
-        found: z.string(),
-        committed: z.boolean(),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.format/1"),
+          uuid: z.string(),
+          found: z.string(),
+          committed: z.boolean(),
+        })
+      ),
     },
     problems: [
       ...["join.not-a-member", "storage.foreign-disk"] as const,

@@ -34,12 +34,14 @@ export const ticketRoutes: readonly Route[] = [
     }),
     answer: {
       status: 201,
-      content: z.strictObject({
-        schema: z.literal("pentad.ticket/1"),
-        ticket: z.string(),
-        id: z.string(),
-        minutes: z.int(),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.ticket/1"),
+          ticket: z.string(),
+          id: z.string(),
+          minutes: z.int(),
+        })
+      ),
     },
     problems: ["join.not-a-member", "config.no-quorum"],
     async handle({ node, body: { minutes } }) {
@@ -54,10 +56,12 @@ export const ticketRoutes: readonly Route[] = [
     summary: "Lists the valid tickets created by this node, without their secrets",
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.tickets/1"),
-        tickets: z.array(TICKET),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.tickets/1"),
+          tickets: z.array(TICKET),
+        })
+      ),
     },
     problems: ["join.not-a-member"],
     handle: ({ node }) =>
@@ -70,7 +74,9 @@ export const ticketRoutes: readonly Route[] = [
       "Revokes a ticket before it expires; a host that has already joined with it stays a member",
     answer: {
       status: 200,
-      content: z.strictObject({ schema: z.literal("pentad.ticket-revoked/1"), ticket: TICKET }),
+      content: z.lazy(() =>
+        z.strictObject({ schema: z.literal("pentad.ticket-revoked/1"), ticket: TICKET })
+      ),
     },
     problems: ["join.not-a-member", "join.no-such-ticket"],
     async handle({ node, parameters: { id = "" } }) {
@@ -91,14 +97,16 @@ export const ticketRoutes: readonly Route[] = [
     body: z.strictObject({ how: z.enum(["start", "go-on", "cancel"]) }),
     answer: {
       status: 200,
-      content: z.strictObject({
-        schema: z.literal("pentad.renew-key/1"),
-        stage: z.enum(["offer", "use", "done"]),
-        id: z.string(),
-        waiting: z.array(z.string()).meta({
-          description: "Members that have not completed this stage yet",
-        }),
-      }),
+      content: z.lazy(() =>
+        z.strictObject({
+          schema: z.literal("pentad.renew-key/1"),
+          stage: z.enum(["offer", "use", "done"]),
+          id: z.string(),
+          waiting: z.array(z.string()).meta({
+            description: "Members that have not completed this stage yet",
+          }),
+        })
+      ),
     },
     problems: [
       ...["join.not-a-member", "join.key-in-use", "config.no-quorum"] as const,

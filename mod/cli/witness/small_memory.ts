@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { giveBackMemory } from "../../host/linux/system/memory.ts";
+import { memoryReleaser } from "../../host/linux/system/memory.ts";
 
 const LOOK_MS = 10_000;
 /**
@@ -17,8 +17,9 @@ const ENOUGH_BYTES = 28 * 2 ** 20;
 
 /** Starts collecting garbage immediately; returns a function that stops the collection. */
 export function keepSmall(): () => void {
+  const release = memoryReleaser();
   const look = () => {
-    if (Deno.memoryUsage().rss >= ENOUGH_BYTES) void giveBackMemory("garbage");
+    if (Deno.memoryUsage().rss >= ENOUGH_BYTES) void release("garbage");
   };
   look();
   const timer = setInterval(look, LOOK_MS);

@@ -3,7 +3,8 @@
  */
 import assert from "node:assert/strict";
 import { EXIT } from "../../../mod/base/problem/exit.ts";
-import { parseSettings, settingsSchema } from "../../../mod/base/settings.ts";
+import { parseSettings } from "../../../mod/base/settings_parser.ts";
+import { settingsSchema } from "../../../mod/base/settings_schema.ts";
 import { type Io, realIo } from "../../../mod/cli/io.ts";
 import { Cli } from "../../../mod/cli/cli.ts";
 import { allPages } from "../../../mod/cli/commands/manual/man.ts";

@@ -11,7 +11,7 @@ import {
 } from "../../../mod/daemon/lifecycle/identity.ts";
 import { nodeId, type ResourceId } from "../../../mod/base/id.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
-import { parseSettings } from "../../../mod/base/settings.ts";
+import { parseSettings } from "../../../mod/base/settings_parser.ts";
 import { LocalCluster, type LocalNode } from "../../support/local_cluster.ts";
 import { specOf } from "../../config/cluster.ts";
 

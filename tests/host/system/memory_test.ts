@@ -7,8 +7,8 @@ import { createHash } from "node:crypto";
 import {
   AGAIN_CHECKS,
   anonymousBytes,
-  giveBackMemory,
   LATER_CHECKS,
+  memoryReleaser,
   MemoryWatch,
   REST_CHECKS,
   untouchedOf,
@@ -42,6 +42,20 @@ Deno.test("untouchedOf() lists the program's own mappings that were never writte
   assert.deepEqual(of("2000-4000 r--p 00000000 fe:00 42 /opt/the deno\n"), [], "it is not told");
 });
 
+Deno.test("untouchedOf() also lists those of the libraries that are never unloaded", () => {
+  const of = (mode: string, name: string, anonymous = 0) =>
+    untouchedOf(mapping(`9000-a000 ${mode} 00000000 fe:00 43 /lib/${name}`, anonymous), 0x2040n);
+  for (const name of ["libc.so.6", "libm.so.6", "libcrypto.so.3"]) {
+    assert.deepEqual(of("r-xp", name), [{ from: 0x9000n, to: 0xa000n }]);
+    assert.deepEqual(
+      [...of("rw-p", name), ...of("r--p", name, 4)],
+      [],
+      "it may differ from the file",
+    );
+  }
+  assert.deepEqual(of("r-xp", "gconv/UTF-16.so"), []);
+});
+
 /** Returns the checks at which memory is returned, given the resident MiB and the processor time. */
 function givesAt(looks: readonly (readonly [mib: number, spentMs: number])[]): string[] {
   const watch = new MemoryWatch();
@@ -55,21 +69,24 @@ function times<T>(count: number, each: (at: number) => T): T[] {
   return Array.from({ length: count }, (_, at) => each(at));
 }
 
-Deno.test("MemoryWatch returns memory twice once the process is idle, and then waits for growth", () => {
+Deno.test("MemoryWatch collects garbage twice once the process is idle, and then waits for growth", () => {
   const idle = (mib: number) => times(50, () => [mib, 0] as const);
-  const twice = (
-    from: number,
-  ) => [`${from + REST_CHECKS} garbage`, `${from + REST_CHECKS + AGAIN_CHECKS} free`];
+  const twice = (from: number) => {
+    const second = from + REST_CHECKS + AGAIN_CHECKS;
+    return [`${from + REST_CHECKS} garbage`, `${second} code`, `${second + 1} free`];
+  };
   assert.deepEqual(givesAt(idle(90)), twice(0));
-  assert.deepEqual(givesAt([...idle(90), ...idle(101)]), twice(0), "11 MiB more");
+  const collections = givesAt([...idle(90), ...idle(101)]).filter((each) => !each.endsWith("free"));
+  assert.deepEqual(collections, twice(0).slice(0, 2), "11 MiB more");
   assert.deepEqual(givesAt([...idle(90), ...idle(102)]), [...twice(0), ...twice(50)]);
 });
 
 Deno.test("MemoryWatch goes on returning free memory, but collects no garbage without growth", () => {
   const second = REST_CHECKS + AGAIN_CHECKS;
-  assert.deepEqual(givesAt(times(second + 2 * LATER_CHECKS + 1, () => [90, 0])), [
+  assert.deepEqual(givesAt(times(second + 2 * LATER_CHECKS + 2, () => [90, 0])), [
     `${REST_CHECKS} garbage`,
-    ...times(3, (at) => `${second + at * LATER_CHECKS} free`),
+    `${second} code`,
+    ...times(3, (at) => `${second + 1 + at * LATER_CHECKS} free`),
   ]);
 });
 
@@ -96,10 +113,10 @@ function burst(): number {
   return files.length > 0 ? heapTotal : 0;
 }
 
-Deno.test("giveBackMemory() releases the heap left over from a burst", async () => {
+Deno.test("memoryReleaser() releases the heap left over from a burst", async () => {
   const before = Deno.memoryUsage().heapTotal;
   const grown = burst() - before;
-  await giveBackMemory("garbage");
+  await memoryReleaser()("garbage");
   const left = Deno.memoryUsage().heapTotal - before;
   assert.ok(left < grown / 2, `${left} of ${grown} bytes are left`);
 });
@@ -124,10 +141,10 @@ function mappedKib(): number {
   return Number(kib);
 }
 
-Deno.test("giveBackMemory() drops the program's mapped pages, which reload unchanged", async () => {
+Deno.test("memoryReleaser() drops the program's mapped pages, which reload unchanged", async () => {
   const digest = digestOfProgram();
   const before = mappedKib();
-  await giveBackMemory("free");
+  await memoryReleaser()("free");
   const after = mappedKib();
   assert(after < before / 2, `${before} KiB of files were in memory, and now ${after}`);
   assert.equal(digestOfProgram(), digest);

@@ -42,6 +42,6 @@ async function isRead(page: string): Promise<boolean> {
 
 /** The manual pages of this program. */
 export async function allPages(program: CommandUnknownOpts): Promise<readonly ManPage[]> {
-  const { settingsSchema } = await import("../../../base/settings.ts");
+  const { settingsSchema } = await import("../../../base/settings_schema.ts");
   return manPages(program, settingsSchema(), manifest.version);
 }

@@ -36,15 +36,15 @@ const REST_MS = 200;
  */
 export const REST_CHECKS = 12;
 /**
- * Number of checks after which memory is released to the kernel a second time. By then the other
- * threads have collected their garbage too, and the C library is holding on to the freed memory.
+ * Number of checks after which garbage is collected a second time. Only then does V8 free the code
+ * that has not run since the first collection (`DAEMON_V8_FLAGS`).
  */
-export const AGAIN_CHECKS = 14;
+export const AGAIN_CHECKS = 12;
 /**
  * Number of checks between later releases. They drop the code that has run since but is no longer
  * needed, such as V8's compilers.
  */
-export const LATER_CHECKS = 120;
+export const LATER_CHECKS = 30;
 
 const SYMBOLS = {
   // int madvise(void *addr, size_t length, int advice);
@@ -57,9 +57,17 @@ const SYMBOLS = {
 
 /**
  * Which memory to release to the kernel. `free`: only memory that is already free. `garbage`: run a
- * garbage collection first, which blocks this thread.
+ * garbage collection first, which blocks this thread. `code`: run the second collection.
  */
-export type Spare = "free" | "garbage";
+export type Spare = "free" | "garbage" | "code";
+
+/** What follows each release, and after how many checks. */
+const THEN: Readonly<Record<Spare, readonly [Spare, number]>> = {
+  garbage: ["code", AGAIN_CHECKS],
+  // By the next check the other threads have collected too, and the C library holds what they freed.
+  code: ["free", 1],
+  free: ["free", LATER_CHECKS],
+};
 
 /**
  * Decides when to return memory to the kernel: after memory usage has grown, once the process is
@@ -74,6 +82,8 @@ export class MemoryWatch {
   #rested = 0;
   /** Number of checks until memory is released to the kernel again; `Infinity` if not scheduled. */
   #againIn = Infinity;
+  /** What is released then. */
+  #next: Spare = "free";
 
   /**
    * Decides which memory to release to the kernel now; null if none. Called every few seconds with
@@ -88,10 +98,11 @@ export class MemoryWatch {
     this.#againIn--;
     this.#rested = rests ? this.#rested + 1 : 0;
     if (this.#rested < REST_CHECKS || !(hasGrown || this.#againIn <= 0)) return null;
-    this.#againIn = hasGrown ? AGAIN_CHECKS : LATER_CHECKS;
+    const spare = hasGrown ? "garbage" : this.#next;
+    [this.#next, this.#againIn] = THEN[spare];
     // Growth is measured from the lowest memory usage since the last collection.
     if (hasGrown) this.#least = Infinity;
-    return hasGrown ? "garbage" : "free";
+    return spare;
   }
 }
 
@@ -121,47 +132,51 @@ export interface AddressRange {
   readonly to: bigint;
 }
 
+/** The libraries of the host that pentad uses in every process and never unloads. */
+const LIBRARY = /\/(?:libc|libm|libcrypto)\.so\.\d+$/;
+
 /**
- * Finds memory that can be dropped and read from the program's file again: mappings of that file
- * that the process may not write and has never written. `smaps` is the text of /proc/PID/smaps
- * (proc_pid_smaps(5)); `image` is an address at which the file's headers are mapped.
+ * Finds memory that can be dropped and read from a file again: mappings of the program and its
+ * libraries that the process may not write and has never written. `smaps` is the text of
+ * /proc/PID/smaps (proc_pid_smaps(5)); `image` is an address at which the program's headers are
+ * mapped.
  */
 export function untouchedOf(smaps: string, image: bigint): AddressRange[] {
   const found: AddressRange[] = [];
-  let file: string | null = null;
+  let program: string | null = null;
   for (const mapping of smaps.split(/^(?=[0-9a-f]+-[0-9a-f]+ )/m)) {
     const line = /^([0-9a-f]+)-([0-9a-f]+) (\S+) \S+ \S+ \d+ *(.*)$/m.exec(mapping);
     if (line === null) continue;
     const [from, to] = [BigInt(`0x${line[1]}`), BigInt(`0x${line[2]}`)];
     const [, , , mode = "", path = ""] = line;
-    if (from <= image && image < to) file = path;
-    if (file === null) continue;
-    // Stop at the end of the executable's own mappings. Other threads can map and unmap the memory
-    // after them, even from the same file, as V8 does for each Worker.
-    if (path !== file || !/^r-[x-]p$/.test(mode)) break;
-    if (/^Anonymous: +0 kB$/m.test(mapping)) found.push({ from, to });
+    const isReadOnly = /^r-[x-]p$/.test(mode);
+    if (from <= image && image < to) program = path;
+    // The program's own mappings end here. Threads can map and unmap the memory after them, even
+    // from the same file, as V8 does for each Worker.
+    if (path !== program || !isReadOnly) program = null;
+    const stays = program !== null || LIBRARY.test(path);
+    if (stays && isReadOnly && /^Anonymous: +0 kB$/m.test(mapping)) found.push({ from, to });
   }
   return found;
 }
 
 /**
- * Releases the memory that this process can spare to the kernel. Does nothing if the host does not
- * support it.
+ * Returns a function that releases the memory that this process can spare to the kernel; it does
+ * nothing where the host does not support that. Call this before other threads start: a library that
+ * one of them is loading has mappings that only seem to be read-only.
  */
-export async function giveBackMemory(spare: Spare): Promise<void> {
+export function memoryReleaser(): (spare: Spare) => Promise<void> {
   try {
-    if (spare === "garbage") collectGarbage();
     const libc = openLibc(SYMBOLS);
-    await libc.malloc_trim?.(0n);
     const image = libc.getauxval(BigInt(HERE.AT_PHDR));
-    // Other threads may run between reading the mappings and calling madvise(2). That is safe,
-    // because they neither unmap the program nor write to its read-only pages: the loader had
-    // finished its changes before the program began.
-    for (const { from, to } of untouchedOf(Deno.readTextFileSync("/proc/self/smaps"), image)) {
-      libc.madvise(from, to - from, HERE.MADV_DONTNEED);
-    }
+    const untouched = untouchedOf(Deno.readTextFileSync("/proc/self/smaps"), image);
+    return async (spare) => {
+      if (spare !== "free") collectGarbage();
+      await libc.malloc_trim?.(0n);
+      for (const { from, to } of untouched) libc.madvise(from, to - from, HERE.MADV_DONTNEED);
+    };
   } catch {
-    // No memory is released if the C library is unknown, or if /proc lacks the necessary
-    // information.
+    // The C library is unknown, or /proc lacks the necessary information.
+    return () => Promise.resolve();
   }
 }
