@@ -24,22 +24,23 @@ export const UNCACHED_V8_FLAGS =
  * linked executable has one set of flags for all.
  *
  * A write passes through hundreds of functions, and through most of them only once. By default, V8
- * would still be compiling them after 20,000 writes, so it starts after a fifth as many calls.
+ * would still be compiling them after 20,000 writes, so it starts after a fifth as many calls. That
+ * leaves no use for its baseline compiler, Sparkplug, whose code would take 1.5 MiB.
  *
  * V8 discards compiled code when it collects the layouts of the objects that the code handles, and
  * between two writes no such object exists. So layouts outlive many collections, and the collection
  * that V8 starts by itself in a pause, which keeps none, waits for a much longer pause.
  *
- * Many functions run only while the daemon starts, or only under load. V8 frees their bytecode and
- * baseline code once they have not run for three collections. `collectGarbage` counts as two, so it
- * frees them the second time (`AGAIN_CHECKS` in `memory.ts`).
+ * Many functions run only while the daemon starts, or only under load. V8 frees their bytecode once
+ * they have not run for three collections. `collectGarbage` counts as two, so it frees them the
+ * second time (`AGAIN_CHECKS` in `memory.ts`).
  */
 export const DAEMON_V8_FLAGS = [
   "--invocation-count-for-maglev=100",
   "--invocation-count-for-turbofan=500",
+  "--no-sparkplug",
   "--retain-maps-for-n-gc=100",
   "--memory-reducer-delay-ms=90000",
-  "--flush-baseline-code",
   "--no-flush-code-based-on-time",
   "--bytecode-old-age=3",
 ].join();
