@@ -54,7 +54,9 @@ function compare(name: string, digits: number, values: readonly (number | null)[
 interface Round {
   readonly commitMs: number;
   readonly cpuMs: number;
-  readonly diskKB: number;
+  /** Number of writes by the single client, and the bytes that the leader wrote to disk for them. */
+  readonly writes: number;
+  readonly diskBytes: number;
   readonly rate: number;
 }
 
@@ -66,9 +68,20 @@ async function playRound({ pid, connect }: Measured, prefix: string): Promise<Ro
   return {
     commitMs: median(times),
     cpuMs: (after.cpuMs - before.cpuMs) / times.length,
-    diskKB: (after.disk - before.disk) / times.length / 1000,
+    writes: times.length,
+    diskBytes: after.disk - before.disk,
     rate,
   };
+}
+
+/**
+ * The mean over all rounds. A checkpoint of SQLite falls into about every second round, so a median
+ * would count either all of them or none.
+ */
+function diskKB(rounds: readonly Round[]): number | null {
+  const sum = (key: keyof Round) =>
+    rounds.slice(WARM_ROUNDS).reduce((total, each) => total + each[key], 0);
+  return rounds.length === 0 ? null : sum("diskBytes") / sum("writes") / 1000;
 }
 
 async function commits(nodes: number, sides: Sides): Promise<void> {
@@ -85,7 +98,7 @@ async function commits(nodes: number, sides: Sides): Promise<void> {
   compare(`${nodes} nodes: commit of 200 bytes, 1 client, ms`, 2, medians("commitMs"));
   compare("  the same, right after the start", 2, rounds.map((all) => all[0]?.commitMs ?? null));
   compare("  processor time of the leader, ms", 2, medians("cpuMs"));
-  compare("  written to the leader's disk, KB", 1, medians("diskKB"));
+  compare("  written to the leader's disk, KB", 1, rounds.map(diskKB));
   compare(`  commits per second, ${CLIENTS} clients`, 0, medians("rate"));
 }
 
