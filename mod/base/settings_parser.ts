@@ -26,6 +26,8 @@ import { INITIAL_PROFILES } from "./timing.ts";
 /** Maximum length of a path (PATH_MAX in linux/limits.h). */
 const PATH_BYTES_MAX = 4096;
 const TOKEN_CHARACTERS_MAX = 256;
+/** Maximum number of unknown keys of one object that a message names. */
+const UNKNOWN_KEYS_MAX = 3;
 /**
  * Lowest allowed size limit for the configuration history, in MiB. The history must have room for
  * the largest transaction plus the content that it replaces, which add up to 17 MiB.
@@ -230,7 +232,9 @@ export function parseSettings(text: string, path: string): Settings {
     // Report unknown keys first: if another key is missing, the unknown one is probably a
     // misspelling of it.
     const faults = checked.error.issues
+      .filter((issue, _, all) => !all.some((other) => explains(other, issue)))
       .sort((a, b) => Number(isUnknown(b)) - Number(isUnknown(a)))
+      .flatMap(oneForEachKey)
       .map((issue) => describe(issue, json.value))
       .map(({ at, why }) => ({ line: json.lineOf(at), why }));
     const [first] = faults;
@@ -283,6 +287,16 @@ function isUnknown(issue: z.core.$ZodIssue): boolean {
   return issue.code === "unrecognized_keys";
 }
 
+/** If a value has the wrong type, its length does not matter. */
+function explains(cause: z.core.$ZodIssue, issue: z.core.$ZodIssue): boolean {
+  return cause !== issue && cause.code === "invalid_type" && `${cause.path}` === `${issue.path}`;
+}
+
+function oneForEachKey(issue: z.core.$ZodIssue): z.core.$ZodIssue[] {
+  if (issue.code !== "unrecognized_keys") return [issue];
+  return issue.keys.slice(0, UNKNOWN_KEYS_MAX).map((key) => ({ ...issue, keys: [key] }));
+}
+
 function describe(issue: z.core.$ZodIssue, file: unknown): { at: JsonPath; why: string } {
   const at = issue.path.filter((part) => typeof part !== "symbol");
   const name = at.join(".");
@@ -304,6 +318,7 @@ function describe(issue: z.core.$ZodIssue, file: unknown): { at: JsonPath; why: 
   const message = issue.message.replace(/^Invalid (input|option): /, "")
     .replace(/^Too (small|big): expected \w+ to /, "must ")
     .replace(/>=(\d+)/, "at least $1").replace(/<=(\d+)/, "at most $1")
+    .replace(" 1 items", " 1 item").replace(/^expected int, .*/, "must be a whole number")
     .replace(/^expected ([ao])/, "must be an $1").replace(/^expected/, "must be a")
     .replace(", received undefined", ", and is missing");
   return { at, why: `"${name}" ${clauseOf(message)}` };

@@ -176,8 +176,9 @@ export function warningsOf(status: StatusDocument): Warning[] {
     return [{ grade: "bad", code: failed, what, fix }];
   }
   if (status.cluster === null) {
-    const { title, remedy } = PROBLEMS["join.not-a-member"];
-    return [{ grade: "warn", code: "join.not-a-member", what: title, fix: remedy }];
+    const what = "this node is not a member of a cluster";
+    const { remedy } = PROBLEMS["join.not-a-member"];
+    return [{ grade: "warn", code: "join.not-a-member", what, fix: remedy }];
   }
   // Handle a starting or stopped node first: its status lists no members, not even itself.
   if (status.node?.boot === "") {

@@ -122,8 +122,8 @@ export const RULE_PROBLEMS = {
   "node.not-ok-to-stop": {
     title: "Cannot stop that node safely",
     remedy:
-      "bring missing nodes back, or make room for its resources on other nodes (pentad node " +
-      "list, pentad ha list)",
+      "bring missing nodes back, add a vote (pentad witness), or make room for its resources on " +
+      "other nodes (pentad node list, pentad ha list)",
     status: 409,
     exit: EXIT.unsafe,
   },

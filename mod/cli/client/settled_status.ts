@@ -3,6 +3,7 @@ import { timingOf } from "../../base/timing.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import { isThere, outOfTouch, profileOf } from "../../explain/mod.ts";
 import type { Cli } from "../cli.ts";
+import type { Client } from "./client.ts";
 
 /**
  * How many missing heartbeats can be attributed to occasional packet loss. A node that has missed
@@ -20,12 +21,29 @@ const LOOK_MS = 100;
 export async function settledStatus(cli: Cli): Promise<StatusDocument> {
   for (const begun = performance.now();;) {
     const status = await cli.client.get<StatusDocument>("/v1/status");
-    // After the dead time, missing contact is a fault, which the caller reports.
-    const isEarly = performance.now() - begun < timingOf(profileOf(status)).deadMs;
-    const waits = overdue(status).length > 0 || (isEarly && lacksContact(status));
+    const waits = overdue(status).length > 0 || (lacksContact(status) && !isLate(begun, status));
     if (!waits || cli.io.signal.aborted) return status;
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }
+}
+
+/**
+ * Returns the status once no node is `unknown`, as one is for a few heartbeats after it has joined
+ * or restarted. Unlike {@link settledStatus}, this does not wait for a silent node.
+ */
+export async function knownStatus(client: Pick<Client, "get">): Promise<StatusDocument> {
+  for (const begun = performance.now();;) {
+    const status = await client.get<StatusDocument>("/v1/status");
+    if (status.nodes.every(({ state }) => state !== "unknown") || isLate(begun, status)) {
+      return status;
+    }
+    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  }
+}
+
+/** After the dead time, missing contact is a fault, which the caller reports. */
+function isLate(begun: number, status: StatusDocument): boolean {
+  return performance.now() - begun >= timingOf(profileOf(status)).deadMs;
 }
 
 /** True if a node that may be alive does not yet exchange heartbeats with all the others. */

@@ -6,6 +6,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import type { NodeStatus, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { isThere, profileOf, witnessVotes } from "../../explain/mod.ts";
 import type { Client } from "../client/client.ts";
+import { knownStatus } from "../client/settled_status.ts";
 import type { SimulationFile } from "./file.ts";
 
 /** States in which a resource counts as placed on its node. */
@@ -28,7 +29,7 @@ export async function liveCluster(
   client: Client,
   dying: string | null = null,
 ): Promise<SimulationFile> {
-  const status = await client.get<StatusDocument>("/v1/status");
+  const status = await knownStatus(client);
   if (status.cluster === null) {
     throw new ProblemError("join.not-a-member", "this host is not a member of a cluster");
   }

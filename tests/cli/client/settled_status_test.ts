@@ -1,7 +1,7 @@
 /** Commands that decide by which nodes are alive wait until the status says so reliably. */
 import assert from "node:assert/strict";
 import type { Cli } from "../../../mod/cli/cli.ts";
-import { settledStatus } from "../../../mod/cli/client/settled_status.ts";
+import { knownStatus, settledStatus } from "../../../mod/cli/client/settled_status.ts";
 import type { NodeStatus, StatusDocument } from "../../../mod/node/view.ts";
 import { healthy } from "../../api/fakes/healthy.ts";
 
@@ -16,11 +16,16 @@ function withPeer(change: Partial<NodeStatus>): StatusDocument {
   };
 }
 
-/** Calls `settledStatus` with a daemon that gives these answers, and then repeats the last one. */
+/** The client of a daemon that gives these answers, and then repeats the last one. */
+function answering(...answers: StatusDocument[]) {
+  return {
+    get: <T>() => Promise.resolve((answers.length > 1 ? answers.shift() : answers[0]) as T),
+  };
+}
+
 function settle(...answers: StatusDocument[]): Promise<StatusDocument> {
-  const get = () => Promise.resolve(answers.length > 1 ? answers.shift() : answers[0]);
   const io = { signal: new AbortController().signal };
-  return settledStatus({ client: { get }, io } as unknown as Cli);
+  return settledStatus({ client: answering(...answers), io } as unknown as Cli);
 }
 
 Deno.test("a node that has just joined, restarted or died is waited for", async () => {
@@ -35,4 +40,10 @@ Deno.test("a node that is down is reported at once, and one that stays isolated 
   const [down, isolated] = [withPeer({ state: "down" }), withPeer({ state: "isolated" })];
   assert.equal(await settle(down, withPeer({})), down);
   assert.equal(await settle(isolated), isolated);
+});
+
+Deno.test("a simulation waits for a node that has just joined, but not for a silent one", async () => {
+  const [unknown, silent] = [withPeer({ state: "unknown" }), withPeer({ silent_ms: 5000 })];
+  assert.equal(await knownStatus(answering(unknown, silent, withPeer({}))), silent);
+  assert.equal(await knownStatus(answering(unknown)), unknown);
 });
