@@ -231,8 +231,7 @@ export function parseSettings(text: string, path: string): Settings {
   if (!checked.success) {
     // Report unknown keys first: if another key is missing, the unknown one is probably a
     // misspelling of it.
-    const faults = checked.error.issues
-      .filter((issue, _, all) => !all.some((other) => explains(other, issue)))
+    const faults = withoutConsequences(checked.error.issues)
       .sort((a, b) => Number(isUnknown(b)) - Number(isUnknown(a)))
       .flatMap(oneForEachKey)
       .map((issue) => describe(issue, json.value))
@@ -288,8 +287,10 @@ function isUnknown(issue: z.core.$ZodIssue): boolean {
 }
 
 /** If a value has the wrong type, its length does not matter. */
-function explains(cause: z.core.$ZodIssue, issue: z.core.$ZodIssue): boolean {
-  return cause !== issue && cause.code === "invalid_type" && `${cause.path}` === `${issue.path}`;
+function withoutConsequences(issues: readonly z.core.$ZodIssue[]): z.core.$ZodIssue[] {
+  const isType = ({ code }: z.core.$ZodIssue) => code === "invalid_type";
+  const mistyped = new Set(issues.filter(isType).map(({ path }) => path.join()));
+  return issues.filter((issue) => isType(issue) || !mistyped.has(issue.path.join()));
 }
 
 function oneForEachKey(issue: z.core.$ZodIssue): z.core.$ZodIssue[] {

@@ -1,7 +1,7 @@
 /**
  * Turns the entry files of the daemon's threads from modules into scripts. The runtime keeps its own
  * copy of a module's text besides V8's, and parses the text once more to find its imports. A script
- * that a small module evaluates needs neither: that saves a daemon 3 MiB, and 45 MiB while it starts.
+ * that a small module evaluates needs neither: that saves a daemon about 3 MiB.
  *
  * @module
  */

@@ -11,7 +11,7 @@ import { SshHosts } from "../support/ssh_hosts.ts";
 const DECODER = new TextDecoder();
 export const PENTAD = "/usr/local/bin/pentad";
 /** So that a hang fails with a clear message. */
-const PATIENCE_MS = 120_000;
+export const PATIENCE_MS = 120_000;
 
 /** Keeps its state in a folder below the machine's own /run. */
 const SYSTEMCTL = `#!/bin/sh

@@ -6,7 +6,7 @@ import { executable } from "../support/pentad_command.ts";
 import { sshHostsMissing } from "../support/ssh_hosts.ts";
 import { pause } from "../support/local_cluster.ts";
 import { build, nextVersion, releasedVersion } from "./built.ts";
-import { PENTAD, ServedMachines } from "./served_world.ts";
+import { PATIENCE_MS, PENTAD, ServedMachines } from "./served_world.ts";
 
 const NAMES = ["nodeA", "nodeB", "nodeC"];
 const NEXT = "99.0.0";
@@ -133,10 +133,11 @@ async function versionAt(machines: ServedMachines, at: number): Promise<string> 
 
 /** The nodes write too, so their replicas are comparable only while all are at the same index. */
 async function checksumsAtOneIndex(machines: ServedMachines): Promise<string[]> {
-  for (;;) {
+  for (const end = performance.now() + PATIENCE_MS;; await pause(50)) {
     const all = await Promise.all(NAMES.keys().map((at) => whole(machines, at)));
     const indexes = new Set(all.map(({ config }) => config.index));
     if (indexes.size === 1) return all.map(({ config }) => config.crc32);
+    assert.ok(performance.now() < end, `the nodes stay at the indexes ${[...indexes]}`);
   }
 }
 

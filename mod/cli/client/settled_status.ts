@@ -18,32 +18,39 @@ const LOOK_MS = 100;
  * live nodes has to wait. So does a decision right after a node has joined or restarted, because
  * each member needs a few heartbeats to get in contact with it.
  */
-export async function settledStatus(cli: Cli): Promise<StatusDocument> {
-  for (const begun = performance.now();;) {
-    const status = await cli.client.get<StatusDocument>("/v1/status");
-    const waits = overdue(status).length > 0 || (lacksContact(status) && !isLate(begun, status));
-    if (!waits || cli.io.signal.aborted) return status;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
-  }
+export function settledStatus({ client, io }: Cli): Promise<StatusDocument> {
+  return statusOnce(
+    client,
+    (status, isLate) =>
+      io.signal.aborted || (overdue(status).length === 0 && (isLate || !lacksContact(status))),
+  );
 }
 
 /**
  * Returns the status once no node is `unknown`, as one is for a few heartbeats after it has joined
  * or restarted. Unlike {@link settledStatus}, this does not wait for a silent node.
  */
-export async function knownStatus(client: Pick<Client, "get">): Promise<StatusDocument> {
-  for (const begun = performance.now();;) {
-    const status = await client.get<StatusDocument>("/v1/status");
-    if (status.nodes.every(({ state }) => state !== "unknown") || isLate(begun, status)) {
-      return status;
-    }
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
-  }
+export function knownStatus(client: Pick<Client, "get">): Promise<StatusDocument> {
+  return statusOnce(
+    client,
+    ({ nodes }, isLate) => isLate || nodes.every(({ state }) => state !== "unknown"),
+  );
 }
 
-/** After the dead time, missing contact is a fault, which the caller reports. */
-function isLate(begun: number, status: StatusDocument): boolean {
-  return performance.now() - begun >= timingOf(profileOf(status)).deadMs;
+/**
+ * Reads the status until it `suffices`. `isLate` is true after the dead time, when missing contact
+ * is a fault that the caller reports.
+ */
+async function statusOnce(
+  client: Pick<Client, "get">,
+  suffices: (status: StatusDocument, isLate: boolean) => boolean,
+): Promise<StatusDocument> {
+  for (const begun = performance.now();;) {
+    const status = await client.get<StatusDocument>("/v1/status");
+    const isLate = performance.now() - begun >= timingOf(profileOf(status)).deadMs;
+    if (suffices(status, isLate)) return status;
+    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  }
 }
 
 /** True if a node that may be alive does not yet exchange heartbeats with all the others. */
