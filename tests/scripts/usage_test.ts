@@ -26,9 +26,17 @@ for (const { task, script } of SCRIPTS) {
   });
 }
 
+Deno.test("every task runs a script or pentad, so that nothing happens before --help is read", () => {
+  for (const [task, line] of Object.entries(manifest.tasks)) {
+    assert.match(line, /^deno run [^&|;]+$/, task);
+  }
+});
+
 Deno.test("a task refuses a wrong argument without a stack trace", async () => {
   const cases = [
-    ...["ok", "test", "sim", "blackbox", "build", "bench"].map((name) => [name, "--nonsense"]),
+    ...["ok", "fix", "test", "sim", "blackbox", "build", "bench"].map((
+      name,
+    ) => [name, "--nonsense"]),
     ["test", "--seeds", "many"],
     ["sim", "--tail", "long"],
     ["sim", "--profile", "nonsense"],
