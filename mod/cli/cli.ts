@@ -200,10 +200,13 @@ export class Cli {
       if (!/^https?:\/\/[^/?#@\s]+\/*$/.test(url) || !URL.canParse(url)) {
         throw new ProblemError("cli.usage", `"${url}" is not http://HOST:PORT`);
       }
-      return { kind: "tcp", url: url.replace(/\/+$/, ""), token };
+      const givenIn = this.#globals.api === undefined ? "PENTAD_API" : "--api";
+      return { kind: "tcp", url: url.replace(/\/+$/, ""), token, givenIn };
     }
-    const path = this.#globals.socket ?? this.io.env("PENTAD_SOCKET") ?? usualSocket();
+    const path = this.#globals.socket ?? this.io.env("PENTAD_SOCKET");
+    if (path === undefined) return { kind: "socket", path: usualSocket() };
     if (path === "") throw new ProblemError("cli.usage", "the socket path is empty");
-    return { kind: "socket", path };
+    const givenIn = this.#globals.socket === undefined ? "PENTAD_SOCKET" : "--socket";
+    return { kind: "socket", path, givenIn };
   }
 }

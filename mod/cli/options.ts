@@ -2,6 +2,7 @@
 import { InvalidArgumentError } from "@commander-js/extra-typings";
 import { ProblemError } from "../base/problem/problem.ts";
 import { formatMillis, type Millis } from "../base/time.ts";
+import { FIND_TRANSACTION, withRemedy } from "./remedy.ts";
 
 export const REQUEST_HELP =
   "retry the earlier request with this id (16 hex digits) without applying it twice";
@@ -38,10 +39,8 @@ export function point(text: string): string {
 /** Validates a transaction number, which becomes one segment of a URL. */
 export function txnSegment(text: string): string {
   if (/^(0x[0-9a-f]+|\d+)$/i.test(text)) return text;
-  throw new ProblemError(
-    "cli.usage",
-    `"${text}" is not a transaction number such as 0x7f3e or 32574`,
-  );
+  const why = `"${text}" is not a transaction number such as 0x7f3e or 32574`;
+  throw withRemedy(new ProblemError("cli.usage", why), FIND_TRANSACTION);
 }
 
 /** Creates a parser for whole numbers within bounds. */

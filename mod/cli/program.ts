@@ -13,6 +13,7 @@ import { loadCommands } from "./commands/all.ts";
 import { shellWord } from "../base/text/shell_word.ts";
 import { PROGRAMS } from "./proxmox/programs.ts";
 import { FORMATS } from "./output/print.ts";
+import { lookupFor, withRemedy } from "./remedy.ts";
 
 /** Maximum value of `--wait` in seconds: one day. */
 const WAIT_SECONDS_MAX = 86_400;
@@ -89,7 +90,9 @@ async function ofProxmox(cli: Cli, argv: readonly string[]): Promise<readonly st
  * Makes every command throw an exception instead of exiting, and print nothing itself except help.
  */
 function settle(command: CommandUnknownOpts, cli: Cli): void {
-  command.exitOverride();
+  command.exitOverride((error) => {
+    throw error.code === "commander.missingArgument" ? missingArgument(command, error) : error;
+  });
   if (command.commands.length > 0) command.helpCommand(false);
   command.configureOutput({
     writeOut: (text) => cli.io.out(text),
@@ -101,6 +104,18 @@ function settle(command: CommandUnknownOpts, cli: Cli): void {
     getErrHasColors: () => false,
   });
   for (const child of command.commands) settle(child, cli);
+}
+
+/** The usage error for the first argument that `command` lacks, with a way to find its value. */
+function missingArgument(command: CommandUnknownOpts, error: CommanderError): ProblemError {
+  const argument = command.registeredArguments[command.args.length]?.name() ?? "";
+  const remedy = lookupFor(wordsOf(command), argument);
+  return withRemedy(new ProblemError("cli.usage", sentence(error.message)), remedy);
+}
+
+/** The words after `pentad` that select a command. */
+function wordsOf(command: CommandUnknownOpts): string[] {
+  return command.parent === null ? [] : [...wordsOf(command.parent), command.name()];
 }
 
 /**

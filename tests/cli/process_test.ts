@@ -4,13 +4,14 @@ import { PROBLEMS } from "../../mod/base/problem/problem.ts";
 import { pentad, type Ran, withDaemon } from "./world.ts";
 import { pentad as command } from "../support/pentad_command.ts";
 
-function refusedWith(ran: Ran, code: keyof typeof PROBLEMS): void {
+function refusedWith(ran: Ran, code: keyof typeof PROBLEMS, fix?: RegExp): void {
   assert.equal(ran.code, PROBLEMS[code].exit, ran.err);
   assert.equal(ran.out, "");
   const parts = /^error: (.+)\n {2}why {4}(.+)\n {2}fix {4}(.+)\n {2}code {3}(.+)\n$/.exec(ran.err);
   assert.ok(parts, ran.err);
   assert.equal(parts[1], PROBLEMS[code].title);
-  assert.equal(parts[3], PROBLEMS[code].remedy);
+  if (fix) assert.match(parts[3] ?? "", fix);
+  else assert.equal(parts[3], PROBLEMS[code].remedy);
   assert.equal(parts[4], code);
 }
 
@@ -28,7 +29,7 @@ Deno.test("status: 0 when all is well, 3 degraded, 4 without quorum, 5 without a
     assert.equal(alone.code, 4);
     assert.deepEqual(JSON.parse(alone.out), node.document);
     await stop();
-    refusedWith(await pentad(["status"]), "node.unreachable");
+    refusedWith(await pentad(["status"]), "node.unreachable", /^check the path in --socket/);
   });
 });
 
@@ -192,7 +193,7 @@ Deno.test("sources run without deno.json find it, or explain how to install them
       }).output();
       return { code, out: "", err: new TextDecoder().decode(stderr) };
     };
-    refusedWith(await told(), "node.unreachable");
+    refusedWith(await told(), "node.unreachable", /^check the path in --socket/);
     // Without this permission, pentad cannot start again with the right settings.
     const stuck = await told("--deny-ffi");
     refusedWith(stuck, "install.no-packages");

@@ -76,9 +76,7 @@ export function rebootFindings(
   const self = status.nodes.find((node) => node.self);
   if (status.cluster === null || self === undefined) return [noMember(), ...ofBoot(enabled)];
   const { name } = self;
-  const drain = `pentad node drain ${name} --reboot drains this node first and waits until it ` +
-    `is back`;
-  return [
+  const found = [
     ...ofNow(status),
     ...ofOthers(status),
     ofVotes(status, name),
@@ -90,8 +88,12 @@ export function rebootFindings(
       )]
       : []),
     ...ofBoot(enabled),
-    well("next", drain),
   ];
+  // After a failed check, the next step is its remedy, not the reboot.
+  if (found.some(({ level }) => level === "fail")) return found;
+  const drain = `pentad node drain ${name} --reboot drains this node first and waits until it ` +
+    `is back`;
+  return [...found, well("next", drain)];
 }
 
 /**

@@ -10,6 +10,7 @@ import { missingPrograms } from "../../host/linux/net/ssh.ts";
 import type { Description } from "../../join/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
+import type { AdvisedProblem } from "../remedy.ts";
 import { readSettingsFile } from "../settings_file.ts";
 import { clusterFindings } from "./cluster_findings.ts";
 import { type Finding, ill, well } from "./finding.ts";
@@ -143,8 +144,9 @@ async function askDaemon(
       const reach = ill("warn", "daemon", PROBLEMS[failed].title, "see pentad status");
       return { answers: null, reach };
     }
-    const fix = "run systemctl start pentad; if it exits again, see journalctl -u pentad";
-    return { answers: null, reach: ill("warn", "daemon", error.problem.why, fix) };
+    const start = "run systemctl start pentad; if it exits again, see journalctl -u pentad";
+    const { why, remedy = start }: AdvisedProblem = error.problem;
+    return { answers: null, reach: ill("warn", "daemon", why, remedy) };
   }
 }
 

@@ -5,6 +5,7 @@
  */
 import { SOCKET_PATH_BYTES_MAX } from "../../base/address.ts";
 import { type ProblemCode, ProblemError, PROBLEMS } from "../../base/problem/problem.ts";
+import { withRemedy } from "../remedy.ts";
 import { Silence } from "./idle_timeout.ts";
 import { getOver, type Head, type SocketAnswer } from "./socket_get.ts";
 
@@ -48,10 +49,13 @@ const READ_LIMIT_MS = 10_000;
  */
 const STREAM_LIMIT_MS = 45_000;
 
-/** How to reach a daemon. */
+/**
+ * How to reach a daemon. `givenIn` is the option or environment variable in which the user named
+ * the socket or address; it is absent for the default socket.
+ */
 export type Target =
-  | { readonly kind: "socket"; readonly path: string }
-  | { readonly kind: "tcp"; readonly url: string; readonly token: string }
+  | { readonly kind: "socket"; readonly path: string; readonly givenIn?: string }
+  | { readonly kind: "tcp"; readonly url: string; readonly token: string; readonly givenIn: string }
   /** The files of a stopped node, which are read because no daemon is running. */
   | { readonly kind: "files"; readonly path: string; readonly open: OpenFiles };
 
@@ -217,8 +221,12 @@ export class Client {
 
   #unreachable(error: unknown): ProblemError {
     const why = this.#target.kind === "socket" ? whyNoSocket(this.#target.path) : null;
-    if (why === null) return unreachable(this.#where(), error);
-    return new ProblemError("node.unreachable", `${this.#where()} ${why}`, { cause: error });
+    const remedy = remedyFor(this.#target);
+    if (why === null) return unreachable(this.#where(), error, remedy);
+    const failure = new ProblemError("node.unreachable", `${this.#where()} ${why}`, {
+      cause: error,
+    });
+    return withRemedy(failure, remedy);
   }
 
   #where(): string {
@@ -268,8 +276,21 @@ function whyNoSocket(path: string): string | null {
   }
 }
 
+/**
+ * The remedy if no daemon answers where the user said that it would: a mistake in that path or
+ * address is likelier than a stopped daemon. Undefined if the user named none.
+ */
+function remedyFor(target: Target): string | undefined {
+  if (target.kind === "files" || target.givenIn === undefined) return undefined;
+  return target.kind === "socket"
+    ? `check the path in ${target.givenIn}; if it is right, start the daemon (systemctl start ` +
+      "pentad, or pentad daemon)"
+    : `check the address in ${target.givenIn}; if it is right, run pentad check on that host, ` +
+      "and compare api.listen in its settings";
+}
+
 /** Why the daemon cannot be reached, derived from the system's error message (errno(3)). */
-export function unreachable(where: string, error: unknown): ProblemError {
+export function unreachable(where: string, error: unknown, remedy?: string): ProblemError {
   const said = error instanceof Error ? `${error.message} ${String(error.cause ?? "")}` : "";
   if (/permission denied|os error 13\b/i.test(said)) {
     return new ProblemError("node.denied", `${where} is not accessible to this user`, {
@@ -287,7 +308,8 @@ export function unreachable(where: string, error: unknown): ProblemError {
     : /dns error/i.test(said)
     ? "has a host name that cannot be resolved"
     : "does not answer";
-  return new ProblemError("node.unreachable", `${where} ${why}`, { cause: error });
+  const failure = new ProblemError("node.unreachable", `${where} ${why}`, { cause: error });
+  return withRemedy(failure, remedy);
 }
 
 function brokenOff(where: string, cause: unknown): ProblemError {

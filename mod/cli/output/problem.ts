@@ -4,21 +4,26 @@
  *
  * @module
  */
-import { formatProblem, type Problem, PROBLEMS } from "../../base/problem/problem.ts";
+import { formatProblem, PROBLEMS } from "../../base/problem/problem.ts";
+import type { AdvisedProblem } from "../remedy.ts";
 import { safeText } from "./print.ts";
 
 /**
  * Formats a problem: what failed, why, how to fix it, and the error code. Control characters are
  * escaped.
  */
-export function problemText({ code, why }: Problem, form: "text" | "json"): string {
-  const { title, remedy, exit } = PROBLEMS[code];
+export function problemText(problem: AdvisedProblem, form: "text" | "json"): string {
+  const { title, remedy: general, exit } = PROBLEMS[problem.code];
+  const { code, why, remedy = general } = problem;
   if (form === "json") {
     return JSON.stringify({ schema: "pentad.problem/1", code, title, why, remedy, exit }) + "\n";
   }
   // Only an internal error has a multi-line reason, because it includes a stack trace.
   const lines = why.split("\n").map(safeText).join("\n         ");
-  return formatProblem({ code, why: lines }) + "\n";
+  const text = formatProblem({ code, why: lines });
+  // Search from the end, because the reason can quote anything, even the remedy.
+  const at = text.lastIndexOf(general);
+  return `${text.slice(0, at)}${remedy}${text.slice(at + general.length)}\n`;
 }
 
 /** True if the arguments ask for JSON, even if they are otherwise invalid. */

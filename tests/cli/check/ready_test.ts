@@ -88,6 +88,7 @@ Deno.test("each obstacle to a reboot yields one finding with a remedy", () => {
   for (const [what, found, wanted] of table) {
     assert.deepEqual(told(found, "fail"), wanted, what);
     for (const { level, fix } of found) assert.equal(fix === "", level === "ok", what);
+    assert.doesNotMatch(JSON.stringify(found), /--reboot/, what);
   }
   assert.deepEqual(told(rebootFindings(three({}, ["nodeC"]), moved, null), "warn"), ["others"]);
   // Resources on other nodes that would be lost are reported; those that stay are not.

@@ -7,14 +7,15 @@ import { unreadable } from "../../../mod/cli/io.ts";
 import { problemText, wantsJson } from "../../../mod/cli/output/problem.ts";
 import { cli, type Ran, withDaemon } from "../world.ts";
 
-function refused(ran: Ran, code: ProblemCode, why?: RegExp): void {
+function refused(ran: Ran, code: ProblemCode, why?: RegExp, fix?: RegExp): void {
   const { title, remedy, exit } = PROBLEMS[code];
   assert.equal(ran.code, exit, ran.err);
   assert.equal(ran.out, "");
   const lines = ran.err.trimEnd().split("\n").slice(-4);
   assert.equal(lines[0], `error: ${title}`);
   assert.match(lines[1] ?? "", /^ {2}why {4}\S/);
-  assert.equal(lines[2], `  fix    ${remedy}`);
+  if (fix) assert.match(lines[2] ?? "", fix);
+  else assert.equal(lines[2], `  fix    ${remedy}`);
   assert.equal(lines[3], `  code   ${code}`);
   if (why) assert.match(lines[1] ?? "", why);
 }
@@ -184,7 +185,7 @@ Deno.test("a --socket that is not a socket is called what it is", async () => {
     for (const command of [["status"], ["events"], ["ha", "arm"]]) {
       for (const [name, why] of cases) {
         const ran = await cli([...command, "--socket", `${directory}/${name}`]);
-        refused(ran, "node.unreachable", why);
+        refused(ran, "node.unreachable", why, /check the path in --socket/);
       }
     }
   } finally {
@@ -196,13 +197,13 @@ Deno.test("a daemon that is absent, has exited or denies access gets a distinct 
   const directory = Deno.makeTempDirSync();
   try {
     const none = await cli(["status", "--socket", `${directory}/none`]);
-    refused(none, "node.unreachable", /none" does not exist$/);
+    refused(none, "node.unreachable", /none" does not exist$/, /check the path in --socket/);
     // Closing a listener removes its socket, so the test keeps a second name for it.
     const listener = Deno.listen({ transport: "unix", path: `${directory}/live` });
     Deno.linkSync(`${directory}/live`, `${directory}/stale`);
     listener.close();
     const stale = await cli(["status"], { env: { PENTAD_SOCKET: `${directory}/stale` } });
-    refused(stale, "node.unreachable", /no daemon is listening there$/);
+    refused(stale, "node.unreachable", /no daemon is listening there$/, /path in PENTAD_SOCKET/);
   } finally {
     Deno.removeSync(directory, { recursive: true });
   }

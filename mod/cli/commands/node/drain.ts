@@ -11,6 +11,7 @@ import type { NodeStatus, ResourceStatus, StatusDocument } from "../../../node/v
 import { votesWithout } from "../../check/readiness.ts";
 import { tellEmptied } from "../../ahead/maintenance.ts";
 import type { Cli } from "../../cli.ts";
+import { FIND_NODE, withRemedy } from "../../remedy.ts";
 import { type Look, untilDone } from "../../client/outcome.ts";
 import { settledStatus } from "../../client/settled_status.ts";
 import { DRY_RUN } from "../ha/orders.ts";
@@ -48,7 +49,9 @@ export function drainCommand(cli: Cli, order: Order): CommandUnknownOpts {
     .action(async (nodes, { reboot, all, acceptRisk, dryRun: dry }) => {
       const names = all === true ? (await statusOf(cli)).nodes.map(({ name }) => name) : nodes;
       const [node] = names;
-      if (node === undefined) throw new ProblemError("cli.usage", "specify a node, or use --all");
+      if (node === undefined) {
+        throw withRemedy(new ProblemError("cli.usage", "specify a node, or use --all"), FIND_NODE);
+      }
       if (reboot !== true && (names.length > 1 || all === true)) {
         throw new ProblemError("cli.usage", "several nodes can be given only with --reboot");
       }
