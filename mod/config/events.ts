@@ -65,13 +65,15 @@ export type ConfigEffect =
    * until it is durable (except for eager frames). Writes are numbered consecutively. The driver
    * may combine waiting writes into one transaction. If `lazy` is set, nothing waits for this
    * write, and if all of its data can be rebuilt from the log, later log entries may become durable
-   * before it.
+   * before it. If `polled` is set, the write changes nothing until a peer answers, so the core need
+   * not learn that it is durable before the node's next event.
    */
   | {
     readonly kind: "persist";
     readonly number: number;
     readonly batch: DatabaseBatch;
     readonly lazy: boolean;
+    readonly polled?: boolean;
   };
 
 /** The parameters of the core. */

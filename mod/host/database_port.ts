@@ -306,6 +306,15 @@ export interface DatabaseBeginning {
 /** Receives the result of verifying the database. */
 export type VerifyDone = (report: VerifyReport | { readonly failure: string }) => void;
 
+/** Options for one commit. */
+export interface CommitOptions {
+  /**
+   * True if the caller has no use for the result before its next call of {@link Database.poll}. The
+   * database then need not wake the caller's thread for it.
+   */
+  readonly polled: boolean;
+}
+
 /** An open database. */
 export interface Database {
   /**
@@ -317,7 +326,16 @@ export interface Database {
    * Writes the whole `batch` durably, in call order. Then calls `done(null)`, or `done(why)` on
    * failure.
    */
-  commit(batch: DatabaseBatch, done: (failure: string | null) => void): void;
+  commit(
+    batch: DatabaseBatch,
+    done: (failure: string | null) => void,
+    options?: CommitOptions,
+  ): void;
+  /**
+   * Reports a `polled` commit: during this call if it has ended, and otherwise as soon as it does.
+   * Missing if the database reports every commit without being asked.
+   */
+  poll?(): void;
   /**
    * Reads the committed history; on failure, returns the reason. It reads only one page of records
    * at a time, so that commits are not held up.

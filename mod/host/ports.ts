@@ -16,6 +16,7 @@ import type { ProcessPort } from "./process_port.ts";
 import type { TcpPort } from "./tcp_port.ts";
 export type { AddressPort, AddressSpec, AddressState, ProbeResult } from "./address_port.ts";
 export type {
+  CommitOptions,
   DamageKind,
   Database,
   DatabaseBatch,

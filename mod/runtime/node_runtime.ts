@@ -332,6 +332,9 @@ export class NodeRuntime {
 
   #feed(event: NodeEvent): void {
     if (this.#core === null) return;
+    // A leader's write does not wake this thread: usually it has ended when the answer of a peer
+    // does. The report of one write must not overtake that of the write before it.
+    if (!this.#busy && event.event.kind !== "persisted") this.#database?.poll?.();
     if (this.#stopped) return this.#serveEnded(event);
     this.#inbox.push(event);
     if (!this.#busy) this.#drain();

@@ -7,6 +7,14 @@ const STORIES = "tests/sim/tail/tail_test.ts";
 
 export const TAIL_MUTANTS: readonly Mutant[] = [
   {
+    name: "tail file: a leader never asks whether its write has ended",
+    file: "runtime/node_runtime.ts",
+    find: "this.#database?.poll?.();",
+    put: "void 0;",
+    shape: TAILED,
+    seeds: 10,
+  },
+  {
     name: "tail file: recovery ignores it",
     file: "host/tail/tail_recovery.ts",
     find: "found.filter(({ index }) => index > end)",

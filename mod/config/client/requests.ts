@@ -36,7 +36,7 @@ import {
 import type { Raft } from "../raft/state.ts";
 import { isDisarmed } from "../state/protected_files.ts";
 import type { RowsView } from "../state/rows.ts";
-import { addBarrier, replicateAll, sendCommit } from "../raft/replication.ts";
+import { addBarrier, awaitsPeers, replicateAll, sendCommit } from "../raft/replication.ts";
 import {
   type Answer,
   encodeEntry,
@@ -356,7 +356,7 @@ export class ClientRequests {
     const added = raft.append(bodies.map((body) => ({ term: raft.term, body })));
     // Send the new entries first: a follower's copy takes longer than the leader's own.
     replicateAll(raft);
-    raft.persist({ entries: added });
+    raft.persist({ entries: added }, { polled: awaitsPeers(raft, next) });
     waiters.forEach(({ requester, diff }, at) => {
       const entry = added[at];
       assert(entry !== undefined, "Every entry was appended");

@@ -266,11 +266,12 @@ export class PersistDriver {
     if (beside) this.#deriving = oldest;
     else this.#committing = oldest;
     const batch = joinBatches(group.map((each) => each.batch));
+    const polled = group.every((each) => each.polled);
     this.#parts.database.commit(batch, (failure) => {
       if (beside) this.#deriving = null;
       else this.#committing = null;
       this.#onDone(failure, newest, beside);
-    });
+    }, { polled });
   }
 
   /** How many of the waiting writes go into the next transaction. */

@@ -142,6 +142,15 @@ export function replicateAll(raft: Raft): void {
   for (const [node, progress] of raft.progress) replicate(raft, node, progress);
 }
 
+/**
+ * True if the leader cannot commit anything before a peer has acknowledged the entries from index
+ * `first` on, which it has just appended.
+ */
+export function awaitsPeers(raft: Raft, first: number): boolean {
+  return raft.commit === first - 1 &&
+    !isMajority(raft.electorates, (id) => id === raft.self, raft.witness.solo);
+}
+
 function replicate(raft: Raft, to: NodeId, progress: Progress): void {
   if (!hasRoom(raft, progress)) return;
   const at = nextBatchAt(raft, progress);

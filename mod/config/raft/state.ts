@@ -326,13 +326,16 @@ export class Raft {
    * Emits an effect that writes to the database. `done` runs once this write and all before it are
    * durable.
    */
-  persist(batch: DatabaseBatch, options: { lazy?: boolean; done?: () => void } = {}): void {
+  persist(
+    batch: DatabaseBatch,
+    options: { lazy?: boolean; polled?: boolean; done?: () => void } = {},
+  ): void {
     const number = ++this.#number;
-    const { lazy = false, done = null } = options;
+    const { lazy = false, polled = false, done = null } = options;
     this.#pending.push({ number, last: this.log.last, done });
     const sealed = this.#sealChange();
     const whole = sealed === null ? batch : { ...batch, sealed };
-    this.effects.push({ kind: "persist", number, batch: whole, lazy });
+    this.effects.push({ kind: "persist", number, batch: whole, lazy, polled });
   }
 
   /**

@@ -5,7 +5,7 @@
  *
  * @module
  */
-import type { Database, DatabaseBatch } from "../ports.ts";
+import type { CommitOptions, Database, DatabaseBatch } from "../ports.ts";
 import type { LogTail, Transaction } from "./log_tail.ts";
 
 /** Receives null once a batch is durable, or the reason why it failed. */
@@ -41,10 +41,10 @@ export class CommitRouter {
   }
 
   /** Writes a batch durably, as `Database.commit` describes. */
-  commit(batch: DatabaseBatch, done: CommitDone): void {
+  commit(batch: DatabaseBatch, done: CommitDone, options?: CommitOptions): void {
     if (this.#behind !== null) return void this.#behind.push({ batch, done });
     const isTaken = this.#ordered === 0 &&
-      this.#tail?.append(batch, (ok) => this.#appended(ok, done));
+      this.#tail?.append(batch, (ok) => this.#appended(ok, done), options);
     if (isTaken) this.#behind = [];
     else this.#transact(batch, done);
   }

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import type { DatabaseBatch, StoredEntry } from "../ports.ts";
+import type { CommitOptions, DatabaseBatch, StoredEntry } from "../ports.ts";
 import { nextEpoch, RECORD_BYTES_MAX, recordSize, writeRecord } from "./tail_format.ts";
 
 /** A write of the first `length` bytes of `buffer` to the file offset `at`. */
@@ -14,6 +14,8 @@ export interface TailWrite {
   readonly buffer: Uint8Array<ArrayBuffer>;
   readonly length: number;
   readonly at: number;
+  /** As in {@link CommitOptions}. */
+  readonly polled: boolean;
 }
 
 /** The preallocated file that a {@link LogTail} writes to. */
@@ -64,7 +66,7 @@ export class LogTail {
    * with true once the entries are durable, or with false if the write failed. Only one write may
    * be in progress at a time.
    */
-  append(batch: DatabaseBatch, done: (ok: boolean) => void): boolean {
+  append(batch: DatabaseBatch, done: (ok: boolean) => void, options?: CommitOptions): boolean {
     const { entries = [] } = batch;
     if (entries[0]?.index !== this.#last + 1 || Object.keys(batch).length > 1) return false;
     const size = recordSize(entries);
@@ -75,7 +77,10 @@ export class LogTail {
     this.#end += size;
     this.#last += entries.length;
     for (const entry of entries) this.#pending.push(entry);
-    this.#file.write({ buffer: this.#buffer, length: size, at }, done);
+    this.#file.write(
+      { buffer: this.#buffer, length: size, at, polled: options?.polled === true },
+      done,
+    );
     return true;
   }
 

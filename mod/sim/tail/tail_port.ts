@@ -6,6 +6,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type {
+  CommitOptions,
   Database,
   DatabaseBatch,
   DatabaseContent,
@@ -68,7 +69,7 @@ export class TailedDatabase implements Database {
     this.#router.use(new LogTail(this.#file, epoch, last));
   }
 
-  commit(batch: DatabaseBatch, done: CommitDone): void {
+  commit(batch: DatabaseBatch, done: CommitDone, options?: CommitOptions): void {
     if (this.#closed || !this.#owner.incarnation.alive) return;
     const before = this.#ends.at(-1) ?? 0;
     const end = lastAfter(before, batch);
@@ -76,7 +77,11 @@ export class TailedDatabase implements Database {
     this.#router.commit(batch, (failure) => {
       if (failure === null && end !== before) this.#ends.shift();
       done(failure);
-    });
+    }, options);
+  }
+
+  poll(): void {
+    if (!this.#closed) this.#file?.poll();
   }
 
   history(ask: HistoryRequest, done: Parameters<Database["history"]>[1]): void {
@@ -124,6 +129,8 @@ class SimTailFile implements TailFile {
   readonly size: number;
   readonly #owner: DatabaseOwner;
   #flight: { readonly write: TailWrite; readonly end: Happening } | null = null;
+  /** A polled write that has not been asked for yet; `report` is set once it has ended. */
+  #polled: { report: (() => void) | null } | null = null;
 
   constructor(owner: DatabaseOwner) {
     this.#owner = owner;
@@ -141,9 +148,17 @@ class SimTailFile implements TailFile {
     const end = world.after(ms, () => {
       this.#flight = null;
       const ok = this.#complete(write);
-      incarnation.deliver(() => done(ok));
+      if (this.#polled !== null) this.#polled.report = () => done(ok);
+      else incarnation.deliver(() => done(ok));
     });
     this.#flight = { write, end };
+    this.#polled = write.polled ? { report: null } : null;
+  }
+
+  poll(): void {
+    const report = this.#polled?.report;
+    this.#polled = null;
+    report?.();
   }
 
   close(): void {

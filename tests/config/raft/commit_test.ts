@@ -5,9 +5,10 @@ import { Prng } from "../../../mod/base/prng.ts";
 import { instant } from "../../../mod/base/time.ts";
 import { Log } from "../../../mod/config/raft/log.ts";
 import { Raft } from "../../../mod/config/raft/state.ts";
-import { advanceCommit } from "../../../mod/config/raft/replication.ts";
+import { advanceCommit, awaitsPeers } from "../../../mod/config/raft/replication.ts";
 import { encodeEntry } from "../../../mod/config/wire/messages.ts";
 import { specOf } from "../cluster.ts";
+import { leaderOf } from "../leader.ts";
 
 /** A leader of term 4 with an entry of term 2 from before its election, all durable. */
 function leader(): Raft {
@@ -51,4 +52,20 @@ Deno.test("advanceCommit() counts its own entries only when they are durable", (
   third.match = 3;
   advanceCommit(raft);
   assert.equal(raft.commit, 3, "two others are a majority without us");
+});
+
+Deno.test("awaitsPeers() is false whenever the leader's own write could complete a commit", () => {
+  const cases = [
+    { name: "a pair", nodes: 2, awaits: true },
+    { name: "three nodes", nodes: 3, awaits: true },
+    { name: "a pair with a witness", nodes: 2, witness: true, awaits: true },
+    { name: "alone with the witness", nodes: 2, witness: true, solo: true, awaits: false },
+    { name: "a single node", nodes: 1, awaits: false },
+    { name: "an earlier entry is not committed", nodes: 3, first: 3, awaits: false },
+  ];
+  for (const { name, nodes, witness = false, solo = false, first = 2, awaits } of cases) {
+    const raft = leaderOf(specOf(nodes, witness));
+    raft.witness.solo = solo;
+    assert.equal(awaitsPeers(raft, first), awaits, name);
+  }
 });

@@ -133,6 +133,15 @@ class Running {
     assert.equal(await promise, null);
   }
 
+  /** Starts a commit that is reported only after {@link poll}; returns its failure, or null. */
+  commitPolled(batch: DatabaseBatch): Promise<string | null> {
+    return new Promise((done) => this.#database?.commit(batch, done, { polled: true }));
+  }
+
+  poll(): void {
+    this.#database?.poll?.();
+  }
+
   /** Resolves to true if the database has failed, once it has handled all earlier requests. */
   hasFailed(): Promise<boolean> {
     const ask = { below: 1, from: 0, limit: 1, undo: false };
@@ -173,6 +182,17 @@ function entriesIn(path: string): readonly StoredEntry[] {
   return opened.content.entries;
 }
 
+function openFiles(): readonly string[] {
+  return [...Deno.readDirSync("/proc/self/fd")].flatMap(({ name }) => {
+    try {
+      return [Deno.readLinkSync(`/proc/self/fd/${name}`)];
+    } catch {
+      // The file has been closed since it was listed.
+      return [];
+    }
+  });
+}
+
 function formOf(path: string): unknown {
   const database = new DatabaseSync(path, { readOnly: true });
   try {
@@ -202,6 +222,32 @@ Deno.test("a crash after any commit preserves every acknowledged entry", async (
       wanted.push(entry(index));
       assert.deepEqual(entriesIn(node.crashed()), wanted);
     }
+  });
+});
+
+Deno.test("a polled commit is durable when it is reported, and so are those behind it", async () => {
+  await running(async (node) => {
+    const wanted: StoredEntry[] = [];
+    for (let index = 1; index <= 40; index += 2) {
+      const first = node.commitPolled({ entries: [entry(index)] });
+      const second = node.commit({ entries: [entry(index + 1)] });
+      // Every other write has the time of a round trip to the database's thread to end.
+      if (index % 4 === 1) assert.ok(!await node.hasFailed());
+      node.poll();
+      assert.equal(await first, null);
+      await second;
+      wanted.push(entry(index), entry(index + 1));
+      assert.deepEqual(entriesIn(node.crashed()), wanted);
+    }
+  });
+});
+
+Deno.test("a database closes although nothing has polled its last commit", async () => {
+  await running(async (node) => {
+    void node.commitPolled({ entries: [entry(1)] });
+    await node.stop();
+    assert.ok(!openFiles().includes(`${node.folder}/${DATABASE_NAME}${TAIL_SUFFIX}`));
+    assert.deepEqual(await node.start(), [entry(1)]);
   });
 });
 

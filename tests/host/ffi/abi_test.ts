@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { ABI } from "../../../mod/host/ffi/abi.ts";
+import * as aio from "../../../mod/host/ffi/background_write.ts";
 import * as block from "../../../mod/host/ffi/block_ioctl.ts";
 import { STATUS_AT } from "../../../mod/host/ffi/clock_state.ts";
 import * as ipmi from "../../../mod/host/ffi/ipmi_device.ts";
@@ -19,7 +20,7 @@ const HEADERS = [
   ...["errno.h", "fcntl.h", "poll.h", "signal.h", "time.h", "unistd.h", "stddef.h", "stdint.h"],
   ...["sys/eventfd.h", "sys/mman.h", "sys/mount.h", "sys/prctl.h", "sys/socket.h", "sys/syscall.h"],
   ...["sys/timex.h", "sys/ioctl.h", "linux/auxvec.h", "linux/netlink.h", "netpacket/packet.h"],
-  ...["netinet/in.h", "netinet/tcp.h", "sys/statvfs.h"],
+  ...["netinet/in.h", "netinet/tcp.h", "sys/statvfs.h", "aio.h"],
   ...["linux/fs.h", "scsi/sg.h", "linux/pr.h", "linux/watchdog.h", "linux/nvme_ioctl.h"],
   "linux/ipmi.h",
 ];
@@ -81,6 +82,17 @@ async function faultOf(compiler: string, text: string): Promise<string | null> {
 /** A C expression, and the value that pentad assumes. */
 type Claim = readonly [expression: string, value: number];
 
+function aioClaims(): Claim[] {
+  return [
+    ["sizeof(struct aiocb)", aio.AIOCB_BYTES],
+    ...Object.entries({ ...aio.AIOCB.offsets, aio_offset: aio.AIO_OFFSET_AT }).map((
+      [field, at],
+    ): Claim => [`offsetof(struct aiocb, ${field.replace(/^sigev/, "aio_sigevent.$&")})`, at]),
+    ["SIGEV_NONE", aio.SIGEV_NONE],
+    ["EINPROGRESS", aio.EINPROGRESS],
+  ];
+}
+
 function claimsOf(machine: Machine): Claim[] {
   const errnos = Object.entries(file).filter(([name]) => /^E[A-Z]+$/.test(name));
   const layout = (type: string, struct: CStruct<Readonly<Record<string, "u8">>>): Claim[] => [
@@ -103,6 +115,7 @@ function claimsOf(machine: Machine): Claim[] {
     ["offsetof(struct watchdog_info, identity)", 8],
     ["sizeof(struct statvfs)", STATVFS_BYTES],
     ...layout("struct statvfs", STATVFS as never).slice(1),
+    ...aioClaims(),
     ["sizeof(struct timespec)", 16],
     ["sizeof(struct pollfd)", 8],
     ["offsetof(struct pollfd, events)", 4],

@@ -7,6 +7,7 @@
 import { assert } from "../../../base/assert.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type {
+  CommitOptions,
   Database,
   DatabaseBatch,
   DatabaseBeginning,
@@ -141,9 +142,13 @@ class WorkerDatabase implements Database {
     void (CLOSING.get(opening.path) ?? Promise.resolve()).then(() => this.#start());
   }
 
-  commit(batch: DatabaseBatch, done: CommitDone): void {
+  commit(batch: DatabaseBatch, done: CommitDone, options?: CommitOptions): void {
     assert(this.#opened && !this.#closed, "A batch is committed only while the database is open");
-    this.#router.commit(batch, done);
+    this.#router.commit(batch, done, options);
+  }
+
+  poll(): void {
+    this.#tailFile?.poll();
   }
 
   #send({ batch, epoch }: Transaction, done: CommitDone): void {
@@ -185,10 +190,11 @@ class WorkerDatabase implements Database {
     this.#commits.clear();
     this.#reads.clear();
     this.#verify = null;
+    const written = this.#tailFile?.written();
     if (this.#worker === null) return;
     const { path } = this.#opening;
     const gone = new Promise<void>((resolve) => this.#gone = resolve);
-    const closing = Promise.all([gone, this.#tailFile?.written]).then(() => {
+    const closing = Promise.all([gone, written]).then(() => {
       if (CLOSING.get(path) === closing) CLOSING.delete(path);
     });
     CLOSING.set(path, closing);

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { BackgroundWrite } from "../../ffi/background_write.ts";
 import { fileLibrary, O_CLOEXEC, O_DSYNC, O_RDWR } from "../../ffi/file.ts";
 import { cString } from "../../ffi/libc.ts";
 import type { TailFile, TailWrite } from "../../tail/log_tail.ts";
@@ -14,10 +15,14 @@ import { TAIL_BYTES, TAIL_SUFFIX } from "../../tail/tail_format.ts";
 export class LinuxTailFile implements TailFile {
   readonly size = TAIL_BYTES;
   readonly #file: number;
+  readonly #background: BackgroundWrite | null;
   #written = Promise.resolve();
+  /** Receives the result of a polled write that nothing waits for yet; null if there is none. */
+  #polled: ((count: number | bigint) => void) | null = null;
 
   private constructor(file: number) {
     this.#file = file;
+    this.#background = BackgroundWrite.of(file);
   }
 
   /**
@@ -31,13 +36,28 @@ export class LinuxTailFile implements TailFile {
   }
 
   /** Resolves when the last write has completed. */
-  get written(): Promise<void> {
+  written(): Promise<void> {
+    this.poll();
     return this.#written;
   }
 
-  write({ buffer, length, at }: TailWrite, done: (ok: boolean) => void): void {
-    this.#written = fileLibrary().pwriteLater(this.#file, buffer, BigInt(length), BigInt(at))
-      .then((count) => done(Number(count) === length));
+  write({ buffer, length, at, polled }: TailWrite, done: (ok: boolean) => void): void {
+    const onCount = (count: number | bigint) => done(Number(count) === length);
+    if (polled && this.#background?.start(buffer, length, at)) this.#polled = onCount;
+    else {
+      this.#written = fileLibrary().pwriteLater(this.#file, buffer, BigInt(length), BigInt(at))
+        .then(onCount);
+    }
+  }
+
+  /** Reports a polled write now if it has ended, and otherwise as soon as it does. */
+  poll(): void {
+    const onCount = this.#polled;
+    if (onCount === null || this.#background === null) return;
+    this.#polled = null;
+    const count = this.#background.result();
+    if (count === null) this.#written = this.#background.ended().then(onCount);
+    else onCount(count);
   }
 
   close(): void {
