@@ -497,7 +497,10 @@ export function clauseOf(sentence: string): string {
 }
 
 /** Formats a problem as four lines: title, cause, remedy and code. */
-export function formatProblem({ code, why }: Problem): string {
-  const { title, remedy } = PROBLEMS[code];
+export function formatProblem(
+  { code, why }: Problem,
+  remedy: string = PROBLEMS[code].remedy,
+): string {
+  const { title } = PROBLEMS[code];
   return `error: ${title}\n  why    ${why}\n  fix    ${remedy}\n  code   ${code}`;
 }

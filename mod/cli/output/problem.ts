@@ -20,10 +20,7 @@ export function problemText(problem: AdvisedProblem, form: "text" | "json"): str
   }
   // Only an internal error has a multi-line reason, because it includes a stack trace.
   const lines = why.split("\n").map(safeText).join("\n         ");
-  const text = formatProblem({ code, why: lines });
-  // Search from the end, because the reason can quote anything, even the remedy.
-  const at = text.lastIndexOf(general);
-  return `${text.slice(0, at)}${remedy}${text.slice(at + general.length)}\n`;
+  return formatProblem({ code, why: lines }, remedy) + "\n";
 }
 
 /** True if the arguments ask for JSON, even if they are otherwise invalid. */
