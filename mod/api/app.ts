@@ -8,6 +8,7 @@ import { Hono } from "hono";
 import { encodeText, toHex } from "../base/codec/bytes.ts";
 import { type Problem, problem, ProblemError } from "../base/problem/problem.ts";
 import { equalSecrets, sha256 } from "../base/codec/seal.ts";
+import { withAbsentVoters } from "./http/absent_voters.ts";
 import { accepts } from "./http/accept.ts";
 import { BODY_LIMIT_MS, readJson, readQuery } from "./http/body.ts";
 import { EventPieces } from "./http/event_pieces.ts";
@@ -114,9 +115,10 @@ export function createApp(node: RunningNode, options: AppOptions = {}): Hono {
     const { method, path, raw } = context.req;
     return mark(noRoute({ method, path }, routes, safeRequestId(raw)), () => node.stamp());
   });
-  app.onError((error, context) =>
-    mark(problemResponse(problemOf(error), safeRequestId(context.req.raw)), () => node.stamp())
-  );
+  app.onError((error, context) => {
+    const failure = withAbsentVoters(problemOf(error), () => node.overview().nodes);
+    return mark(problemResponse(failure, safeRequestId(context.req.raw)), () => node.stamp());
+  });
   return app;
 }
 

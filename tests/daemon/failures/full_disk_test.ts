@@ -170,8 +170,10 @@ for (const names of [["nodeA", "nodeB"], ["nodeA", "nodeB", "nodeC"]]) {
       assert.match(stdout, named);
       if (isPair) assert.match(/^! .*/m.exec(stdout)?.[0] ?? "", named);
       assert.match(stdout, /last incident: .* nodeA: Cannot write the database: its disk is full/);
-      if (isPair) assert.equal(await runs(command), false);
-      else {
+      if (isPair) {
+        assert.equal(await runs(command), false);
+        assert.match((await (await put(other, "a", "one")).json()).why, named);
+      } else {
         await other.until("it is taken over", ({ resources: [web] }) => (
           web?.state === "started" && web.node !== "nodeA"
         ));
