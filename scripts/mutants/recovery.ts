@@ -103,6 +103,15 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "a snapshot without a cluster spec commits the receiver's discarded one",
+    file: "config/raft/specs.ts",
+    find: "spec ?? this.#oldest",
+    put: "spec ?? this.before(base)",
+    shape: "tests/config/raft/commit_test.ts",
+    only: "a snapshot discards",
+    seeds: 1,
+  },
+  {
     name: "entries that were removed from the log come back from its tail",
     file: "host/tail/log_tail.ts",
     find: "const restart = truncateFrom !== undefined || install",

@@ -73,6 +73,12 @@ export class Specs {
     return newest === this.#lost?.at ? this.#lost.settled : newest.index <= commit;
   }
 
+  get #oldest(): SpecAt {
+    const [oldest] = this.#all;
+    assert(oldest !== undefined, "There is always a cluster spec");
+    return oldest;
+  }
+
   #newer(found: SpecAt): SpecAt {
     return this.#lost !== null && this.#lost.at.index >= found.index ? this.#lost.at : found;
   }
@@ -199,11 +205,12 @@ export class Specs {
 
   /**
    * Called when a snapshot has replaced the log up to index `base`. `spec` is the cluster spec in
-   * force at that index; pass null to use the one that this node already has for it.
+   * force at that index; null if the sender's log has never held one. The initial spec is in force
+   * then: any later one in this node's log was not committed.
    */
   restart(base: number, spec: SpecAt | null, rest: { keepLog: boolean; last: number }): void {
     const kept = this.#all.filter((each) => rest.keepLog && each.index > base);
-    this.#all = [spec ?? this.before(base), ...kept];
+    this.#all = [spec ?? this.#oldest, ...kept];
     this.#inherited = Math.min(Math.max(this.#inherited, base), rest.last);
   }
 }

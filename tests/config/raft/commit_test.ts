@@ -69,3 +69,14 @@ Deno.test("awaitsPeers() is false whenever the leader's own write could complete
     assert.equal(awaitsPeers(raft, first), awaits, name);
   }
 });
+
+Deno.test("a snapshot discards a change of members that only this node's log held", () => {
+  const initial = specOf(3, false);
+  const raft = leaderOf(initial);
+  const body = encodeEntry({ kind: "spec", spec: specOf(4, false), highest: 4 });
+  raft.append([{ term: 1, body }]);
+  assert.equal(raft.spec.members.length, 4);
+  // The next leader's log has never held a spec, so its snapshot has none.
+  raft.restart({ index: 5, term: 2, chain: 1 }, null);
+  assert.deepEqual([raft.spec, raft.committedSpec.spec], [initial, initial]);
+});
