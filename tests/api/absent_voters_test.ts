@@ -26,3 +26,8 @@ Deno.test("a problem stays as it is if it has another cause, or if there is no s
   assert.equal(withAbsentVoters(other, () => [PEER]), other);
   assert.equal(withAbsentVoters(LATE, () => assert.fail("no status")), LATE);
 });
+
+Deno.test("a node that has failed itself blames no other member", () => {
+  const self = { name: "a", self: true, vote: 1, state: "failed" };
+  assert.equal(withAbsentVoters(LATE, () => [self, { ...PEER, state: "unknown" }]), LATE);
+});

@@ -17,7 +17,10 @@ export function withAbsentVoters(problem: Problem, members: () => readonly Membe
   const { code, why } = problem;
   if (code !== "config.no-quorum" && code !== "config.unknown-outcome") return problem;
   try {
-    return { code, why: [...members().filter(isAbsentVoter).map(absenceOf), why].join("; ") };
+    const all = members();
+    // A node that has failed hears no other member, and is the cause itself.
+    if (all.some(({ self, state }) => self && state === "failed")) return problem;
+    return { code, why: [...all.filter(isAbsentVoter).map(absenceOf), why].join("; ") };
   } catch {
     // The status is unavailable. The client must still learn that its change may have been made.
     return problem;

@@ -292,7 +292,9 @@ async function untilOut(solo: LocalNode, state: string): Promise<StatusDocument>
   for (let at = 0; at < 32; at++) {
     const answer = await write(`b${filled}.${at}`);
     if (answer.ok) continue;
-    assert.match(await answer.text(), /node\.disk-full/, "the first write that fails says why");
+    const why = await answer.text();
+    assert.match(why, /node\.disk-full/, "the first write that fails says why");
+    assert.doesNotMatch(why, / is unknown; /, "it blames no healthy node");
     break;
   }
   return await solo.until("it is out", ({ failed }) => failed === "node.disk-full");
