@@ -89,7 +89,7 @@ export function rebootFindings(
       : []),
     ...ofBoot(enabled),
   ];
-  // After a failed check, the next step is its remedy, not the reboot.
+  // Suggest the reboot only if no check has failed.
   if (found.some(({ level }) => level === "fail")) return found;
   const drain = `pentad node drain ${name} --reboot drains this node first and waits until it ` +
     `is back`;
