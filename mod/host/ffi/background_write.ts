@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { openLibc } from "./libc.ts";
+import { addressOf, openLibc } from "./libc.ts";
 import { CStruct } from "./struct.ts";
 
 /** The beginning of glibc's `struct aiocb`. */
@@ -91,8 +91,4 @@ export class BackgroundWrite {
       if (count !== null) return count;
     }
   }
-}
-
-function addressOf(bytes: Bytes): bigint {
-  return Deno.UnsafePointer.value(Deno.UnsafePointer.of(bytes));
 }

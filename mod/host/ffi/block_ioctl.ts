@@ -10,7 +10,7 @@ import type { Completion } from "../scsi/outcome.ts";
 import { IGNORE_KEY, PR_IOCTL, type PrEnd, prEnd, prType } from "../scsi/pr_ioctl.ts";
 import type { ReservationType } from "../ports.ts";
 import { HERE } from "./abi.ts";
-import { cString, errno, openLibc } from "./libc.ts";
+import { addressOf, cString, errno, openLibc } from "./libc.ts";
 import { CStruct } from "./struct.ts";
 
 const SG_IO = BigInt(HERE.SG_IO);
@@ -213,6 +213,3 @@ export class CommandFile {
 /**
  * The address of a buffer. The caller must keep a reference to the buffer until the call returns.
  */
-function addressOf(bytes: Uint8Array<ArrayBuffer>): bigint {
-  return Deno.UnsafePointer.value(Deno.UnsafePointer.of(bytes));
-}

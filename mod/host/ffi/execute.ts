@@ -1,5 +1,5 @@
 /** Replaces this process with another program: execv(3). @module */
-import { cString, openLibc } from "./libc.ts";
+import { addressOf, cString, openLibc } from "./libc.ts";
 
 /**
  * Runs a command in place of this process, which keeps its ID, environment and terminal.
@@ -10,7 +10,7 @@ export function execute(command: readonly [string, ...string[]]): void {
     // int execv(const char *path, char *const argv[]);
     const { execv } = openLibc({ execv: { parameters: ["buffer", "buffer"], result: "i32" } });
     const words = command.map((word) => cString(word));
-    const pointers = words.map((word) => Deno.UnsafePointer.value(Deno.UnsafePointer.of(word)));
+    const pointers = words.map((word) => addressOf(word));
     // The argument list must end with a null pointer.
     execv(words[0] ?? new Uint8Array(1), new BigUint64Array([...pointers, 0n]));
   } catch {

@@ -6,7 +6,7 @@
  */
 import type { IpmiRequest } from "../ipmi/event_log.ts";
 import { HERE } from "./abi.ts";
-import { cString, openLibc } from "./libc.ts";
+import { addressOf, cString, openLibc } from "./libc.ts";
 import { CStruct } from "./struct.ts";
 
 /** struct ipmi_system_interface_addr from linux/ipmi.h; `channel` is a short. */
@@ -104,8 +104,4 @@ export class IpmiDevice {
   close(): void {
     this.#libc.close(this.#fd);
   }
-}
-
-function addressOf(bytes: Uint8Array<ArrayBuffer>): bigint {
-  return Deno.UnsafePointer.value(Deno.UnsafePointer.of(bytes));
 }

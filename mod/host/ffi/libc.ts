@@ -52,3 +52,8 @@ function load<Symbols extends Deno.ForeignLibraryInterface>(
 export function cString(text: string): Uint8Array<ArrayBuffer> {
   return new TextEncoder().encode(`${text}\0`);
 }
+
+/** The address of a buffer, for a field of a C structure. The caller keeps the buffer alive. */
+export function addressOf(buffer: BufferSource): bigint {
+  return Deno.UnsafePointer.value(Deno.UnsafePointer.of(buffer));
+}

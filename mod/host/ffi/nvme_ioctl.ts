@@ -6,7 +6,7 @@
  */
 import type { NvmeCommand } from "../nvme/command.ts";
 import { HERE } from "./abi.ts";
-import { cString, errno, openLibc } from "./libc.ts";
+import { addressOf, cString, errno, openLibc } from "./libc.ts";
 import { CStruct } from "./struct.ts";
 
 /** struct nvme_passthru_cmd from linux/nvme_ioctl.h */
@@ -99,7 +99,7 @@ export class NvmeFile {
       opcode: command.opcode,
       nsid: command.namespace ??
         (command.admin && command.cdw10 !== 0 ? 0 : this.#namespace),
-      addr: data.length === 0 ? 0n : Deno.UnsafePointer.value(Deno.UnsafePointer.of(data)),
+      addr: data.length === 0 ? 0n : addressOf(data),
       data_len: data.length,
       cdw10: command.cdw10,
       cdw11: command.cdw11,

@@ -16,6 +16,7 @@ import { announceFrames, claimantIn, ETH_P_ARP, ETH_P_IPV6 } from "./arp_ndp.ts"
 import { probeFrame, solicitedGroup } from "./arp_ndp.ts";
 import { type AddressInfo, changeRequest, dumpRequest, keepOthersRequest } from "./netlink.ts";
 import { type LinkInfo, type NetlinkNews, readNews } from "./netlink.ts";
+import { addressOf } from "../../ffi/libc.ts";
 
 /** The netlink protocol of rtnetlink(7), from linux/netlink.h. */
 const NETLINK_ROUTE = 0;
@@ -315,7 +316,7 @@ function filter(socket: RawSocket): number {
   const option = new Uint8Array(16);
   const optionView = new DataView(option.buffer);
   optionView.setUint16(0, ND_ONLY.length, true);
-  const pointer = Deno.UnsafePointer.value(Deno.UnsafePointer.of(program));
+  const pointer = addressOf(program);
   optionView.setBigUint64(8, BigInt(pointer), true);
   const code = socket.set(SOL_SOCKET, SO_ATTACH_FILTER, option);
   // The kernel reads the filter through a raw pointer. Using `program` once more here keeps the
