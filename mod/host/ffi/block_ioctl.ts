@@ -209,7 +209,3 @@ export class CommandFile {
     return prEnd(result, result < 0 ? errno() : 0);
   }
 }
-
-/**
- * The address of a buffer. The caller must keep a reference to the buffer until the call returns.
- */

@@ -316,8 +316,7 @@ function filter(socket: RawSocket): number {
   const option = new Uint8Array(16);
   const optionView = new DataView(option.buffer);
   optionView.setUint16(0, ND_ONLY.length, true);
-  const pointer = addressOf(program);
-  optionView.setBigUint64(8, BigInt(pointer), true);
+  optionView.setBigUint64(8, addressOf(program), true);
   const code = socket.set(SOL_SOCKET, SO_ATTACH_FILTER, option);
   // The kernel reads the filter through a raw pointer. Using `program` once more here keeps the
   // garbage collector from freeing it before the system call has returned.
