@@ -74,7 +74,6 @@ const TROUBLE: Readonly<Record<string, Meaning>> = {
   },
   "node.low-disk": {
     depth: "host",
-    explainedBy: UNWRITABLE,
     prevention: "set up an alert for low disk space (see pentad metrics rules)",
   },
   "node.disk-full": {

@@ -66,6 +66,7 @@ export function incidentsIn(all: readonly PastEvent[]): readonly Incident[] {
 
 /** Codes of events that report that a link or a network interface is down. */
 const OUTAGES = ["heartbeat.link-down", "heartbeat.link-one-way", "heartbeat.no-carrier"];
+const LOW_DISK = "node.low-disk";
 
 /** The events of one incident, while they are being collected. */
 class Group {
@@ -105,9 +106,14 @@ class Group {
     // Nothing in the cluster makes a state disk fail. Early on, such a failure is the incident's
     // cause; later, it is a second fault.
     if (UNWRITABLE.includes(code) && ms - this.#began > CAUSE_MS) return true;
+    // Low disk space explains nothing but a disk that becomes full.
+    if (this.#isOnly([LOW_DISK])) return !UNWRITABLE.includes(code);
     const isOver = this.#down.size === 0 && ms - this.#returnedAt > AFTERMATH_MS;
-    return isOver && !OUTAGES.includes(code) &&
-      [...this.#codes].every((each) => OUTAGES.includes(each));
+    return isOver && !OUTAGES.includes(code) && this.#isOnly(OUTAGES);
+  }
+
+  #isOnly(codes: readonly string[]): boolean {
+    return [...this.#codes].every((each) => codes.includes(each));
   }
 }
 
@@ -118,7 +124,7 @@ class Group {
  * `node.low-disk` also reports the end of the shortage.
  */
 function troubleIn({ code, text }: Pick<TimedEvent, "code" | "text">): Depth | null {
-  if (code === "node.low-disk" && text.endsWith("enough disk space again")) return null;
+  if (code === LOW_DISK && text.endsWith("enough disk space again")) return null;
   return code === "node.died" && text.startsWith("the resources") ? null : depthOf(code);
 }
 
@@ -159,11 +165,12 @@ export function focusedOn(incident: Incident, resource: string): Incident {
 const LOSSES = ["heartbeat.silent", "heartbeat.isolated", "heartbeat.unheard", "ha.guard-lapsed"];
 
 /**
- * True if the event is a daemon stall that did not cause the incident: contact with the other nodes
- * had already been lost, or another node went silent, and this node's stall was too short to cost
- * it its lease.
+ * True if the event did not cause the incident. That holds for low disk space beside any other
+ * problem. It holds for a daemon stall if contact with the other nodes had already been lost, or if
+ * another node went silent, and this node's stall was too short to cost it its lease.
  */
 function isAside(event: TimedEvent, early: readonly TimedEvent[]): boolean {
+  if (event.code === LOW_DISK) return early.some(({ code }) => code !== LOW_DISK);
   if (event.code !== "node.stalled") return false;
   const began = stallBegan(event);
   if (early.some(({ code, ms }) => LOSSES.includes(code ?? "") && ms < began)) return true;

@@ -237,6 +237,13 @@ Deno.test("a state disk that fails during a long incident is an incident of its 
   }
 });
 
+Deno.test("low disk space is never the cause of an outage", () => {
+  const [low, silent, full] = ["node.low-disk", "heartbeat.silent", "node.disk-full"];
+  assert.deepEqual(causes(events([0, low], [30, silent])), [low, silent]);
+  assert.deepEqual(causes(events([0, silent], [30, low])), [silent]);
+  assert.deepEqual(causes(events([0, low], [30, full], [31, silent])), [full]);
+});
+
 Deno.test("having enough disk space again is not an incident", () => {
   const [low, enough] = events([0, "node.low-disk"], [900, "node.low-disk"]);
   assert.ok(low !== undefined && enough !== undefined);
