@@ -1,4 +1,5 @@
 /** Evaluates the facts about a host to find out whether it is fit to run a node. Pure. @module */
+import { formatBytes } from "../../base/size.ts";
 import type { HostFacts, ModeFacts, WatchdogHost } from "../../host/linux/system/checkup.ts";
 import { isSoftdog } from "../../host/linux/watchdog/softdog.ts";
 import { WATCHDOG_HOLDERS } from "../../host/linux/watchdog/watchdog_claims.ts";
@@ -244,7 +245,7 @@ function ofStore({ store, freeBytes, syncMs }: HostFacts, { state }: HostMeans):
     );
   } else found.push(well("file-system", `"${state}" is on ${type}`));
   if (freeBytes !== null) {
-    const what = `${(freeBytes / GIB).toFixed(1)} GiB of free space for "${state}"`;
+    const what = `${formatBytes(freeBytes)} of free space for "${state}"`;
     const level = freeBytes < FREE_FAIL_BYTES
       ? "fail"
       : freeBytes < FREE_WARN_BYTES

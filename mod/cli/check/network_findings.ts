@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { parseAddress } from "../../base/address.ts";
+import { isWildcard, parseAddress } from "../../base/address.ts";
 import { parseIp } from "../../base/ip.ts";
+import type { Settings } from "../../base/settings.ts";
 import { type Finding, ill, well } from "./finding.ts";
 
 /** An address of a network interface of this host. */
@@ -51,14 +52,16 @@ export function isAnybody(name: string): boolean {
 
 /** Checks the addresses of this node in its settings. */
 export function addressFindings(
-  { links, peer }: { readonly links: readonly string[]; readonly peer: string },
+  settings: Pick<Settings, "links" | "peer" | "bind">,
   interfaces: readonly InterfaceAddress[],
   mtus: ReadonlyMap<string, number>,
 ): Finding[] {
+  const { bind } = settings;
+  const links = bind.links.map((bound, at) => ownAddress(bound, settings.links[at] ?? bound));
   const found: Finding[] = [];
   const used = new Map<string, string[]>();
-  for (const address of new Set([...links, peer])) {
-    const host = parseAddress(address)?.hostname ?? address;
+  for (const address of new Set([...links, ownAddress(bind.peer, settings.peer)])) {
+    const host = hostOf(address);
     if (parseIp(host) === null) {
       const what =
         `"${address}" is a host name: without a name server, the other nodes cannot find this one`;
@@ -68,8 +71,11 @@ export function addressFindings(
     const at = interfaces.find((each) => sameHost(each.address, host));
     if (at === undefined) {
       const what = `"${address}" is not an address of this host`;
+      const fix = "see ip addr, and correct the address in the settings";
       found.push(
-        ill("fail", "address", what, 'see ip addr, and correct "links" and "peer" in the settings'),
+        address === bind.peer || bind.links.includes(address)
+          ? ill("fail", "address", what, fix)
+          : ill("warn", "address", what, `unless a router forwards it to this host, ${fix}`),
       );
       continue;
     }
@@ -87,6 +93,15 @@ export function addressFindings(
     found.push(ill("fail", "mtu", what, `run ip link set ${name} mtu ${MTU_MIN}`));
   }
   return found;
+}
+
+/** The address to look for on this host: the one it listens on, unless that is a wildcard. */
+function ownAddress(bound: string, advertised: string): string {
+  return isWildcard(hostOf(bound)) ? advertised : bound;
+}
+
+function hostOf(address: string): string {
+  return parseAddress(address)?.hostname ?? address;
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Prints findings as a table. @module */
+import { counted } from "../../base/text/counted.ts";
 import type { Cli } from "../cli.ts";
 import { type Grade, safeText } from "../output/print.ts";
 import type { Finding, Level } from "./finding.ts";
@@ -14,5 +15,6 @@ export function printFindings(cli: Cli, findings: readonly Finding[]): void {
   ]);
   cli.print.table(["STATE", "CHECK", "FOUND"], rows);
   const count = (level: Level) => findings.filter((each) => each.level === level).length;
-  cli.print.note(`${count("ok")} ok, ${count("warn")} warnings, ${count("fail")} failed`);
+  const warnings = counted(count("warn"), "warning");
+  cli.print.note(`${count("ok")} ok, ${warnings}, ${count("fail")} failed`);
 }

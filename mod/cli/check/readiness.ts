@@ -167,9 +167,12 @@ function ofVotes(status: StatusDocument, name: string): Finding {
   const what =
     `without this node, the number of votes drops to ${left}${with_}, and ${needed} are needed`;
   if (left >= needed) return well("votes", what);
+  const isMissing = status.nodes.some(({ self, vote, state }) =>
+    !self && vote > 0 && !isThere(state)
+  );
   const fix =
     "without a quorum, the other nodes can neither change anything nor take over resources: " +
-    "bring missing nodes back first, or add a third vote (a node or a witness)";
+    (isMissing ? "bring the missing nodes back first" : "add a vote (a node or a witness)");
   return ill("fail", "votes", what, fix);
 }
 

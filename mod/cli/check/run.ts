@@ -26,7 +26,7 @@ interface Answers {
   readonly aloof: readonly string[];
 }
 
-/** The default paths of a node, for a host whose settings cannot be read. */
+/** The default paths of a node, for a host that has no settings yet. */
 const UNTOLD = { state: "/var/lib/pentad", mount: "/etc/pve" };
 /**
  * Ping payload size in bytes. It equals the payload of the largest heartbeat; because ICMP and UDP
@@ -75,7 +75,10 @@ export async function checkHost(cli: Cli, path: string, version: string): Promis
   return [
     finding,
     ...(settings === null ? [] : nameFindings(settings.name, answers?.status.cluster ?? null)),
-    ...hostFindings(facts, { state, mount, watchdog, softdog, daemon }),
+    // Invalid settings may name other paths than the defaults, so findings on those would mislead.
+    ...(finding.level === "fail"
+      ? []
+      : hostFindings(facts, { state, mount, watchdog, softdog, daemon })),
     ...addresses,
     await ofPrograms(),
     reach,

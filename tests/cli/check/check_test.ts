@@ -215,14 +215,19 @@ Deno.test("non-local addresses, host names, and links that share an interface ar
     { name: "eth1", address: "2001:db8:0:0::1" },
   ];
   const mtus = new Map([["eth0", 1500], ["eth1", 1400]]);
-  const levels = (links: readonly string[], peer: string) =>
-    addressFindings({ links, peer }, here, mtus).filter(({ level }) => level !== "ok")
+  const levels = (links: readonly string[], peer: string, bind = { links, peer }) =>
+    addressFindings({ links, peer, bind }, here, mtus).filter(({ level }) => level !== "ok")
       .map(({ level, check }) => `${level} ${check}`);
   assert.deepEqual(levels(["192.0.2.1:5405"], "192.0.2.1:5406"), []);
   assert.deepEqual(levels(["192.0.2.9:5405"], "192.0.2.1:5406"), ["fail address"]);
   assert.deepEqual(levels(["nodea:5405"], "192.0.2.1:5406"), ["warn address"]);
   assert.deepEqual(levels(["192.0.2.1:5405", "198.51.100.1:5405"], "192.0.2.1:1"), ["warn links"]);
   assert.deepEqual(levels(["[2001:db8::1]:5405"], "192.0.2.1:5406"), ["fail mtu"]);
+  const behindRouter = (host: string) =>
+    levels(["203.0.113.1:1"], "203.0.113.1:1", { links: [`${host}:1`], peer: `${host}:1` });
+  assert.deepEqual(behindRouter("192.0.2.1"), []);
+  assert.deepEqual(behindRouter("192.0.2.9"), ["fail address"]);
+  assert.deepEqual(behindRouter("0.0.0.0"), ["warn address"]);
 });
 
 Deno.test("settings that disagree with the cluster spec are reported", () => {
@@ -289,6 +294,7 @@ Deno.test("check works without a daemon or settings, and its exit code reflects 
   const wrong = await cli(["check", "--settings", "s", "--socket", "/nonexistent/x"], { files });
   assert.equal(wrong.code, 1);
   assert.match(wrong.out, /^fail\tsettings\t.*linksss.*fix: correct it/m);
+  assert.doesNotMatch(wrong.out, /\/var\/lib\/pentad/, "the defaults may not apply to this host");
   const quiet = await cli(["check", "-q", "--settings", "s", "--socket", "/nonexistent/x"], {
     files,
   });

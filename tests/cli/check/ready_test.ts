@@ -73,6 +73,14 @@ Deno.test("check reboot passes if the others keep quorum and take over, and the 
   assert.match(whats, /pentad node drain nodeA --reboot/);
 });
 
+Deno.test("the remedy for too few votes mentions missing nodes only if there are any", () => {
+  const fixOf = (status: StatusDocument) =>
+    rebootFindings(status, moved, null).find(({ check }) => check === "votes")?.fix ?? "";
+  const pair = { ...healthy(), votes: { present: 2, expected: 2, needed: 2 } };
+  assert.match(fixOf(pair), /resources: add a vote/);
+  assert.match(fixOf(three({}, ["nodeC"])), /resources: bring the missing nodes back/);
+});
+
 Deno.test("each obstacle to a reboot yields one finding with a remedy", () => {
   const lost = { ...moved, resources: moved.resources.map((each) => ({ ...each, runs: false })) };
   const disarmed: StatusDocument["ha"] = { ...healthy().ha, mode: "disarmed" };
