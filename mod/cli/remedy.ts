@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { Problem, ProblemError } from "../base/problem/problem.ts";
+import { type Problem, ProblemError, PROBLEMS } from "../base/problem/problem.ts";
 
 /** A problem that may have its own remedy, which replaces the general one of its code. */
 export interface AdvisedProblem extends Problem {
@@ -15,6 +15,16 @@ export interface AdvisedProblem extends Problem {
 export function withRemedy(error: ProblemError, remedy: string | undefined): ProblemError {
   const problem: AdvisedProblem = { ...error.problem, remedy };
   return Object.assign(error, { problem });
+}
+
+/** If `error` leaves it unknown whether a change was applied, says how to retry that safely. */
+export function withRetryRemedy(error: unknown, request: string): unknown {
+  if (!(error instanceof ProblemError)) return error;
+  const { code, remedy = PROBLEMS[code].remedy }: AdvisedProblem = error.problem;
+  const retry = `retry with --request ${request}, which applies the change at most once`;
+  if (code === "config.unknown-outcome") return withRemedy(error, `see pentad status; ${retry}`);
+  const isOpen = code === "node.timeout" || code === "node.unreachable";
+  return isOpen ? withRemedy(error, `${remedy}; then ${retry}`) : error;
 }
 
 /** The remedy for a transaction number that is missing or malformed. */

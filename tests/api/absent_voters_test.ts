@@ -8,7 +8,7 @@ const PEER = { name: "b", self: false, vote: 1, state: "down" };
 
 Deno.test("only other voters that are absent are named", () => {
   const cases = [
-    [{}, "b is down; late"],
+    [{}, "b is down or cut off; late"],
     [{ state: "unheard" }, "b is unheard; late"],
     [{ state: "online" }, "late"],
     [{ state: "maintenance" }, "late"],

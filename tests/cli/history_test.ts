@@ -117,7 +117,7 @@ Deno.test("a refused config undo keeps its exit code, and names its request if i
     }
     assert.deepEqual(exits, [6, 6, 9, 9, 4]);
     const open = await with_("config.unknown-outcome");
-    assert.match(open.err, /without applying it twice, add --request 00000000000000aa\n/);
+    assert.match(open.err, /retry with --request 00000000000000aa, which applies/);
   });
 });
 

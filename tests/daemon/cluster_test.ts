@@ -115,7 +115,7 @@ Deno.test("a survivor without a witness freezes within deadMs plus a beat, and r
     await a.until("no quorum", (s) => !s.quorate);
     const refused = await a.cli("config", "set", "after", "x");
     assert.equal(refused.code, 4, refused.stderr);
-    assert.match(refused.stderr, /why +nodeB is (down|unheard); /);
+    assert.match(refused.stderr, /why +nodeB is (down or cut off|unheard); /);
     assert.match(refused.stderr, /config\.no-quorum/);
     const response = await a.api("PUT", "/v1/config/after2", {
       body: "x",

@@ -32,7 +32,7 @@ function isAbsentVoter({ self, vote, state, failed }: Member): boolean {
 }
 
 function absenceOf({ name, state, failed }: Member): string {
-  if (failed === undefined) return `${name} is ${state}`;
+  if (failed === undefined) return `${name} is ${state === "down" ? "down or cut off" : state}`;
   // A member that runs a newer version may report a code that this one does not know.
   const what = isProblemCode(failed) ? `: ${clauseOf(PROBLEMS[failed].title)}` : "";
   return `${name} has failed${what} (${failed})`;

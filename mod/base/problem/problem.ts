@@ -137,7 +137,7 @@ export const PROBLEMS = {
   },
   "config.no-quorum": {
     title: "Cannot do that: this node has no quorum",
-    remedy: "bring back the missing nodes or the witness (see pentad status); reads still work",
+    remedy: "see pentad status for the missing votes and how to get them back; reads still work",
     status: 503,
     exit: EXIT.noQuorum,
   },

@@ -9,6 +9,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
 import { configAddress } from "./client.ts";
 import { reason as checkReason } from "../options.ts";
+import { withRetryRemedy } from "../remedy.ts";
 
 /**
  * Maximum number of attempts to change a file that other clients are changing concurrently. If the
@@ -84,12 +85,7 @@ async function attempt(
     if (cli.print.format === "json") return cli.print.json(answer);
     cli.print.note(`committed txn_id=${answer.txn_id}, version ${answer.version}`);
   } catch (error) {
-    // The error codes that leave it unknown whether the change has been applied.
-    const open = ["config.unknown-outcome", "node.timeout", "node.unreachable"] as const;
-    if (open.some((code) => isProblem(error, code))) {
-      cli.io.err(`to retry this request without applying it twice, add --request ${request}\n`);
-    }
-    throw error;
+    throw withRetryRemedy(error, request);
   }
 }
 

@@ -72,7 +72,7 @@ Deno.test("explain knows every code that pentad prints", async () => {
   await withDaemon(async ({ cli }) => {
     assert.match(
       done(await cli(["explain", "config.no-quorum"])).out,
-      /fix +bring back the missing nodes/,
+      /fix +see pentad status for the missing votes/,
     );
     assert.match(done(await cli(["explain", "ha.fence-wait"])).out, /<node> is considered dead/);
   });

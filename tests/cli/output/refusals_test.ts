@@ -314,11 +314,8 @@ Deno.test("a truncated response counts as unreachable, and names the request to 
   try {
     refused(await cli(["status", "--socket", socket]), "node.unreachable", /closed the connection/);
     const ran = await cli(["config", "set", "f", "x", "--expect", "1", "--socket", socket]);
-    refused(ran, "node.unreachable", /closed the connection/);
-    assert.match(
-      ran.err,
-      /^to retry this request without applying it twice, add --request [0-9a-f]{16}\n/,
-    );
+    const fix = /start it .*; then retry with --request [0-9a-f]{16}, which applies/;
+    refused(ran, "node.unreachable", /closed the connection/, fix);
   } finally {
     listener.close();
     await serving;
@@ -344,8 +341,7 @@ Deno.test("a hung daemon causes exit code 8 after the timeout, and names the req
     const problem = { code: "config.unknown-outcome", why: "no majority answered" } as const;
     node.change = () => Promise.resolve({ ok: false, problem });
     const ran = await cli(["config", "set", "f", "y", "--request", "00000000000000aa"]);
-    refused(ran, "config.unknown-outcome");
-    assert.match(ran.err, /without applying it twice, add --request 00000000000000aa\n/);
+    refused(ran, "config.unknown-outcome", /no majority/, /retry with --request 00000000000000aa,/);
   });
 });
 

@@ -15,12 +15,13 @@ import type {
   TreeDiff,
 } from "../../../api/node/running_node.ts";
 import type { FileDiffs } from "../../../config/mod.ts";
-import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
+import { EXIT } from "../../../base/problem/problem.ts";
 import type { Cli } from "../../cli.ts";
 import { folderPath } from "../../client/client.ts";
 import { printDiffs } from "../../output/diff.ts";
 import { point, reason, REQUEST_HELP, requestId, txnSegment, wholeNumber } from "../../options.ts";
 import { safeText } from "../../output/print.ts";
+import { withRetryRemedy } from "../../remedy.ts";
 
 const LIMIT_DEFAULT = 20;
 const LIMIT_MAX = 10_000;
@@ -152,12 +153,7 @@ async function undo(
     const ask = { json: {}, headers, limitMs: cli.waitMs };
     return await cli.client.change<UndoDone>("POST", address, ask);
   } catch (error) {
-    const open = ["config.unknown-outcome", "node.timeout", "node.unreachable"];
-    // After a timeout or a similar error, the undo might still have been applied.
-    if (!dryRun && error instanceof ProblemError && open.includes(error.problem.code)) {
-      cli.io.err(`to retry this request without applying it twice, add --request ${id}\n`);
-    }
-    throw error;
+    throw dryRun ? error : withRetryRemedy(error, id);
   }
 }
 
