@@ -67,21 +67,19 @@ interface Read {
 const READ = new WeakMap<object, Read>();
 
 /**
- * Applies `read` to the HA files, to build a list for the status document. A status request must
- * always succeed, so this returns an empty list if the files cannot be read, for example while the
- * node is stopping.
+ * Returns the HA files for the status document. A status request must always succeed, so this
+ * returns null if the files cannot be read, for example while the node is stopping.
  */
-export async function forStatus<T>(
+export async function haFilesForStatus(
   node: Pick<RunningNode, "contents" | "overview">,
   overview: Overview,
-  read: (files: SectionFiles) => readonly T[],
-): Promise<readonly T[]> {
+): Promise<SectionFiles | null> {
   // A node that is not running knows neither the members nor the files.
-  if (overview.nodes.length === 0) return [];
+  if (overview.nodes.length === 0) return null;
   try {
-    return read(await haFilesOf(node, overview));
+    return await haFilesOf(node, overview);
   } catch (error) {
-    if (error instanceof ProblemError) return [];
+    if (error instanceof ProblemError) return null;
     throw error;
   }
 }

@@ -1,8 +1,6 @@
 /** Resource groups, as presented by the API. @module */
 import { groupId, groupsIn, readRules, RULES_FILE, type SectionFiles } from "../ha/mod.ts";
-import type { GroupMembers, Overview } from "../node/view.ts";
-import { forStatus } from "./ha_files.ts";
-import type { RunningNode } from "./node/running_node.ts";
+import type { GroupMembers } from "../node/view.ts";
 
 const KNOWN = new WeakMap<SectionFiles, readonly GroupMembers[]>();
 
@@ -13,12 +11,4 @@ export function groupsOf(files: SectionFiles): readonly GroupMembers[] {
       .map(({ name, members }) => ({ id: groupId(name), members }));
   KNOWN.set(files, known);
   return known;
-}
-
-/** Returns the groups for the status document. */
-export async function groupsForStatus(
-  node: Pick<RunningNode, "contents" | "overview">,
-  overview: Overview,
-): Promise<readonly GroupMembers[]> {
-  return await forStatus(node, overview, groupsOf);
 }

@@ -13,8 +13,6 @@ import {
   strangersIn,
 } from "../ha/mod.ts";
 import type { FileFault, Overview } from "../node/view.ts";
-import { forStatus } from "./ha_files.ts";
-import type { RunningNode } from "./node/running_node.ts";
 
 /** Maximum number of remarks in one status document. */
 const REMARKS_MAX = 16;
@@ -35,16 +33,11 @@ export function ruleWorldOf(files: SectionFiles, { nodes }: Pick<Overview, "node
  * Returns the status document's warnings about likely mistakes in the HA rules. They are computed
  * once for each version of the HA files.
  */
-export async function ruleRemarksOf(
-  node: Pick<RunningNode, "contents" | "overview">,
-  overview: Overview,
-): Promise<readonly FileFault[]> {
-  return await forStatus(node, overview, (files) => {
-    const known = KNOWN.get(files) ??
-      [...remarksIn(files, overview), ...variantsIn(files).slice(0, REMARKS_MAX)];
-    KNOWN.set(files, known);
-    return known;
-  });
+export function ruleRemarksOf(files: SectionFiles, overview: Overview): readonly FileFault[] {
+  const known = KNOWN.get(files) ??
+    [...remarksIn(files, overview), ...variantsIn(files).slice(0, REMARKS_MAX)];
+  KNOWN.set(files, known);
+  return known;
 }
 
 const KNOWN = new WeakMap<SectionFiles, readonly FileFault[]>();

@@ -9,7 +9,8 @@ import { exporterMetrics, exporterResources } from "../metrics/exporter_names.ts
 import { EXPOSITION_TYPE, linesOf, type Metric } from "../metrics/exposition.ts";
 import { nodeMetrics, resourceMetrics, warningMetrics } from "../metrics/metrics.ts";
 import type { RunningNode } from "../node/running_node.ts";
-import { groupsForStatus } from "../resource_groups.ts";
+import { haFilesForStatus } from "../ha_files.ts";
+import { groupsOf } from "../resource_groups.ts";
 import { json, REPORTED_MS, type Route, route } from "../route.ts";
 import { ruleRemarksOf } from "../rule_remarks.ts";
 import { STATUS } from "../schemas.ts";
@@ -22,10 +23,13 @@ export const statusRoutes: readonly Route[] = [
     answer: { status: 200, content: STATUS },
     async handle({ node }) {
       const overview = node.overview();
-      const resources = await resourcesById(node);
-      const remarks = await ruleRemarksOf(node, overview);
+      const [resources, files] = await Promise.all([
+        resourcesById(node),
+        haFilesForStatus(node, overview),
+      ]);
+      const remarks = files === null ? [] : ruleRemarksOf(files, overview);
       const ha = { ...overview.ha, ...(remarks.length > 0 && { remarks }) };
-      const groups = await groupsForStatus(node, overview);
+      const groups = files === null ? [] : groupsOf(files);
       const document = { ...overview, ha, ...(groups.length > 0 && { groups }) };
       return await jsonWithList(withPlaceFor(document), "resources", resources);
     },
