@@ -159,7 +159,7 @@ export class DatabaseHistory {
   expect(index: number, body: Uint8Array): void {
     this.#freshBytes += body.length;
     // Copy the body: a view would keep the whole surrounding buffer in memory.
-    if (this.#freshBytes <= FRESH_BYTES_MAX) this.#fresh.set(index, body.slice());
+    if (this.#freshBytes <= FRESH_BYTES_MAX) this.#fresh.set(index, MESSAGE_SLABS.copy(body));
     else this.forgetExpected();
   }
 
