@@ -155,7 +155,7 @@ async function status(socket: string): Promise<void> {
   const program = file === null ? pentad() : [file];
   for (let run = 0; run < STATUS_RUNS; run++) {
     own.push(await timeOf([...program, "status", "--socket", socket]));
-    bare.push(await timeOf([Deno.execPath(), "eval", "console.log(0)"]));
+    bare.push(await timeOf([Deno.execPath(), "eval", "--no-config", "console.log(0)"]));
   }
   compare("pentad status, ms", 0, [median(own), null, null, median(bare)]);
 }
