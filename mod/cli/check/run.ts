@@ -55,18 +55,6 @@ const NO_OTHERS = 0o027;
 export async function checkHost(cli: Cli, path: string, version: string): Promise<Finding[]> {
   const { settings, finding } = await settingsAt(cli, path);
   const { answers, reach } = await askDaemon(cli);
-  const { state, mount: target } = settings ?? UNTOLD;
-  const mount = target === "off" ? null : target;
-  const ask: CheckupOptions = {
-    ...{ root: "", state, mount, disks: settings?.disks ?? [] },
-    secrets: secretsOf(cli.home, state, path),
-  };
-  const facts = hostFacts(ask);
-  const { watchdog, softdog } = settings ?? { watchdog: "auto" as const, softdog: true };
-  const daemon = answers !== null;
-  const addresses = settings === null
-    ? []
-    : addressFindings(settings, Deno.networkInterfaces(), facts.mtus);
   const known = answers === null ? [] : ofKnown(answers, settings);
   // If the other members have the wrong addresses for this node, that explains why none of their
   // heartbeats arrive, so do not report the missing heartbeats separately.
@@ -76,10 +64,7 @@ export async function checkHost(cli: Cli, path: string, version: string): Promis
     finding,
     ...(settings === null ? [] : nameFindings(settings.name, answers?.status.cluster ?? null)),
     // Invalid settings may name other paths than the defaults, so findings on those would mislead.
-    ...(finding.level === "fail"
-      ? []
-      : hostFindings(facts, { state, mount, watchdog, softdog, daemon })),
-    ...addresses,
+    ...(finding.level === "fail" ? [] : ofHost(cli, { path, settings }, answers !== null)),
     await ofPrograms(),
     reach,
     ...(answers === null ? [] : [
@@ -87,6 +72,25 @@ export async function checkHost(cli: Cli, path: string, version: string): Promis
       ...known,
       ...await ofWays(answers.description),
     ]),
+  ];
+}
+
+/** Examines the paths, devices and addresses in the settings, or the defaults if there are none. */
+function ofHost(
+  cli: Cli,
+  { path, settings }: { readonly path: string; readonly settings: Settings | null },
+  daemon: boolean,
+): Finding[] {
+  const { state, mount: target } = settings ?? UNTOLD;
+  const mount = target === "off" ? null : target;
+  const facts = hostFacts({
+    ...{ root: "", state, mount, disks: settings?.disks ?? [] },
+    secrets: secretsOf(cli.home, state, path),
+  });
+  const { watchdog, softdog } = settings ?? { watchdog: "auto" as const, softdog: true };
+  return [
+    ...hostFindings(facts, { state, mount, watchdog, softdog, daemon }),
+    ...(settings === null ? [] : addressFindings(settings, Deno.networkInterfaces(), facts.mtus)),
   ];
 }
 
