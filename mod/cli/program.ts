@@ -126,7 +126,9 @@ export function sentence(message: string): string {
   const clause = message.replace(/^error: /, "").replace(/\s*\n\s*/g, " ")
     .replace(/\(Did you mean (?:one of )?([^,?)]+)[^)]*\)/, ', did you mean "$1"?')
     .replace(/^command-argument value/, "value")
-    .replace(" ,", ",").replace(/'/g, '"').replace(/\.$/, "").trim();
+    .replace(" ,", ",").replace(/'/g, '"').replace(/\.$/, "").trim()
+    // These words differ by two letters, but following the suggestion would do harm.
+    .replace('"move", did you mean "remove"?', '"move"');
   const choice = /"([^"]*)" is invalid.*Allowed choices are (.+)$/.exec(clause);
   const meant = choice && nearest(choice[1]?.toLowerCase() ?? "", (choice[2] ?? "").split(", "));
   return meant ? `${clause}; did you mean "${meant}"?` : clause;
