@@ -114,6 +114,14 @@ Deno.test("a retry with the same Idempotency-Key gets the original response, not
   );
 });
 
+Deno.test("an Idempotency-Key of another change is refused", async () => {
+  const { node, send } = setUp();
+  const headers = { ...CREATE, "Idempotency-Key": "00000000000000aa" };
+  node.outcomes.set("00000000000000aa", { ok: true, index: 400, crc32: 7 });
+  const response = await send("PUT", "/v1/config/f", { body: "x", headers });
+  await refused(response, "config.reused-request", /another change: 0x190$/);
+});
+
 Deno.test("an X-Request-Id is accepted, and two changes may share one", async () => {
   const { node, send } = setUp();
   for (const id of ["550e8400-e29b-41d4-a716-446655440000", "00000000000000aa"]) {

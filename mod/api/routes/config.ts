@@ -10,6 +10,7 @@ import type { Operation } from "../../streams.ts";
 import { readBody } from "../http/body.ts";
 import { type Condition, conditionOf, etagOf, isFresh } from "../http/condition.ts";
 import { readEntries } from "../http/listing.ts";
+import { mustRepeat } from "../repeated_change.ts";
 import { type Call, json, JSON_TYPE, type JsonReply, type Route, route } from "../route.ts";
 import type { TreeEntry } from "../node/running_node.ts";
 import { ENTRY } from "../schemas.ts";
@@ -57,6 +58,7 @@ export const configRoutes: readonly Route[] = [
       ...["api.precondition-required", "config.version-mismatch", "config.no-quorum"] as const,
       ...["config.bad-path", "config.is-a-directory", "config.not-found"] as const,
       ...["config.not-a-directory", "config.too-large", "config.full"] as const,
+      "config.reused-request",
       ...["config.guest-exists", "config.unknown-outcome", "config.decided"] as const,
     ],
     handle: writePath,
@@ -70,6 +72,7 @@ export const configRoutes: readonly Route[] = [
     problems: [
       ...["api.precondition-required", "config.version-mismatch", "config.no-quorum"] as const,
       ...["config.bad-path", "config.not-found", "config.not-empty"] as const,
+      "config.reused-request",
       "config.unknown-outcome",
     ],
     handle: removePath,
@@ -228,7 +231,9 @@ async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<
     : condition.kind === "absent"
     ? [{ path, version: 0 }]
     : [];
+  const applied = call.mayBeRetry ? call.node.stamp().version : 0;
   const { index, crc32 } = await propose(call, { expect, operations });
+  if (index <= applied) await mustRepeat(call.node, index, operations);
   const txn = txnText(index);
   const value = { schema: "pentad.change/1", txn_id: txn, version: index, crc32 };
   return { text: `${JSON.stringify(value)}\n`, status, etag: etagOf(index) };

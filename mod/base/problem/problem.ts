@@ -209,6 +209,12 @@ export const PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "config.reused-request": {
+    title: "Cannot apply the change: its request id belongs to another change",
+    remedy: "repeat it without --request, or with a new Idempotency-Key",
+    status: 422,
+    exit: EXIT.usage,
+  },
   "config.expired-request": {
     title: "Cannot apply the request: it is too old",
     remedy: "check whether it was applied (pentad config history); if not, retry with a new " +

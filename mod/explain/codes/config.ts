@@ -253,6 +253,10 @@ export const CONFIG: Explanations = {
     "a VMID must be unique across the cluster; nothing was written",
     "a guest with that VMID exists, perhaps on another node",
   ],
+  "config.reused-request": [
+    "an earlier request with the same id made a different change, so this one was not applied",
+    "a command with --request that was taken from the shell's history and edited",
+  ],
   "config.expired-request": [
     "the request is so old that pentad no longer knows whether it has already been applied",
     "a script that retries a request hours later",

@@ -96,6 +96,8 @@ export class FakeNode implements RunningNode, MembershipNode {
   diffs: FileDiffs = { files: [TEXT_DIFF, BINARY_DIFF], omitted: 0 };
   exported = "";
   index = 10;
+  /** The indexes of the transactions from {@link change}, which keeps no history of them. */
+  readonly #committed = new Set<number>();
   ticketStates: readonly TicketState[] = TICKETS;
   readonly #listeners = new Set<(line: EventLine) => void>();
 
@@ -269,6 +271,7 @@ export class FakeNode implements RunningNode, MembershipNode {
     return Promise.resolve({ entries: this.past, next, oldest: 7, since: 6, limits });
   }
   transaction(txn: number): Promise<TransactionDetail> {
+    if (this.#committed.has(txn)) return Promise.reject(new Error("The history does not have it"));
     this.calls.push({ transaction: txn });
     const { path } = TEXT_DIFF;
     const operation = { op: "write", path, to: null, offset: 0, size: 4, mtime: null } as const;
@@ -364,7 +367,7 @@ export class FakeNode implements RunningNode, MembershipNode {
       const why = `"${path}" has version ${now}, not ${version}`;
       return { ok: false, problem: { code: "config.version-mismatch", why } };
     }
-    this.index++;
+    this.#committed.add(++this.index);
     for (const operation of operations) this.#operate(operation);
     return { ok: true, index: this.index, crc32: 7 };
   }

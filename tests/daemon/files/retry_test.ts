@@ -1,0 +1,32 @@
+/** Changes that carry the ID of an earlier request, with a real daemon. */
+import assert from "node:assert/strict";
+import { LocalCluster } from "../../support/local_cluster.ts";
+
+Deno.test("a request ID repeats the outcome of its own change, and is refused for any other", async () => {
+  const cluster = new LocalCluster({ names: ["nodeA"], disk: false, watchdog: "none" });
+  try {
+    const node = cluster.node(0);
+    await node.start();
+    await node.run("init", "prod", "--profile", "fast");
+    await node.until("it writes", ({ config }) => config.writable);
+    const changes = [["set", "a", "one"], ["set", "a", "two"], ["set", "b", ""], ["rm", "b"]];
+    const ask = (change: readonly string[], id: number) =>
+      ["config", ...change, "--json", "--request", `${id}`.padStart(16, "0")] as const;
+    const commitAll = async () => {
+      const ids: string[] = [];
+      for (const [id, change] of changes.entries()) {
+        ids.push(JSON.parse(await node.run(...ask(change, id))).txn_id);
+      }
+      return ids;
+    };
+    assert.deepEqual(await commitAll(), await commitAll());
+    for (const [at, id] of [[1, 0], [0, 2], [3, 2], [2, 3]] as const) {
+      const { code, stderr } = await node.cli(...ask(changes[at] ?? [], id));
+      assert.equal(code, 2, stderr);
+      assert.equal(JSON.parse(stderr).code, "config.reused-request");
+    }
+    assert.equal(await node.run("config", "get", "a"), "two");
+  } finally {
+    await cluster.close();
+  }
+});
