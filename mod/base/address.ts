@@ -41,6 +41,11 @@ export function isWildcard(host: string): boolean {
   return /^\[?[0:.]+\]?$/.test(host);
 }
 
+/** The host of `HOST:PORT`; the whole text if it is no such address. */
+export function hostOf(address: string): string {
+  return parseAddress(address)?.hostname ?? address;
+}
+
 function isIpv4(text: string): boolean {
   const parts = text.split(".");
   return parts.length === 4 && parts.every((part) => /^\d{1,3}$/.test(part) && Number(part) <= 255);

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { parseAddress } from "../base/address.ts";
+import { hostOf } from "../base/address.ts";
 import { clauseOf, isProblemCode, PROBLEMS } from "../base/problem/problem.ts";
 import { OUTDATED, UNCHECKED, UNSTARTABLE } from "../base/problem/running_faults.ts";
 import { formatMillis } from "../base/time.ts";
@@ -710,7 +710,7 @@ function ofLoss({ node, lossy_paths = [] }: StatusDocument): Warning[] {
     grade: "warn",
     code: "heartbeat.lossy",
     what: `heartbeats from ${from} to ${node?.name ?? "this node"} over ` +
-      `${parseAddress(link)?.hostname ?? link}: ${lost_percent} % lost`,
+      `${hostOf(link)}: ${lost_percent} % lost`,
     fix: "check the cable, the switch and the MTU",
   }));
 }

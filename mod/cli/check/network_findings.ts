@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { isWildcard, parseAddress } from "../../base/address.ts";
+import { hostOf, isWildcard } from "../../base/address.ts";
 import { parseIp } from "../../base/ip.ts";
 import type { Settings } from "../../base/settings.ts";
 import { type Finding, ill, well } from "./finding.ts";
@@ -98,10 +98,6 @@ export function addressFindings(
 /** The address to look for on this host: the one it listens on, unless that is a wildcard. */
 function ownAddress(bound: string, advertised: string): string {
   return isWildcard(hostOf(bound)) ? advertised : bound;
-}
-
-function hostOf(address: string): string {
-  return parseAddress(address)?.hostname ?? address;
 }
 
 /**

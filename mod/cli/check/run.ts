@@ -1,5 +1,5 @@
 /** Checks this host and, if the daemon answers, its cluster. @module */
-import { parseAddress } from "../../base/address.ts";
+import { hostOf, parseAddress } from "../../base/address.ts";
 import { isProblemCode, ProblemError, PROBLEMS } from "../../base/problem/problem.ts";
 import type { Settings } from "../../base/settings.ts";
 import { type CheckupOptions, hostFacts } from "../../host/linux/system/checkup.ts";
@@ -205,7 +205,7 @@ async function ofPrograms(): Promise<Finding> {
 async function ofWays({ cluster, node, nodes }: Description): Promise<Finding[]> {
   if (cluster === null) return [];
   const ways = nodes.filter(({ name }) => name !== node).flatMap(({ name, links }) =>
-    links.map((link) => ({ name, host: parseAddress(link)?.hostname ?? link }))
+    links.map((link) => ({ name, host: hostOf(link) }))
   );
   const found: WayFacts[] = [];
   for (let at = 0; at < ways.length; at += WAYS_AT_ONCE) {
