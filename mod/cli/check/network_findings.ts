@@ -95,9 +95,12 @@ export function addressFindings(
   return found;
 }
 
-/** The address to look for on this host: the one it listens on, unless that is a wildcard. */
+/**
+ * The address to check: the one that this host listens on, unless that is a wildcard or the other
+ * nodes are given a host name.
+ */
 function ownAddress(bound: string, advertised: string): string {
-  return isWildcard(hostOf(bound)) ? advertised : bound;
+  return isWildcard(hostOf(bound)) || parseIp(hostOf(advertised)) === null ? advertised : bound;
 }
 
 /**

@@ -228,6 +228,8 @@ Deno.test("non-local addresses, host names, and links that share an interface ar
   assert.deepEqual(behindRouter("192.0.2.1"), []);
   assert.deepEqual(behindRouter("192.0.2.9"), ["fail address"]);
   assert.deepEqual(behindRouter("0.0.0.0"), ["warn address"]);
+  const bound = { links: ["192.0.2.1:1"], peer: "192.0.2.1:1" };
+  assert.deepEqual(levels(["nodea:1"], "192.0.2.1:1", bound), ["warn address"]);
 });
 
 Deno.test("settings that disagree with the cluster spec are reported", () => {
