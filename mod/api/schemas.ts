@@ -1,7 +1,7 @@
 /**
  * The JSON responses of the API as zod schemas, for the OpenAPI document. The compiler checks that
- * they match the TypeScript types of the responses. Large ones are lazy, here and in the routes, so
- * that they take no memory until the document is requested.
+ * they match the TypeScript types of the responses. They are lazy, here and in the routes, so that
+ * they take no memory until the document is requested.
  *
  * @module
  */
@@ -89,41 +89,49 @@ const NODE = z.lazy(() =>
   })
 );
 
-export const RESOURCE = z.strictObject({
-  id: z.string(),
-  state: z.string(),
-  wanted: z.string(),
-  node: z.string().nullable(),
-  home: z.string().nullable().optional()
-    .meta({
-      description:
-        "The node that the resource will return to as soon as that node can run it again",
-    }),
-  reason: z.string(),
-  running_s: z.number().nullable().optional()
-    .meta({ description: "How long this node has seen the resource running without interruption" }),
-  detail: z.string().meta({ description: "Error message from the resource's last failure" }),
-  size: z.strictObject({ memory_bytes: z.number(), cores: z.number() }).optional()
-    .meta({ description: "The resource's requirements; 0 means unknown" }),
-  standby: z.string().optional()
-    .meta({ description: "Nodes that are currently unable to take over the resource, and why" }),
-});
+export const RESOURCE = z.lazy(() =>
+  z.strictObject({
+    id: z.string(),
+    state: z.string(),
+    wanted: z.string(),
+    node: z.string().nullable(),
+    home: z.string().nullable().optional()
+      .meta({
+        description:
+          "The node that the resource will return to as soon as that node can run it again",
+      }),
+    reason: z.string(),
+    running_s: z.number().nullable().optional()
+      .meta({
+        description: "How long this node has seen the resource running without interruption",
+      }),
+    detail: z.string().meta({ description: "Error message from the resource's last failure" }),
+    size: z.strictObject({ memory_bytes: z.number(), cores: z.number() }).optional()
+      .meta({ description: "The resource's requirements; 0 means unknown" }),
+    standby: z.string().optional()
+      .meta({ description: "Nodes that are currently unable to take over the resource, and why" }),
+  })
+);
 
-export const GROUP_MEMBERS = z.strictObject({
-  id: z.string().meta({ description: "For example, group:shop" }),
-  members: z.array(z.string()).meta({
-    description: "IDs of its resources, in the order in which they start",
-  }),
-});
+export const GROUP_MEMBERS = z.lazy(() =>
+  z.strictObject({
+    id: z.string().meta({ description: "For example, group:shop" }),
+    members: z.array(z.string()).meta({
+      description: "IDs of its resources, in the order in which they start",
+    }),
+  })
+);
 
 /** An error in a user-edited file in the replicated tree. */
-export const FAULT = z.strictObject({
-  file: z.string(),
-  line: z.int(),
-  why: z.string(),
-});
+export const FAULT = z.lazy(() =>
+  z.strictObject({
+    file: z.string(),
+    line: z.int(),
+    why: z.string(),
+  })
+);
 
-export const MISNAMED = z.strictObject({ file: z.string(), meant: z.string() });
+export const MISNAMED = z.lazy(() => z.strictObject({ file: z.string(), meant: z.string() }));
 
 export const STATUS = z.lazy(() =>
   z.strictObject({
@@ -384,111 +392,129 @@ export const STORY_LINE = z.lazy(() =>
   })
 );
 
-export const ENTRY = z.strictObject({
-  path: z.string(),
-  kind: z.enum(["file", "directory"]),
-  size: z.int(),
-  version: z.int(),
-  mtime: z.int(),
-  writer: z.string(),
-});
+export const ENTRY = z.lazy(() =>
+  z.strictObject({
+    path: z.string(),
+    kind: z.enum(["file", "directory"]),
+    size: z.int(),
+    version: z.int(),
+    mtime: z.int(),
+    writer: z.string(),
+  })
+);
 
-export const HISTORY_ENTRY = z.strictObject({
-  txn_id: z.int(),
-  term: z.int(),
-  author: z.string(),
-  reason: z.string(),
-  time: z.int(),
-  diff: z.array(z.string()),
-  problem: z.string().nullable(),
-  damaged: z.string().optional().meta({
-    description: "Why this entry cannot be read; its other fields are empty",
-  }),
-});
+export const HISTORY_ENTRY = z.lazy(() =>
+  z.strictObject({
+    txn_id: z.int(),
+    term: z.int(),
+    author: z.string(),
+    reason: z.string(),
+    time: z.int(),
+    diff: z.array(z.string()),
+    problem: z.string().nullable(),
+    damaged: z.string().optional().meta({
+      description: "Why this entry cannot be read; its other fields are empty",
+    }),
+  })
+);
 
 /** The result of verifying the database. */
-export const VERIFIED = z.strictObject({
-  rows: z.strictObject({
-    ...{ log: z.int(), tree: z.int(), locks: z.int(), requests: z.int(), history: z.int() },
-  }),
-  applied: z.int().meta({ description: "Log index of the state that was verified" }),
-  damaged: z.array(z.strictObject({
-    part: z.enum(VERIFIED_PARTS),
-    at: z.int().nullable().meta({ description: "Log index or inode number of the damaged row" }),
-    why: z.string(),
-  })),
-  count: z.int().meta({ description: "Total number of damaged rows; the list may be shorter" }),
-});
+export const VERIFIED = z.lazy(() =>
+  z.strictObject({
+    rows: z.strictObject({
+      ...{ log: z.int(), tree: z.int(), locks: z.int(), requests: z.int(), history: z.int() },
+    }),
+    applied: z.int().meta({ description: "Log index of the state that was verified" }),
+    damaged: z.array(z.strictObject({
+      part: z.enum(VERIFIED_PARTS),
+      at: z.int().nullable().meta({ description: "Log index or inode number of the damaged row" }),
+      why: z.string(),
+    })),
+    count: z.int().meta({ description: "Total number of damaged rows; the list may be shorter" }),
+  })
+);
 
-export const MEMBER = z.strictObject({
-  name: z.string(),
-  id: z.int(),
-  self: z.boolean(),
-  role: z.enum(["voter", "learner"]),
-  leader: z.boolean(),
-  state: z.string(),
-  lag: z.int().nullable(),
-  note: z.string(),
-});
+export const MEMBER = z.lazy(() =>
+  z.strictObject({
+    name: z.string(),
+    id: z.int(),
+    self: z.boolean(),
+    role: z.enum(["voter", "learner"]),
+    leader: z.boolean(),
+    state: z.string(),
+    lag: z.int().nullable(),
+    note: z.string(),
+  })
+);
 
-const CONTENT = z.strictObject({ size: z.int(), crc32: z.string() }).nullable();
+const CONTENT = z.lazy(() => z.strictObject({ size: z.int(), crc32: z.string() }).nullable());
 
 /** The difference between two versions of one path, as human-readable text. */
-export const FILE_DIFF = z.strictObject({
-  path: z.string(),
-  change: z.enum(["added", "removed", "changed"]),
-  kind: z.enum(["file", "directory"]),
-  before: CONTENT,
-  after: CONTENT,
-  binary: z.boolean(),
-  diff: z.string().nullable().meta({
-    description: "Unified diff; null if the content is not text",
-  }),
-});
+export const FILE_DIFF = z.lazy(() =>
+  z.strictObject({
+    path: z.string(),
+    change: z.enum(["added", "removed", "changed"]),
+    kind: z.enum(["file", "directory"]),
+    before: CONTENT,
+    after: CONTENT,
+    binary: z.boolean(),
+    diff: z.string().nullable().meta({
+      description: "Unified diff; null if the content is not text",
+    }),
+  })
+);
 /** The fields common to all responses that contain a configuration diff. */
 export const DIFFS = {
   files: z.array(FILE_DIFF),
   omitted: z.int().meta({ description: "Number of additional paths that are not listed" }),
 };
 
-export const TRANSACTION = z.strictObject({
-  ...HISTORY_ENTRY.shape,
-  node: z.string(),
-  request: z.string(),
-  why: z.string().nullable(),
-  operations: z.array(z.strictObject({
-    op: z.enum(["create", "write", "truncate", "rename", "remove", "mkdir", "rmdir", "utime"]),
-    path: z.string(),
-    to: z.string().nullable(),
-    offset: z.int().nullable(),
-    size: z.int().nullable(),
-    mtime: z.int().nullable(),
-  })),
-  kept: z.boolean(),
-  ...DIFFS,
-});
+export const TRANSACTION = z.lazy(() =>
+  z.strictObject({
+    ...HISTORY_ENTRY.unwrap().shape,
+    node: z.string(),
+    request: z.string(),
+    why: z.string().nullable(),
+    operations: z.array(z.strictObject({
+      op: z.enum(["create", "write", "truncate", "rename", "remove", "mkdir", "rmdir", "utime"]),
+      path: z.string(),
+      to: z.string().nullable(),
+      offset: z.int().nullable(),
+      size: z.int().nullable(),
+      mtime: z.int().nullable(),
+    })),
+    kept: z.boolean(),
+    ...DIFFS,
+  })
+);
 
-export const HISTORY = z.strictObject({
-  entries: z.array(HISTORY_ENTRY),
-  next: z.int().nullable(),
-  oldest: z.int().nullable(),
-  since: z.int(),
-  limits: z.strictObject({ bytes: z.int(), seconds: z.int(), kept: z.int() }),
-});
+export const HISTORY = z.lazy(() =>
+  z.strictObject({
+    entries: z.array(HISTORY_ENTRY),
+    next: z.int().nullable(),
+    oldest: z.int().nullable(),
+    since: z.int(),
+    limits: z.strictObject({ bytes: z.int(), seconds: z.int(), kept: z.int() }),
+  })
+);
 
-export const BACKUP = z.strictObject({
-  file: z.string(),
-  bytes: z.int(),
-  txn_id: z.int(),
-  at: z.string().meta({ format: "date-time" }),
-});
+export const BACKUP = z.lazy(() =>
+  z.strictObject({
+    file: z.string(),
+    bytes: z.int(),
+    txn_id: z.int(),
+    at: z.string().meta({ format: "date-time" }),
+  })
+);
 
-export const RESTORED = z.strictObject({
-  cluster: z.string(),
-  id: z.string(),
-  txn_id: z.int(),
-  at: z.string().meta({ format: "date-time" }),
-});
+export const RESTORED = z.lazy(() =>
+  z.strictObject({
+    cluster: z.string(),
+    id: z.string(),
+    txn_id: z.int(),
+    at: z.string().meta({ format: "date-time" }),
+  })
+);
 
 type DeepReadonly<T> = T extends object ? { readonly [K in keyof T]: DeepReadonly<T[K]> } : T;
 type Same<A, B> = [DeepReadonly<A>] extends [DeepReadonly<B>]

@@ -36,7 +36,7 @@ export const backupRoutes: readonly Route[] = [
     answer: {
       status: 201,
       content: z.lazy(() =>
-        z.strictObject({ schema: z.literal("pentad.backup/1"), ...BACKUP.shape })
+        z.strictObject({ schema: z.literal("pentad.backup/1"), ...BACKUP.unwrap().shape })
       ),
     },
     problems: ["join.not-a-member", "config.backup-failed", "config.backup-exists"],
@@ -51,7 +51,7 @@ export const backupRoutes: readonly Route[] = [
     answer: {
       status: 200,
       content: z.lazy(() =>
-        z.strictObject({ schema: z.literal("pentad.verified/1"), ...VERIFIED.shape })
+        z.strictObject({ schema: z.literal("pentad.verified/1"), ...VERIFIED.unwrap().shape })
       ),
     },
     problems: ["join.not-a-member", "node.timeout", "api.busy"],
@@ -75,7 +75,7 @@ export const backupRoutes: readonly Route[] = [
     answer: {
       status: 200,
       content: z.lazy(() =>
-        z.strictObject({ schema: z.literal("pentad.restore/1"), ...RESTORED.shape })
+        z.strictObject({ schema: z.literal("pentad.restore/1"), ...RESTORED.unwrap().shape })
       ),
     },
     problems: ["join.already-member", "config.bad-backup", "config.not-alone", "node.disk-full"],

@@ -20,12 +20,14 @@ import { decodeTreePath, rawBelow } from "../tree_path.ts";
 const PREFIX = "/v1/config";
 const READ = z.strictObject({ read: z.enum(["local", "quorum"]).default("local") });
 const PUT_QUERY = z.strictObject({ type: z.enum(["file", "directory"]).default("file") });
-const CHANGED = z.strictObject({
-  schema: z.literal("pentad.change/1"),
-  txn_id: z.string(),
-  version: z.int(),
-  crc32: z.int(),
-});
+const CHANGED = z.lazy(() =>
+  z.strictObject({
+    schema: z.literal("pentad.change/1"),
+    txn_id: z.string(),
+    version: z.int(),
+    crc32: z.int(),
+  })
+);
 const CONDITION_HEADERS = {
   "If-Match":
     'The ETag that was read ("412"), or * for any version; required to change an existing file',
@@ -80,12 +82,14 @@ export const configRoutes: readonly Route[] = [
 ];
 
 /** The JSON listing of a directory, for the OpenAPI document and tests. */
-export const LISTING = z.strictObject({
-  schema: z.literal("pentad.listing/1"),
-  path: z.string(),
-  version: z.int().nullable(),
-  entries: z.array(ENTRY),
-});
+export const LISTING = z.lazy(() =>
+  z.strictObject({
+    schema: z.literal("pentad.listing/1"),
+    path: z.string(),
+    version: z.int().nullable(),
+    entries: z.array(ENTRY),
+  })
+);
 
 function pathOf(call: Pick<Call<unknown, unknown>, "request">): string {
   const raw = rawBelow(call.request.url, PREFIX);

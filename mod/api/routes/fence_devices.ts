@@ -35,27 +35,31 @@ const ABOUT = {
 const UNCHECKED = z.boolean().optional().meta({
   description: "Save the device even if it does not respond, or reports that a running node is off",
 });
-const DEVICE = z.strictObject({
-  name: z.string(),
-  node: z.string(),
-  agent: z.string(),
-  level: z.int(),
-  timeout: z.number(),
-  parameters: z.record(z.string(), z.string()).meta({
-    description: "Values that may be secret are shown as •••",
-  }),
-  state: z.enum(["unknown", "on", "off", "failed"]).meta({
-    description: "The node's power state, as the device last reported it to this node",
-  }),
-  why: z.string(),
-  took_ms: z.number().nullable(),
-});
+const DEVICE = z.lazy(() =>
+  z.strictObject({
+    name: z.string(),
+    node: z.string(),
+    agent: z.string(),
+    level: z.int(),
+    timeout: z.number(),
+    parameters: z.record(z.string(), z.string()).meta({
+      description: "Values that may be secret are shown as •••",
+    }),
+    state: z.enum(["unknown", "on", "off", "failed"]).meta({
+      description: "The node's power state, as the device last reported it to this node",
+    }),
+    why: z.string(),
+    took_ms: z.number().nullable(),
+  })
+);
 
-const TRIED = z.strictObject({
-  name: z.string(),
-  off: z.boolean().meta({ description: "The device reported that the node had no power" }),
-  why: z.string().meta({ description: "What went wrong; empty if nothing did" }),
-});
+const TRIED = z.lazy(() =>
+  z.strictObject({
+    name: z.string(),
+    off: z.boolean().meta({ description: "The device reported that the node had no power" }),
+    why: z.string().meta({ description: "What went wrong; empty if nothing did" }),
+  })
+);
 
 /** Parameters of fence agents whose values are not secret, so that answers show them. */
 const OPEN: ReadonlySet<string> = new Set([

@@ -40,10 +40,12 @@ const MEMBERS = IDS.meta({
   description: "IDs of the resources: the first one starts first and stops last",
 });
 const STATE = z.enum(["started", "stopped", "disabled", "ignored"]);
-const GROUP = z.strictObject({
-  ...RESOURCE.shape,
-  members: z.array(RESOURCE).meta({ description: "In start order" }),
-});
+const GROUP = z.lazy(() =>
+  z.strictObject({
+    ...RESOURCE.unwrap().shape,
+    members: z.array(RESOURCE).meta({ description: "In start order" }),
+  })
+);
 const CHANGE = z.strictObject({
   state: STATE.optional().meta({ description: "The wanted state of all members" }),
   members: MEMBERS.optional(),

@@ -133,13 +133,16 @@ const ID = z.string().refine(
     '(for an IPv6 address, choose a name, as in ip:NAME, and give the address as "address" or ' +
     "--address)",
 );
-const FULL = z.strictObject({
-  ...RESOURCE.shape,
-  remarks: z.string().meta({
-    description: "Errors in the resource's section of the file, and properties that have no effect",
-  }),
-  properties: z.record(z.string(), z.string()),
-});
+const FULL = z.lazy(() =>
+  z.strictObject({
+    ...RESOURCE.unwrap().shape,
+    remarks: z.string().meta({
+      description:
+        "Errors in the resource's section of the file, and properties that have no effect",
+    }),
+    properties: z.record(z.string(), z.string()),
+  })
+);
 export const RESOURCE_PROBLEMS = [
   "ha.no-such-resource",
   "ha.bad-file",

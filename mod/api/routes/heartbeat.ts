@@ -11,28 +11,30 @@ import { DONE, done, json, type Route, route } from "../route.ts";
 import { TIME } from "./events.ts";
 
 const PROFILE = z.enum(PROFILE_NAMES);
-const PROVEN = z.strictObject({
-  schema: z.literal("pentad.proven-timing/1"),
-  recorded_ms: z.number().meta({ description: "Time span covered by the recorded heartbeats" }),
-  worst: z.strictObject({ node: z.string(), late_ms: z.number(), at: z.string() }).nullable()
-    .meta({ description: "The most delayed heartbeat" }),
-  profiles: z.array(z.strictObject({
-    profile: PROFILE,
-    takeover_ms: z.number().meta({ description: "Time after which silence proves a node dead" }),
-    tolerance_ms: z.number().meta({
-      description: "The longest pause that is never mistaken for a node failure",
+const PROVEN = z.lazy(() =>
+  z.strictObject({
+    schema: z.literal("pentad.proven-timing/1"),
+    recorded_ms: z.number().meta({ description: "Time span covered by the recorded heartbeats" }),
+    worst: z.strictObject({ node: z.string(), late_ms: z.number(), at: z.string() }).nullable()
+      .meta({ description: "The most delayed heartbeat" }),
+    profiles: z.array(z.strictObject({
+      profile: PROFILE,
+      takeover_ms: z.number().meta({ description: "Time after which silence proves a node dead" }),
+      tolerance_ms: z.number().meta({
+        description: "The longest pause that is never mistaken for a node failure",
+      }),
+      close_calls: z.int().meta({
+        description: "How often a heartbeat was late by at least half the tolerated pause",
+      }),
+      alarm_interval_ms: z.number().nullable().meta({
+        description: "Minimum mean time between false alarms, at 95 % confidence",
+      }),
+    })),
+    fastest: PROFILE.nullable().meta({
+      description: "The fastest profile that never came close to a false alarm",
     }),
-    close_calls: z.int().meta({
-      description: "How often a heartbeat was late by at least half the tolerated pause",
-    }),
-    alarm_interval_ms: z.number().nullable().meta({
-      description: "Minimum mean time between false alarms, at 95 % confidence",
-    }),
-  })),
-  fastest: PROFILE.nullable().meta({
-    description: "The fastest profile that never came close to a false alarm",
-  }),
-});
+  })
+);
 
 export const heartbeatRoutes: readonly Route[] = [
   route({

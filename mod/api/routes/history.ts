@@ -39,7 +39,7 @@ export const historyRoutes: readonly Route[] = [
     answer: {
       status: 200,
       content: z.lazy(() =>
-        z.strictObject({ schema: z.literal("pentad.history/1"), ...HISTORY.shape })
+        z.strictObject({ schema: z.literal("pentad.history/1"), ...HISTORY.unwrap().shape })
       ),
     },
     problems: ["config.bad-path", "config.no-history"],
@@ -52,7 +52,7 @@ export const historyRoutes: readonly Route[] = [
     answer: {
       status: 200,
       content: z.lazy(() =>
-        z.strictObject({ schema: z.literal("pentad.transaction/1"), ...TRANSACTION.shape })
+        z.strictObject({ schema: z.literal("pentad.transaction/1"), ...TRANSACTION.unwrap().shape })
       ),
     },
     problems: ["config.no-transaction", "config.no-history", "api.busy"],

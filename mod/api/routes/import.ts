@@ -7,10 +7,12 @@ import { json, type Route, route } from "../route.ts";
 import { propose } from "../transact.ts";
 
 const PROPERTIES = z.record(z.string().regex(/^[a-z][a-z0-9_-]*$/), z.string());
-const ANSWER = z.strictObject({
-  schema: z.literal("pentad.import-answer/1"),
-  txn_id: z.string().nullable().meta({ description: "The transaction; null for a dry run" }),
-});
+const ANSWER = z.lazy(() =>
+  z.strictObject({
+    schema: z.literal("pentad.import-answer/1"),
+    txn_id: z.string().nullable().meta({ description: "The transaction; null for a dry run" }),
+  })
+);
 
 export const importRoutes: readonly Route[] = [
   route({

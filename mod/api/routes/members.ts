@@ -14,14 +14,16 @@ import { MEMBER } from "../schemas.ts";
 const PREFIX = "/v1/config-members";
 const REASON_CHARACTERS_MAX = 200;
 
-const REPORT = z.strictObject({
-  lastIndex: z.int(),
-  lastTerm: z.int(),
-  applied: z.int(),
-  others: z.array(z.strictObject({ node: z.int(), name: z.string(), answers: z.boolean() })),
-  register: z.looseObject({ term: z.int(), set: z.array(z.int()) }).nullable(),
-  warnings: z.array(z.string()),
-});
+const REPORT = z.lazy(() =>
+  z.strictObject({
+    lastIndex: z.int(),
+    lastTerm: z.int(),
+    applied: z.int(),
+    others: z.array(z.strictObject({ node: z.int(), name: z.string(), answers: z.boolean() })),
+    register: z.looseObject({ term: z.int(), set: z.array(z.int()) }).nullable(),
+    warnings: z.array(z.string()),
+  })
+);
 
 const ADDRESS = z.string().refine(
   (text) => parseAddress(text) !== null,

@@ -10,13 +10,15 @@ import { removeOnce, updateFile } from "../transact.ts";
 
 const KIND = z.enum(["mail", "webhook", "script"]);
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
-const TARGET = z.strictObject({
-  name: z.string(),
-  kind: KIND,
-  to: z.string().meta({ description: "Where messages go: email addresses, a URL or a command" }),
-  daily: z.string().nullable(),
-  only_bad: z.boolean().meta({ description: "True if warnings are omitted" }),
-});
+const TARGET = z.lazy(() =>
+  z.strictObject({
+    name: z.string(),
+    kind: KIND,
+    to: z.string().meta({ description: "Where messages go: email addresses, a URL or a command" }),
+    daily: z.string().nullable(),
+    only_bad: z.boolean().meta({ description: "True if warnings are omitted" }),
+  })
+);
 
 export const notificationRoutes: readonly Route[] = [
   route({

@@ -65,26 +65,30 @@ const PROPERTIES = z.strictObject({
 }).partial();
 type Properties = z.infer<typeof PROPERTIES>;
 
-const RULE = z.strictObject({
-  id: z.string(),
-  kind: z.string(),
-  /**
-   * True if the rule is in force; false if it is disabled, unreadable, or contradicts an earlier
-   * rule.
-   */
-  holds: z.boolean(),
-  /**
-   * If the rule is not in force, the reason. Otherwise, the resources that currently violate it.
-   */
-  why: z.string(),
-  properties: z.record(z.string(), z.string()),
-});
-const LIST = z.strictObject({
-  schema: z.literal("pentad.rules/1"),
-  rules: z.array(RULE),
-  faults: z.array(FAULT),
-  holding: z.string().meta({ description: "The rules in force, in the format of ha/rules.cfg" }),
-});
+const RULE = z.lazy(() =>
+  z.strictObject({
+    id: z.string(),
+    kind: z.string(),
+    /**
+     * True if the rule is in force; false if it is disabled, unreadable, or contradicts an earlier
+     * rule.
+     */
+    holds: z.boolean(),
+    /**
+     * If the rule is not in force, the reason. Otherwise, the resources that currently violate it.
+     */
+    why: z.string(),
+    properties: z.record(z.string(), z.string()),
+  })
+);
+const LIST = z.lazy(() =>
+  z.strictObject({
+    schema: z.literal("pentad.rules/1"),
+    rules: z.array(RULE),
+    faults: z.array(FAULT),
+    holding: z.string().meta({ description: "The rules in force, in the format of ha/rules.cfg" }),
+  })
+);
 const EDIT = z.discriminatedUnion("edit", [
   z.strictObject({
     edit: z.literal("add"),
@@ -93,10 +97,12 @@ const EDIT = z.discriminatedUnion("edit", [
   z.strictObject({ edit: z.literal("set"), id: NAME, properties: PROPERTIES }),
   z.strictObject({ edit: z.literal("remove"), id: NAME }),
 ]);
-const TEXT = z.strictObject({
-  schema: z.literal("pentad.rules-text/1"),
-  text: z.string().meta({ description: "The new content of ha/rules.cfg" }),
-});
+const TEXT = z.lazy(() =>
+  z.strictObject({
+    schema: z.literal("pentad.rules-text/1"),
+    text: z.string().meta({ description: "The new content of ha/rules.cfg" }),
+  })
+);
 const PROBLEMS = ["ha.bad-file", "ha.bad-rule", "ha.rule-conflict", "config.no-quorum"] as const;
 
 export const ruleRoutes: readonly Route[] = [

@@ -17,12 +17,14 @@ const TICKET_MINUTES_DEFAULT = 30;
  */
 const TICKET_ID = /^[0-9a-f]{8,32}$/;
 
-const TICKET = z.strictObject({
-  id: z.string(),
-  state: z.enum(["open", "pending", "used"]),
-  node: z.string().nullable().meta({ description: "The host that used the ticket" }),
-  left_s: z.number(),
-});
+const TICKET = z.lazy(() =>
+  z.strictObject({
+    id: z.string(),
+    state: z.enum(["open", "pending", "used"]),
+    node: z.string().nullable().meta({ description: "The host that used the ticket" }),
+    left_s: z.number(),
+  })
+);
 
 export const ticketRoutes: readonly Route[] = [
   route({

@@ -7,22 +7,24 @@ import { DISK_PATH } from "./storage.ts";
 const UUID = z.string().regex(/^[0-9a-f]{32}$/, "must be a disk's uuid, 32 hex digits");
 const DISK = z.union([UUID, DISK_PATH]);
 
-const STATE = z.strictObject({
-  schema: z.literal("pentad.witness/1"),
-  disk: z.string().nullable(),
-  votes: z.boolean(),
-  needed: z.int(),
-  disks: z.array(z.strictObject({
-    uuid: z.string(),
-    path: z.string().nullable(),
-    state: z.string(),
-    seen: z.array(z.string()),
-    verdict: z.string().nullable(),
-  })),
-  held: z.boolean(),
-  verdict: z.string(),
-  place: z.string().nullable(),
-});
+const STATE = z.lazy(() =>
+  z.strictObject({
+    schema: z.literal("pentad.witness/1"),
+    disk: z.string().nullable(),
+    votes: z.boolean(),
+    needed: z.int(),
+    disks: z.array(z.strictObject({
+      uuid: z.string(),
+      path: z.string().nullable(),
+      state: z.string(),
+      seen: z.array(z.string()),
+      verdict: z.string().nullable(),
+    })),
+    held: z.boolean(),
+    verdict: z.string(),
+    place: z.string().nullable(),
+  })
+);
 
 const TEXT = z.string().min(1).max(1024);
 const PLACE = z.discriminatedUnion("kind", [
@@ -37,23 +39,27 @@ const PLACE = z.discriminatedUnion("kind", [
   }),
 ]);
 
-const PLACED = z.strictObject({
-  schema: z.literal("pentad.witness-place/1"),
-  before: z.string().nullable(),
-  after: z.string(),
-  changeMs: z.number().nullable(),
-  warnings: z.array(z.string()),
-  committed: z.boolean(),
-});
+const PLACED = z.lazy(() =>
+  z.strictObject({
+    schema: z.literal("pentad.witness-place/1"),
+    before: z.string().nullable(),
+    after: z.string(),
+    changeMs: z.number().nullable(),
+    warnings: z.array(z.string()),
+    committed: z.boolean(),
+  })
+);
 
-const CHANGE = z.strictObject({
-  schema: z.literal("pentad.witness-change/1"),
-  before: z.string().nullable(),
-  after: z.string().nullable(),
-  steps: z.array(z.string().nullable()),
-  warnings: z.array(z.string()),
-  committed: z.boolean(),
-});
+const CHANGE = z.lazy(() =>
+  z.strictObject({
+    schema: z.literal("pentad.witness-change/1"),
+    before: z.string().nullable(),
+    after: z.string().nullable(),
+    steps: z.array(z.string().nullable()),
+    warnings: z.array(z.string()),
+    committed: z.boolean(),
+  })
+);
 
 export const witnessRoutes: readonly Route[] = [
   route({
