@@ -27,6 +27,7 @@ import {
   MemoryWatch,
   type Spare,
 } from "../host/linux/system/memory.ts";
+import { turbofanPauser } from "../host/linux/system/turbofan.ts";
 import { every } from "../host/linux/system/periodic.ts";
 import { Daemon } from "./daemon.ts";
 import { makeRunDirectory, makeStateDirectory } from "./lifecycle/identity.ts";
@@ -151,6 +152,7 @@ class Service {
     // Resources and helper processes must not report to systemd on behalf of the service.
     for (const name of ["NOTIFY_SOCKET", "JOURNAL_STREAM"]) Deno.env.delete(name);
     const memory = new MemoryWatch();
+    const pauseTurbofan = turbofanPauser();
     let shownEvent = -1;
     const show = () => {
       const now = daemon.overview();
@@ -164,6 +166,7 @@ class Service {
       if (daemon.newestEvent !== shownEvent) show();
       daemon.look();
       const spare = memory.look(anonymousBytes(), effortMs());
+      pauseTurbofan(memory.isIdle);
       if (spare === null) return;
       if (spare !== "free") api.rest();
       if (spare === "garbage") daemon.defragment().then(() => release(spare));

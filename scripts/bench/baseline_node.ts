@@ -27,6 +27,7 @@ import {
   memoryReleaser,
   MemoryWatch,
 } from "../../mod/host/linux/system/memory.ts";
+import { turbofanPauser } from "../../mod/host/linux/system/turbofan.ts";
 import type { Role } from "./baseline_threads.ts";
 
 const LOOPBACK = "127.0.0.1";
@@ -115,8 +116,10 @@ function thread(role: Role): Worker {
 function releaseMemoryWhenIdle(): void {
   const release = memoryReleaser();
   const memory = new MemoryWatch();
+  const pauseTurbofan = turbofanPauser();
   setInterval(() => {
     const spare = memory.look(anonymousBytes(), effortMs());
+    pauseTurbofan(memory.isIdle);
     if (spare === null) return;
     for (const each of spare === "free" ? [] : threads) each.postMessage(null);
     release(spare);

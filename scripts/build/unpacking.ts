@@ -10,6 +10,7 @@ import { gzipSync } from "node:zlib";
 import { tar, type TarFile } from "../../mod/cli/bundle/tar.ts";
 import {
   DAEMON_V8_FLAGS,
+  STATUS_V8_FLAGS,
   UNCACHED_V8_FLAGS,
   V8_FLAGS,
 } from "../../mod/host/linux/system/runtime_flags.ts";
@@ -144,7 +145,7 @@ case "$*" in
   status | "status --json"* | "status --socket "* | "status --quiet"* | "status -q"*)
     main=${BUNDLE_STATUS}
     # The flag replaces deno.json: searching for that file takes a twentieth of the command's time.
-    flags="--no-config --unstable-net --no-code-cache --v8-flags=${UNCACHED_V8_FLAGS}"
+    flags="--no-config --unstable-net --no-code-cache --v8-flags=${STATUS_V8_FLAGS}"
     ;;
 esac
 # Only the daemon's usual command lines; the full program parses all others.

@@ -73,12 +73,12 @@ Deno.test("MemoryWatch collects garbage twice once the process is idle, and then
   const idle = (mib: number) => times(50, () => [mib, 0] as const);
   const twice = (from: number) => {
     const second = from + REST_CHECKS + AGAIN_CHECKS;
-    return [`${from + REST_CHECKS} garbage`, `${second} code`, `${second + 1} free`];
+    return [`${from + REST_CHECKS} garbage`, `${second} code`];
   };
-  assert.deepEqual(givesAt(idle(90)), twice(0));
-  const collections = givesAt([...idle(90), ...idle(101)]).filter((each) => !each.endsWith("free"));
-  assert.deepEqual(collections, twice(0).slice(0, 2), "11 MiB more");
-  assert.deepEqual(givesAt([...idle(90), ...idle(102)]), [...twice(0), ...twice(50)]);
+  const collections = (mib: number) =>
+    givesAt([...idle(90), ...idle(mib)]).filter((each) => !each.endsWith("free"));
+  assert.deepEqual(collections(101), twice(0), "11 MiB more");
+  assert.deepEqual(collections(102), [...twice(0), ...twice(50)]);
 });
 
 Deno.test("MemoryWatch goes on returning free memory, but collects no garbage without growth", () => {
@@ -91,7 +91,7 @@ Deno.test("MemoryWatch goes on returning free memory, but collects no garbage wi
 });
 
 Deno.test("MemoryWatch notices growth that is spread over several releases", () => {
-  const gives = givesAt(times(4 * LATER_CHECKS, (at) => [90 + 4 * at / LATER_CHECKS, 0]));
+  const gives = givesAt(times(12 * LATER_CHECKS, (at) => [90 + 1.5 * at / LATER_CHECKS, 0]));
   assert.equal(gives.filter((each) => each.endsWith("garbage")).length, 2);
 });
 
@@ -104,6 +104,13 @@ Deno.test("anonymousBytes() counts the heap, but not the program's file", () => 
 
 Deno.test("MemoryWatch returns no memory between bursts of work", () => {
   assert.deepEqual(givesAt(times(100, (at) => [120, 1000 * Math.floor(at / REST_CHECKS)])), []);
+});
+
+Deno.test("MemoryWatch counts a process as idle after a long rest, until its next work", () => {
+  const watch = new MemoryWatch();
+  const isIdleAt = (spentMs: number) => (watch.look(0, spentMs), watch.isIdle);
+  assert.equal(times(2 * REST_CHECKS, () => isIdleAt(0)).indexOf(true), REST_CHECKS - 1);
+  assert.equal(isIdleAt(1000), false);
 });
 
 /** Size of the heap after creating many objects. */

@@ -44,7 +44,7 @@ export const AGAIN_CHECKS = 12;
  * Number of checks between later releases. They drop the code that has run since but is no longer
  * needed, such as V8's compilers.
  */
-export const LATER_CHECKS = 30;
+export const LATER_CHECKS = 10;
 
 const SYMBOLS = {
   // int madvise(void *addr, size_t length, int advice);
@@ -85,6 +85,11 @@ export class MemoryWatch {
   /** What is released then. */
   #next: Spare = "free";
 
+  /** True if the process has been idle for {@link REST_CHECKS} checks. */
+  get isIdle(): boolean {
+    return this.#rested >= REST_CHECKS;
+  }
+
   /**
    * Decides which memory to release to the kernel now; null if none. Called every few seconds with
    * {@link anonymousBytes} and {@link effortMs}.
@@ -97,7 +102,7 @@ export class MemoryWatch {
     const hasGrown = resident >= this.#least + GROWN_BYTES;
     this.#againIn--;
     this.#rested = rests ? this.#rested + 1 : 0;
-    if (this.#rested < REST_CHECKS || !(hasGrown || this.#againIn <= 0)) return null;
+    if (!this.isIdle || !(hasGrown || this.#againIn <= 0)) return null;
     const spare = hasGrown ? "garbage" : this.#next;
     [this.#next, this.#againIn] = THEN[spare];
     // Growth is measured from the lowest memory usage since the last collection.

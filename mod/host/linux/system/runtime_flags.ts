@@ -31,9 +31,14 @@ export const UNCACHED_V8_FLAGS =
  * between two writes no such object exists. So layouts outlive many collections, and the collection
  * that V8 starts by itself in a pause, which keeps none, waits for a much longer pause.
  *
+ * After a pause, V8 would let the heap grow by only a tenth, so the next burst of writes would begin
+ * with a full collection. Letting it double makes a write a tenth cheaper.
+ *
  * Many functions run only while the daemon starts, or only under load. V8 frees their bytecode once
  * they have not run for three collections. `collectGarbage` counts as two, so it frees them the
  * second time (`AGAIN_CHECKS` in `memory.ts`).
+ *
+ * `--allow-natives-syntax` lets an idle daemon pause Turbofan (`turbofan.ts`).
  */
 export const DAEMON_V8_FLAGS = [
   "--invocation-count-for-maglev=100",
@@ -41,9 +46,14 @@ export const DAEMON_V8_FLAGS = [
   "--no-sparkplug",
   "--retain-maps-for-n-gc=100",
   "--memory-reducer-delay-ms=90000",
+  "--heap-growing-percent=100",
   "--no-flush-code-based-on-time",
   "--bytecode-old-age=3",
+  "--allow-natives-syntax",
 ].join();
+
+/** V8 flags for `status`, which ends before compiling any code could pay off. */
+export const STATUS_V8_FLAGS = `${UNCACHED_V8_FLAGS},--jitless`;
 
 /**
  * V8 flags for the program and its helper processes. They must all use the same flags, because the
