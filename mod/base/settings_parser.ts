@@ -309,6 +309,10 @@ function describe(issue: z.core.$ZodIssue, file: unknown): { at: JsonPath; why: 
     return { at: [...at, key], why: `unknown key ${JSON.stringify(key)}; ${hint}` };
   }
   if (at.length === 0) return { at, why: "the file must contain one object: { … }" };
+  const keys = issue.code === "invalid_type" ? KEYS[name] : undefined;
+  if (keys !== undefined) {
+    return { at, why: `"${name}" must be an object with the keys ${keys.join(", ")}` };
+  }
   if (issue.code === "invalid_value") {
     const words = issue.values.map(String);
     const value = at.reduce<unknown>((inner, key) => Object(inner)[key], file);

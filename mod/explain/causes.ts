@@ -70,7 +70,9 @@ const TROUBLE: Readonly<Record<string, Meaning>> = {
   "node.stalled": {
     depth: "host",
     after: ["ha.drill"],
-    prevention: "leave more CPU time and memory free on the host, or use the standard profile",
+    prevention:
+      "leave more CPU time and memory free on the host; if the profile is fast or quiet, " +
+      "use standard",
   },
   "node.low-disk": {
     depth: "host",

@@ -224,6 +224,7 @@ Deno.test("history and backup settings have defaults and limits, and accept read
     [`"backup": {"keep": 0}`, /"backup\.keep" must be at least 1/],
     [`"backup": {"keeps": 1}`, /unknown key "keeps"; did you mean "keep"\?/],
     [`"backup": "off"`, /"backup" must be an object/],
+    [`"bind": "127.0.0.1"`, /"bind" must be an object with the keys links, peer$/],
     [`"history": {"days": 0}`, /"history\.days" must be at least 1/],
     [`"history": {"megabyte": 1}`, /did you mean "megabytes"\?/],
     [`"history": {"megabytes": 31}`, /"history\.megabytes" must be at least 32/],

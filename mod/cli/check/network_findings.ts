@@ -74,7 +74,7 @@ export function addressFindings(
       const fix = "see ip addr, and correct the address in the settings";
       found.push(
         address === bind.peer || bind.links.includes(address)
-          ? ill("fail", "address", what, fix)
+          ? ill("fail", "address", what, `${fix}; behind NAT, add the local addresses as "bind"`)
           : ill("warn", "address", what, `unless a router forwards it to this host, ${fix}`),
       );
       continue;

@@ -172,7 +172,9 @@ function ofVotes(status: StatusDocument, name: string): Finding {
   );
   const fix =
     "without a quorum, the other nodes can neither change anything nor take over resources: " +
-    (isMissing ? "bring the missing nodes back first" : "add a vote (a node or a witness)");
+    (isMissing
+      ? "bring the missing nodes back first"
+      : "add a vote (a node or a witness), or accept that until this node is back");
   return ill("fail", "votes", what, fix);
 }
 

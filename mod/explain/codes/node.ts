@@ -41,7 +41,7 @@ export const NODE: Explanations = {
     "the daemon was briefly stalled; if a stall lasts as long as the lease, all resources " +
     "are killed",
     "an overloaded host, a slow disk, or a virtual machine that was paused for a snapshot",
-    "free up CPU and memory on the host, or use the standard profile",
+    "free up CPU and memory on the host; if the profile is fast or quiet, use standard",
   ],
   "node.stopped": [
     "this node's daemon was stopped cleanly and is not running",

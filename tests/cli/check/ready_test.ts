@@ -77,7 +77,7 @@ Deno.test("the remedy for too few votes mentions missing nodes only if there are
   const fixOf = (status: StatusDocument) =>
     rebootFindings(status, moved, null).find(({ check }) => check === "votes")?.fix ?? "";
   const pair = { ...healthy(), votes: { present: 2, expected: 2, needed: 2 } };
-  assert.match(fixOf(pair), /resources: add a vote/);
+  assert.match(fixOf(pair), /resources: add a vote .*, or accept that until this node is back/);
   assert.match(fixOf(three({}, ["nodeC"])), /resources: bring the missing nodes back/);
 });
 

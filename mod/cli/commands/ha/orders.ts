@@ -188,7 +188,7 @@ export function modeCommand(cli: Cli, verb: "arm" | "disarm"): CommandUnknownOpt
         ? `${goes === 1 ? "1 resource keeps" : `${goes} resources keep`} running without a lease ` +
           "or a watchdog; if a node dies, its resources will not start elsewhere"
         : dead.length === 0
-        ? "every node renews its lease and uses its watchdog again"
+        ? "every node renews its lease again, and uses its watchdog if it has one"
         : `resources of ${dead.join(", ")} start elsewhere only after their node is confirmed dead`;
       if (dry === true) {
         if (cli.print.format === "json") cli.print.json({ schema: "pentad.plan/1", wanted, means });
