@@ -230,6 +230,8 @@ Deno.test("non-local addresses, host names, and links that share an interface ar
   assert.deepEqual(behindRouter("0.0.0.0"), ["warn address"]);
   const bound = { links: ["192.0.2.1:1"], peer: "192.0.2.1:1" };
   assert.deepEqual(levels(["nodea:1"], "192.0.2.1:1", bound), ["warn address"]);
+  const foreign = { links: ["203.0.113.1:1"], peer: "203.0.113.1:1" };
+  assert.match(addressFindings({ ...foreign, bind: foreign }, here, mtus)[0]?.fix ?? "", /"bind"/);
 });
 
 Deno.test("settings that disagree with the cluster spec are reported", () => {
