@@ -31,8 +31,8 @@ export const UNCACHED_V8_FLAGS =
  * between two writes no such object exists. So layouts outlive many collections, and the collection
  * that V8 starts by itself in a pause, which keeps none, waits for a much longer pause.
  *
- * After a pause, V8 would let the heap grow by only a tenth, so the next burst of writes would begin
- * with a full collection. Letting it double makes a write a tenth cheaper.
+ * After a pause, V8 would let the heap grow so little that the next burst of writes would begin with
+ * a full collection. Letting it double makes a write a tenth cheaper.
  *
  * Many functions run only while the daemon starts, or only under load. V8 frees their bytecode once
  * they have not run for three collections. `collectGarbage` counts as two, so it frees them the

@@ -1,7 +1,7 @@
 /**
  * Pauses Turbofan, V8's best and largest compiler. V8 counts a function's calls but not their rate,
- * so it would go on compiling an idle daemon for hours. That costs more processor time than the
- * faster code saves, and keeps several MiB of the compiler in memory.
+ * so it would go on compiling an idle daemon long after its start. That gains little, and keeps
+ * several MiB of the compiler in memory.
  *
  * @module
  */
