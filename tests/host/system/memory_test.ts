@@ -73,10 +73,12 @@ Deno.test("MemoryWatch collects garbage twice once the process is idle, and then
   const idle = (mib: number) => times(50, () => [mib, 0] as const);
   const twice = (from: number) => {
     const second = from + REST_CHECKS + AGAIN_CHECKS;
-    return [`${from + REST_CHECKS} garbage`, `${second} code`];
+    return [`${from + REST_CHECKS} garbage`, `${second} code`, `${second + 1} free`];
   };
+  // The next test covers the periodic releases.
   const collections = (mib: number) =>
-    givesAt([...idle(90), ...idle(mib)]).filter((each) => !each.endsWith("free"));
+    givesAt([...idle(90), ...idle(mib)])
+      .filter((each, at, all) => !each.endsWith("free") || all[at - 1]?.endsWith("code"));
   assert.deepEqual(collections(101), twice(0), "11 MiB more");
   assert.deepEqual(collections(102), [...twice(0), ...twice(50)]);
 });
