@@ -14,16 +14,15 @@ export const REPLAY_WINDOW = 64;
 /** The window for the packets that one incarnation of a peer sends over one link. */
 export class ReplayWindow {
   #highest = -1;
-  readonly #seen = new Set<number>();
+  /** The newest sequence number seen for each remainder; no two in the window share one. */
+  readonly #seen = new Array<number>(REPLAY_WINDOW).fill(-1);
 
   /** Records a sequence number. True if it is new and not older than the window. */
   accept(seq: number): boolean {
-    if (seq <= this.#highest - REPLAY_WINDOW || this.#seen.has(seq)) return false;
-    this.#seen.add(seq);
-    if (seq > this.#highest) {
-      this.#highest = seq;
-      for (const old of this.#seen) if (old <= seq - REPLAY_WINDOW) this.#seen.delete(old);
-    }
+    const slot = seq % REPLAY_WINDOW;
+    if (seq <= this.#highest - REPLAY_WINDOW || this.#seen[slot] === seq) return false;
+    this.#seen[slot] = seq;
+    this.#highest = Math.max(this.#highest, seq);
     return true;
   }
 }

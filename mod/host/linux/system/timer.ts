@@ -17,7 +17,8 @@ import { Alarm } from "./alarm.ts";
  */
 const SLEEP_MS_MAX = 1000;
 
-const pending = new Set<Timer>();
+/** The timers that are set. A `Set` would keep replacing its table, in V8's old generation. */
+const pending: Timer[] = [];
 /** When the current sleep ends; in the past while timers fire, so that none starts a new sleep. */
 let wakeAt: Instant = NEVER;
 
@@ -38,13 +39,18 @@ export class Timer implements TimerHandle {
 
   set(at: Instant): void {
     if (at === this.#at) return;
+    if (at === NEVER) this.#unset();
+    else if (this.#at === NEVER) pending.push(this);
     this.#at = at;
     this.heldMs = 0;
-    if (at === NEVER) pending.delete(this);
-    else pending.add(this);
     // If the deadline has only moved later, keep sleeping, and check it again on waking up. This
     // saves work, because most deadlines move later with each event.
-    if (after(at, this.#slackMs) < wakeAt || pending.size === 0) Timer.#arm();
+    if (after(at, this.#slackMs) < wakeAt || pending.length === 0) Timer.#arm();
+  }
+
+  #unset(): void {
+    pending.splice(pending.indexOf(this), 1);
+    this.#at = NEVER;
   }
 
   static #arm(): void {
@@ -67,8 +73,7 @@ export class Timer implements TimerHandle {
       for (const timer of [...pending]) {
         timer.heldMs = Math.max(timer.heldMs, heldMs);
         if (now < timer.#at) continue;
-        timer.#at = NEVER;
-        pending.delete(timer);
+        timer.#unset();
         timer.#fire();
       }
     } finally {
