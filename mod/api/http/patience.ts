@@ -5,7 +5,6 @@
  *
  * @module
  */
-import { ShortLivedMap } from "../../base/short_lived_map.ts";
 
 interface Wait {
   /** The deadline, as a `performance.now()` timestamp. */
@@ -15,7 +14,8 @@ interface Wait {
 
 /** Applies timeouts to any number of promises, using a single timer. */
 export class Patience {
-  readonly #waits = new ShortLivedMap<Wait, Wait>();
+  /** Few promises are pending at once, so searching a list costs less than hashing its items. */
+  readonly #waits: Wait[] = [];
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** When the timer fires, as a `performance.now()` timestamp. */
   #due = Infinity;
@@ -26,9 +26,9 @@ export class Patience {
   wait<T>(promise: Promise<T>, limitMs: number, late: () => Error): Promise<T> {
     return new Promise((resolve, reject) => {
       const wait = { until: performance.now() + limitMs, end: () => reject(late()) };
-      this.#waits.set(wait, wait);
+      this.#waits.push(wait);
       if (wait.until < this.#due) this.#arm(wait.until);
-      else if (this.#waits.size === 1) Deno.refTimer(this.#timer ?? 0);
+      else if (this.#waits.length === 1) Deno.refTimer(this.#timer ?? 0);
       promise.then((value) => {
         this.#done(wait);
         resolve(value);
@@ -40,7 +40,10 @@ export class Patience {
   }
 
   #done(wait: Wait): void {
-    if (this.#waits.delete(wait) && this.#waits.size === 0) Deno.unrefTimer(this.#timer ?? 0);
+    const at = this.#waits.indexOf(wait);
+    if (at < 0) return;
+    this.#waits.splice(at, 1);
+    if (this.#waits.length === 0) Deno.unrefTimer(this.#timer ?? 0);
   }
 
   #arm(due: number): void {
@@ -53,10 +56,10 @@ export class Patience {
   #look(): void {
     const now = performance.now();
     let next = Infinity;
-    for (const wait of this.#waits.values()) {
+    for (const wait of [...this.#waits]) {
       if (wait.until > now) next = Math.min(next, wait.until);
       else {
-        this.#waits.delete(wait);
+        this.#done(wait);
         wait.end();
       }
     }
