@@ -141,6 +141,7 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
       return [];
     }
     const before = raft.now;
+    const onlyAppends = this.#leads && isProposal(event) && now < this.deadline();
     raft.now = now;
     raft.effects = [];
     if (!this.#started) this.#start();
@@ -168,6 +169,17 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
         this.#onRequest(event.request);
         break;
     }
+    // A write changes nothing but the leader's log until a disk or a peer answers.
+    if (onlyAppends) {
+      this.#clients.advance();
+      spreadCommit(raft);
+    } else this.#tend();
+    return raft.effects;
+  }
+
+  /** Lets each part act on what an event has changed, and on the time that has passed. */
+  #tend(): void {
+    const raft = this.#raft;
     tickElection(raft);
     tickLeader(raft);
     promoteReady(raft, (want) => this.#clients.accept(want, { local: 0 }, raft.self));
@@ -189,7 +201,6 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     endDoubt(raft);
     this.#verification.tend();
     this.#standing.tellPosition(this.#replica.applied, this.#replica.crc);
-    return raft.effects;
   }
 
   deadline(): Instant {
@@ -484,4 +495,10 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     const index = compactTo({ ...ask, snapshotBytes }, this.#limits);
     if (index !== null) raft.compact(index);
   }
+}
+
+function isProposal(event: ConfigEvent): boolean {
+  if (event.kind !== "request") return false;
+  const { request } = event.request;
+  return request === "config.propose" || request === "config.propose-all";
 }

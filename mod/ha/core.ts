@@ -20,7 +20,7 @@ import type { Fact, MemberHealth, Position, Request } from "../streams.ts";
 import { Agent } from "./node/agent.ts";
 import { Arming } from "./node/watchdog.ts";
 import { ResourceBoard } from "./manager/resource_view.ts";
-import { isOfConcern } from "./fact_filter.ts";
+import { isOfConcern, isStillHealthy } from "./fact_filter.ts";
 import { HaContext, isTold } from "./context.ts";
 import type { Words } from "./manager/death.ts";
 import { Departure } from "./node/shutdown.ts";
@@ -229,6 +229,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     const { fact } = event;
     if (fact.fact === "heartbeat.lease") {
       return this.#lease.held && fact.majority === this.#heardByMajority;
+    }
+    if (fact.fact === "heartbeat.member") {
+      return isStillHealthy(this.#healths.get(fact.health.node), fact.health);
     }
     return fact.fact === "storage.pulse" && fact.words === "none" && !this.#words.has(fact.node);
   }

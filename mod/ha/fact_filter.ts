@@ -1,10 +1,10 @@
 /**
- * Every commit makes the config core publish several facts (internal notifications). This filter
- * drops those that do not affect the HA core, which is most of them.
+ * Every commit and every heartbeat makes another core publish several facts (internal
+ * notifications). These filters recognize those that are no news to the HA core: most of them.
  *
  * @module
  */
-import type { Fact, Position } from "../streams.ts";
+import type { Fact, MemberHealth, Position } from "../streams.ts";
 import { isHaPath } from "./files/ha_files.ts";
 
 /** The HA core's state that determines whether a notification from another core is relevant. */
@@ -32,4 +32,14 @@ export function isOfConcern(fact: Fact, { position, awaits }: Known): boolean {
     default:
       return true;
   }
+}
+
+/** True if a member stays online and keeps its lease, incarnation and watchdog; its load may differ. */
+export function isStillHealthy(before: MemberHealth | undefined, now: MemberHealth): boolean {
+  return before !== undefined && isHealthy(before) && isHealthy(now) && before.boot === now.boot &&
+    before.vitals?.armed === now.vitals?.armed;
+}
+
+function isHealthy({ state, vitals }: MemberHealth): boolean {
+  return state === "online" && vitals !== null && vitals.guardMarginMs > 0;
 }

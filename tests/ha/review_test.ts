@@ -3,9 +3,12 @@
  * all the events of a short time.
  */
 import assert from "node:assert/strict";
-import { instant } from "../../mod/base/time.ts";
+import { bootId } from "../../mod/base/id.ts";
+import { reason } from "../../mod/base/reason.ts";
+import { EPOCH, instant } from "../../mod/base/time.ts";
 import type { HaEffect } from "../../mod/ha/mod.ts";
 import { Manager } from "../../mod/ha/manager/manager.ts";
+import type { Fact, MemberHealth, Vitals } from "../../mod/streams.ts";
 import { Desk, type DeskNode, TIMING } from "./desk.ts";
 
 const MANY = 1000;
@@ -69,8 +72,9 @@ Deno.test("after a slow review, the next one is delayed by as long as it took", 
   assert.ok(kinds(node.take()).includes("start"));
 });
 
-/** Counts the manager's turns during one renewal of the lease, right after a round. */
-function turnsAtRenewal(desk: Desk, node: DeskNode): number {
+/** Counts the manager's turns when `fact` arrives, right after a round. */
+function turnsAt(desk: Desk, fact: () => Fact): number {
+  const node = desk.node(0);
   desk.now += TIMING.haRoundMs;
   desk.feed(node, { kind: "tick" });
   const { manage } = Manager.prototype;
@@ -81,7 +85,7 @@ function turnsAtRenewal(desk: Desk, node: DeskNode): number {
   };
   try {
     desk.now++;
-    desk.fact(node, { fact: "heartbeat.lease", majority: true, provenAt: instant(desk.now) });
+    desk.fact(node, fact());
     return turns;
   } finally {
     Manager.prototype.manage = manage;
@@ -90,9 +94,37 @@ function turnsAtRenewal(desk: Desk, node: DeskNode): number {
 
 Deno.test("a renewal of the lease causes a review only while a member is missing", () => {
   const desk = new Desk(3);
+  const renewal = (): Fact => (
+    { fact: "heartbeat.lease", majority: true, provenAt: instant(desk.now) }
+  );
   desk.run(2000);
-  assert.equal(turnsAtRenewal(desk, desk.node(0)), 0);
+  assert.equal(turnsAt(desk, renewal), 0);
   desk.node(2).joined = false;
   desk.run(TIMING.beatMs);
-  assert.equal(turnsAtRenewal(desk, desk.node(0)), 1);
+  assert.equal(turnsAt(desk, renewal), 1);
+});
+
+Deno.test("a member's health causes a review unless only its load has changed", () => {
+  const vitals: Vitals = {
+    ...{ load: 0, memory: 0, ioDelay: 0, diskLocks: 0, resources: 0 },
+    ...{ armed: true, guardMarginMs: 1000 },
+  };
+  const cases: readonly [change: Partial<MemberHealth>, turns: number][] = [
+    [{ vitals: { ...vitals, load: 0.9, guardMarginMs: 900 } }, 0],
+    [{ vitals: { ...vitals, guardMarginMs: 0 } }, 1],
+    [{ vitals: { ...vitals, armed: false } }, 1],
+    [{ boot: bootId("f".repeat(16)) }, 1],
+    [{ state: "down" }, 1],
+  ];
+  for (const [change, turns] of cases) {
+    const desk = new Desk(3);
+    desk.run(2000);
+    const { id: node, boot, name } = desk.node(1);
+    const because = reason("heartbeat.heard", { node: name, links: 1, all: 1 });
+    const heard = { lastHeard: instant(desk.now), silentMs: -Infinity, silentUntil: EPOCH };
+    const health: MemberHealth = { node, state: "online", boot, vitals, ...heard };
+    desk.fact(desk.node(0), { fact: "heartbeat.member", health, because });
+    const next = { fact: "heartbeat.member", health: { ...health, ...change }, because } as const;
+    assert.equal(turnsAt(desk, () => next), turns, JSON.stringify(change));
+  }
 });

@@ -13,13 +13,13 @@ import type { Progress } from "./progress.ts";
 import type { Raft } from "./state.ts";
 
 /** Time between two batches, and thus the longest that a write is delayed by a stalled member. */
-export const BATCH_MS: Millis = 10;
-/** A series begins after this many writes, each within {@link BATCH_MS} of the one before. */
-export const SERIES_WRITES = 8;
+export const BATCH_MS: Millis = 25;
+/** A series begins after this many writes, each within this time of the one before. */
+export const [SERIES_WRITES, SERIES_GAP_MS] = [8, 10];
 
 /** Called when the leader has appended entries. */
 export function noteWrite(raft: Raft): void {
-  raft.series = raft.now - raft.wroteAt < BATCH_MS ? raft.series + 1 : 0;
+  raft.series = raft.now - raft.wroteAt < SERIES_GAP_MS ? raft.series + 1 : 0;
   raft.wroteAt = raft.now;
 }
 

@@ -44,7 +44,7 @@ export const SPREAD_MS = 2;
  * Replaces {@link SPREAD_MS} once this many commits in a row have been carried by the next write.
  * Another write is then likely, and the shorter timer would fire for nothing at almost each commit.
  */
-export const [STREAM_COMMITS, STREAM_SPREAD_MS] = [8, 10];
+export const [STREAM_COMMITS, STREAM_SPREAD_MS] = [8, 25];
 /**
  * Number of heartbeats per minimum election timeout while there is nothing to replicate. They are
  * most of what an idle cluster costs. After one goes unanswered, the leader returns to `raftBeatMs`.

@@ -261,15 +261,14 @@ export class HaFiles {
 export const DIRECTORIES: readonly string[] = ["ha", "priv", "priv/lock"];
 
 const FILES: ReadonlySet<string> = new Set([
-  ...[
-    DATACENTER_FILE,
-    FENCE_FILE,
-    STATUS_FILE,
-    COMMANDS_FILE,
-    OUT_FILE,
-    LOCK,
-    DISARM_FILE,
-  ],
+  DATACENTER_FILE,
+  FENCE_FILE,
+  POWER_FILE,
+  STATUS_FILE,
+  COMMANDS_FILE,
+  OUT_FILE,
+  LOCK,
+  DISARM_FILE,
   ...DIRECTORIES,
 ]);
 

@@ -1,6 +1,6 @@
 /** In a series of writes, a leader sends batches to the voters that its commits do not need. */
 import assert from "node:assert/strict";
-import { BATCH_MS, SERIES_WRITES } from "../../../mod/config/raft/batching.ts";
+import { BATCH_MS, SERIES_GAP_MS, SERIES_WRITES } from "../../../mod/config/raft/batching.ts";
 import { specOf } from "../cluster.ts";
 import { Lone, transactionOf } from "../lone.ts";
 
@@ -74,7 +74,7 @@ Deno.test("if the faster follower stalls, the next batch commits, and the other 
 Deno.test("after a pause, every follower gets each write at once again", () => {
   const leader = new Leader(3);
   leader.beginSeries(2, 3);
-  leader.sleep(BATCH_MS);
+  leader.sleep(SERIES_GAP_MS);
   leader.beginSeries(2, 3);
 });
 

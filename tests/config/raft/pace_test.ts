@@ -61,3 +61,12 @@ Deno.test("the commit index waits longer for a write only at the end of a series
     SPREAD_MS,
   ]);
 });
+
+Deno.test("a leader that has lost its majority notices that before it appends a write", () => {
+  const lone = leader();
+  const { lastIndex } = lone.core.view();
+  lone.now += 2 * electionMinMs;
+  lone.propose("late", transactionOf(1, [{ op: "create", path: "late" }]));
+  assert.equal(lone.core.leads, false);
+  assert.equal(lone.core.view().lastIndex, lastIndex);
+});
