@@ -25,7 +25,9 @@ const CLIENTS = 64;
  */
 const SETTLE_MS = 60_000;
 /** Time after which the runtime has compiled most of the code that an idle daemon runs. */
-const COMPILED_MS = 1_200_000;
+const COMPILED_MS = 600_000;
+/** An idle daemon collects garbage and compiles in bursts, so single minutes differ by half. */
+const LONG_IDLE_MS = 660_000;
 /**
  * The kernel counts processor time in steps of 10 ms, so an idle process is observed for a long
  * time.
@@ -114,11 +116,11 @@ async function fill(sides: Sides): Promise<void> {
 }
 
 /** Returns the share of one processor that each side uses while it is idle, in percent. */
-async function idleShares(sides: Sides): Promise<readonly (number | null)[]> {
+async function idleShares(sides: Sides, ms: number): Promise<readonly (number | null)[]> {
   const before = sides.map((side) => side && spentBy(side.pid).cpuMs);
-  await pause(IDLE_MS);
+  await pause(ms);
   return sides.map((side, at) =>
-    side && 100 * (spentBy(side.pid).cpuMs - (before[at] ?? NaN)) / IDLE_MS
+    side && 100 * (spentBy(side.pid).cpuMs - (before[at] ?? NaN)) / ms
   );
 }
 
@@ -136,16 +138,17 @@ async function idleMemory(sides: Sides): Promise<readonly (number | null)[]> {
   return sides.map((side, at) => side && median(samples.map((sample) => sample[at] ?? NaN)));
 }
 
-async function idle(when: string, standard: Sides, fast: Sides): Promise<void> {
+/** Prints the mean processor time during the next `ms`, and the memory in the last minute of it. */
+async function idle(when: string, ms: number, standard: Sides, fast: Sides): Promise<void> {
   const [memory, ...shares] = await Promise.all([
-    idleMemory(standard),
-    idleShares(standard),
-    idleShares(fast),
+    pause(ms - IDLE_MS).then(() => idleMemory(standard)),
+    idleShares(standard, ms),
+    idleShares(fast, ms),
   ]);
   print(`2 idle nodes, ${when}`, []);
   compare("  % of a processor, standard", 2, shares[0]);
   compare("  % of a processor, fast", 2, shares[1]);
-  compare("  memory, MiB", 0, memory);
+  compare("  memory in the last minute, MiB", 0, memory);
 }
 
 async function status(socket: string): Promise<void> {
@@ -187,9 +190,9 @@ export async function benchCost(): Promise<void> {
     await fill(loaded);
     await pause(SETTLE_MS);
     compare("memory a minute after 30,000 new files, MiB", 0, memoryOf(loaded));
-    await idle("in their second minute", standard, fast);
+    await idle("in their second minute", IDLE_MS, standard, fast);
     await pause(compiledAt - performance.now());
-    await idle("after 20 minutes", standard, fast);
+    await idle("in minutes 11 to 21", LONG_IDLE_MS, standard, fast);
     await status(standard[0].leader.socket);
   } finally {
     await closeAll();
