@@ -354,9 +354,9 @@ export class ClientRequests {
     const next = raft.log.last + 1;
     const bodies = waiters.map((waiter, at) => this.#bodyOf(waiter, next + at));
     const added = raft.append(bodies.map((body) => ({ term: raft.term, body })));
-    // Send the new entries first: a follower's copy takes longer than the leader's own.
-    replicateAll(raft);
+    // Write first, so that the write has ended when a follower answers, and needs no wake-up.
     raft.persist({ entries: added }, { polled: awaitsPeers(raft, next) });
+    replicateAll(raft);
     waiters.forEach(({ requester, diff }, at) => {
       const entry = added[at];
       assert(entry !== undefined, "Every entry was appended");
