@@ -91,7 +91,12 @@ async function ofProxmox(cli: Cli, argv: readonly string[]): Promise<readonly st
  */
 function settle(command: CommandUnknownOpts, cli: Cli): void {
   command.exitOverride((error) => {
-    throw error.code === "commander.missingArgument" ? missingArgument(command, error) : error;
+    if (error.code === "commander.missingArgument") throw missingArgument(command, error);
+    // Pacemaker calls a relocation a move.
+    const meansRelocate = error.code === "commander.unknownCommand" && command.args[0] === "move" &&
+      command.commands.some((child) => child.name() === "relocate");
+    if (!meansRelocate) throw error;
+    throw new ProblemError("cli.usage", 'unknown command "move", did you mean "relocate"?');
   });
   if (command.commands.length > 0) command.helpCommand(false);
   command.configureOutput({

@@ -24,7 +24,8 @@ Deno.test("a usage error exits with 2, with one suggestion if there is a close m
   const table: [string[], RegExp][] = [
     [["stauts"], /unknown command "stauts", did you mean "status"\?$/],
     [["config", "sett", "a"], /unknown command "sett", did you mean "set"\?$/],
-    [["ha", "move", "web"], /unknown command "move"$/],
+    [["ha", "move", "web"], /unknown command "move", did you mean "relocate"\?$/],
+    [["node", "move", "nodeB"], /unknown command "move"$/],
     [["status", "--jsn"], /unknown option "--jsn", did you mean "--json"\?$/],
     [["status", "-o", "tabel"], /choices are table, plain, json; did you mean "table"\?$/],
     [["init", "x", "--profile", "FAST"], /did you mean "fast"\?$/],
