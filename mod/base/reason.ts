@@ -95,9 +95,9 @@ export const REASONS = {
     "nodes with half of the votes received this node's heartbeat {ms} ms ago, so no majority " +
     "can take over its resources",
   "ha.guard-lapsed":
-    "no majority has received this node's heartbeats for {ms} ms; all its resources are being killed",
+    "no majority has received this node's heartbeats for {ms} ms; any resources on it are being killed",
   "ha.guard-storage-lost":
-    "this node is no longer registered on the shared disk; all its resources are being killed",
+    "this node is no longer registered on the shared disk; any resources on it are being killed",
   "ha.guard-stuck":
     "some killed resources have not exited yet; until they have, this node must not run anything",
   "ha.placed": "{id} → {node}, which has the highest score: {candidates}",
