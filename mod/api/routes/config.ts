@@ -238,7 +238,7 @@ async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<
   const applied = call.mayBeRetry ? call.node.stamp().version : 0;
   const { index, crc32 } = await propose(call, { expect, operations });
   if (index <= applied) await mustRepeat(call.node, index, operations);
-  // No value needs escaping, and `JSON.stringify` would cost as much as routing the request.
+  // No value needs escaping, and `JSON.stringify` would add to the cost of every write.
   const values = `"txn_id":"${txnText(index)}","version":${index},"crc32":${crc32}`;
   return { text: `{"schema":"pentad.change/1",${values}}\n`, status, etag: etagOf(index) };
 }
