@@ -282,6 +282,15 @@ export class Desk {
     }
   }
 
+  /**
+   * Counts the snapshots that the node has installed. A snapshot is readable before it is on disk,
+   * so this waits for the writes in progress.
+   */
+  installs(node: Node): number {
+    this.until(() => node.held.length === 0);
+    return node.database.installs;
+  }
+
   leader(): Node | undefined {
     const leading = this.nodes.filter((node) => node.core?.view().role === "leader");
     return leading.sort((a, b) => (b.core?.view().term ?? 0) - (a.core?.view().term ?? 0))[0];

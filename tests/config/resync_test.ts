@@ -31,7 +31,7 @@ Deno.test("a node that fell behind the start of the log gets a snapshot, and the
   desk.start(away);
   write(desk, 40, 60);
   desk.until(() => away.core?.stat("f59") !== null);
-  assert.equal(away.database.installs, 1);
+  assert.equal(desk.installs(away), 1);
   assertEqual(desk);
   // Crash every node afterwards, to check that the installed state is on its disk.
   for (const node of desk.nodes) desk.crash(node);
@@ -61,7 +61,7 @@ Deno.test("if the leader dies during a snapshot, the next one sends its own from
   assert.equal(away.core?.view().applied, 0, "half a snapshot is nothing");
   desk.until(() => desk.leader() !== undefined);
   desk.until(() => away.core?.stat("f59") !== null);
-  assert.equal(away.database.installs, 1);
+  assert.equal(desk.installs(away), 1);
   desk.start(dead);
   assertEqual(desk);
 });
@@ -99,7 +99,7 @@ Deno.test("the log after a snapshot is kept during the transfer, so no second sn
   const view = desk.leader()?.core?.view();
   assert.ok(view && view.applied > index + 10 && away.database.installs === 1);
   assertEqual(desk);
-  assert.equal(away.database.installs, 1);
+  assert.equal(desk.installs(away), 1);
 });
 
 Deno.test("a learner joins through a snapshot, and votes once it has caught up", () => {
@@ -115,7 +115,7 @@ Deno.test("a learner joins through a snapshot, and votes once it has caught up",
   const joiner = desk.newNode(2);
   desk.start(joiner, specs.at(-1));
   desk.until(() => joiner.core?.view().role === "follower");
-  assert.equal(joiner.database.installs, 1);
+  assert.equal(desk.installs(joiner), 1);
   assert.notEqual(joiner.core?.stat("f3"), null);
   assertEqual(desk);
 });
@@ -169,7 +169,7 @@ Deno.test("a diverged node gives up its vote as soon as a majority says so, befo
   desk.until(() => odd.core?.view().diverged === true);
   assert.equal(odd.database.content.diverged, true, "durable before it says anything");
   assert.match(odd.core?.view().blocked ?? "", /differs from its peers/);
-  assert.equal(odd.database.installs, 0);
+  assert.equal(desk.installs(odd), 0);
   desk.until(() => odd.database.installs === 1 && !odd.core?.view().diverged);
 });
 
@@ -187,7 +187,7 @@ for (const witness of [false, true]) {
     spoil(desk, odd);
     desk.run(20_000);
     assert.ok(odd.database.verified > 0 && leader.database.verified > 0);
-    assert.equal(odd.database.installs + leader.database.installs, 0);
+    assert.equal(desk.installs(odd) + desk.installs(leader), 0);
     assert.notEqual(leader.core?.stat("f3"), null);
     for (const node of [odd, leader]) {
       assert.equal(node.core?.view().diverged, false);
@@ -232,7 +232,7 @@ for (const long of [false, true]) {
     desk.run(5000);
     const end = odd.core?.view().lastIndex ?? Infinity;
     assert.ok((leader.core?.view().logBase ?? 0) > end, "the log no longer reaches it");
-    assert.equal(odd.database.installs, 0);
+    assert.equal(desk.installs(odd), 0);
     // Its own damage shows that it is the wrong one.
     odd.database.rot = "tree row 7 fails its CRC-32";
     const request = { request: "config.verify", tag: "look" } as const;
@@ -315,7 +315,7 @@ Deno.test("damage that recurs immediately is reported, and not repaired endlessl
   assert.ok(node);
   node.database.bad = "tree row 9 fails its CRC-32";
   desk.run(60_000);
-  assert.equal(node.database.installs, 1);
+  assert.equal(desk.installs(node), 1);
   assert.equal(node.core?.view().verified?.report.count, 1);
   write(desk, 3, 5);
 });
@@ -337,7 +337,7 @@ Deno.test("a leader that differs from most of its peers steps down and is rebuil
   desk.until(() => desk.leader() === odd);
   desk.until(() => odd.core?.view().diverged === true);
   desk.until(() => odd.core?.stat("f3") !== null && !odd.core?.view().diverged);
-  assert.equal(others.some((node) => node.database.installs > 0), false, "nobody took its state");
+  assert.equal(others.some((node) => desk.installs(node) > 0), false, "nobody took its state");
   assertEqual(desk);
   assert.ok(desk.codes.has("config.odd"));
 });

@@ -65,7 +65,7 @@ for (const short of [false, true]) {
       return isWhole(hurt) && holds(hurt, 30);
     });
     desk.until(() => hurt.database.content.recovery === null && desk.outcomes.has(tag));
-    assert.equal(hurt.database.installs, short ? 1 : 0);
+    assert.equal(desk.installs(hurt), short ? 1 : 0);
     desk.until(() => desk.leader()?.core?.view().peers.every((peer) => !peer.recovering) === true);
     // The recovered replica votes again.
     desk.crash(desk.leader() ?? hurt);
@@ -268,7 +268,7 @@ for (const late of [false, true]) {
     desk.until(isNamed);
     desk.run(20_000);
     assert.ok(isNamed() && holds(third, 8));
-    assert.equal(third.database.installs, 0);
+    assert.equal(desk.installs(third), 0);
   });
 }
 
@@ -390,7 +390,7 @@ Deno.test("a node with a damaged seal keeps its data, and votes only after a lea
     assert.equal(desk.leader(), undefined);
     for (const node of desk.nodes.slice(1)) desk.start(node);
     desk.until(() => doubted.core?.view().recovering === null);
-    assert.equal(database.installs, 0, "it kept what it had");
+    assert.equal(desk.installs(doubted), 0, "it kept what it had");
     assert.notEqual(doubted.core?.stat("f1"), null);
     desk.until(() => desk.leader() !== undefined);
     const again = desk.propose(doubted, 2);
