@@ -3,7 +3,8 @@
  * takeover | power-cuts]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
- * `cost`: a table of CPU, disk and memory usage, compared with etcd and an empty program;
+ * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
+ * an empty program;
  * `config`: the config core alone, in more detail; `database`: its database alone; `mount`: the
  * mount alone; `growth`: the mount with many files; `load`: a node under the worst load that
  * clients and files can cause; `disks`: shared disks alone, with `lab` also reservations of a real
@@ -18,7 +19,7 @@
  * @module
  */
 import { benchBeats } from "./bench/beats.ts";
-import { benchCost } from "./bench/cost.ts";
+import { benchCost } from "./bench/cost/mod.ts";
 import { benchDatabase } from "./bench/database.ts";
 import { benchDisks } from "./bench/disks.ts";
 import { benchLoad } from "./bench/load.ts";

@@ -5,7 +5,8 @@
  * @module
  */
 import type { ProfileName } from "../../mod/base/timing.ts";
-import { VALUE_BYTES } from "./baseline_node.ts";
+import type { PentadCommand } from "../../mod/demo/local_node.ts";
+import { VALUE_BYTES } from "./cost/baseline_node.ts";
 import { LeanHttp } from "./http_client.ts";
 import { milliseconds, percentile, row } from "./machine_limits.ts";
 import { LocalCluster, type LocalNode, pause } from "../../tests/support/local_cluster.ts";
@@ -98,6 +99,7 @@ export async function crowd(
 interface ClusterOptions {
   readonly mount?: boolean;
   readonly profile?: ProfileName;
+  readonly command?: PentadCommand;
 }
 
 /**

@@ -36,7 +36,7 @@ export async function releasedVersion(folder: string): Promise<string | null> {
   const script = 'git -C "$1" archive "$2" | tar -x -C "$3"';
   const args = ["-c", `set -o pipefail; ${script}`, "bash", ROOT, RELEASED, tree];
   if (!(await new Deno.Command("bash", { args, stderr: "null" }).output()).success) {
-    console.log(`the upgrade begins with this version: the repository lacks commit ${RELEASED}`);
+    console.log(`the released version cannot be built: the repository lacks commit ${RELEASED}`);
     return null;
   }
   const made = await new Deno.Command(Deno.execPath(), {

@@ -43,6 +43,8 @@ export interface LocalClusterOptions {
   readonly direct?: boolean;
   /** Each node mounts the tree at `pve` in its folder; needs root and /dev/fuse. */
   readonly mount?: boolean;
+  /** The pentad that the nodes run; default: the one under test. */
+  readonly command?: PentadCommand;
   /** Has no effect: each daemon's output always goes to its node's folder. */
   readonly verbose?: boolean;
 }
@@ -52,19 +54,19 @@ export class LocalNode extends Node {
   /** Command prefix that runs the daemon in its namespace. */
   readonly #prefix: readonly string[];
 
-  constructor(options: Omit<LocalNodeOptions, "command">, prefix: readonly string[] = []) {
-    super({ ...options, command: pentad() });
+  constructor(options: LocalNodeOptions, prefix: readonly string[] = []) {
+    super(options);
     this.#prefix = prefix;
   }
 
   protected override get daemonCommand(): PentadCommand {
-    const [program, ...words] = [...this.#prefix, ...pentad()];
+    const [program, ...words] = [...this.#prefix, ...super.daemonCommand];
     return [program ?? "", ...words];
   }
 
   /** Runs a daemon that is expected to exit on its own. */
   async daemonOnce(): Promise<CliResult> {
-    const [program, ...args] = pentad();
+    const [program, ...args] = super.daemonCommand;
     const { code, stdout, stderr } = await new Deno.Command(program, {
       args: [...args, "daemon", "--settings", this.settings],
       env: this.environment,
@@ -165,7 +167,8 @@ function makeNode(place: NodePlace, at: number, options: LocalClusterOptions): L
     watchdog,
     mount: mount ? `${folder}/pve` : "off",
   };
-  const node = new LocalNode({ name, folder, settings }, network?.prefix(at));
+  const { command = pentad() } = options;
+  const node = new LocalNode({ name, folder, settings, command }, network?.prefix(at));
   if (cabled) node.connect(place);
   return node;
 }

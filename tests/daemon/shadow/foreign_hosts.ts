@@ -124,11 +124,12 @@ export class ForeignHost {
 
   /** Kills everything that runs on this host at once, as a power cut does. */
   async powerCut(): Promise<void> {
-    for (const pid of await this.#pids()) kill(pid);
+    for (const pid of await this.pids()) kill(pid);
     await Promise.all(this.#children.map(({ status }) => status));
   }
 
-  async #pids(): Promise<readonly number[]> {
+  /** The IDs of all processes on this host. */
+  async pids(): Promise<readonly number[]> {
     const space = this.#prefix.find((word) => word.startsWith("--net="))?.split("/").at(-1) ?? "";
     const { stdout } = await new Deno.Command("ip", { args: ["netns", "pids", space] }).output();
     return new TextDecoder().decode(stdout).split("\n").filter((line) => line !== "").map(Number);

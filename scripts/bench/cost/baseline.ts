@@ -1,9 +1,12 @@
 /** Builds and starts a baseline cluster (`baseline_node.ts`) in the way of pentad's daemon. @module */
-import type { ProfileName } from "../../mod/base/timing.ts";
-import { DAEMON_V8_FLAGS, UNCACHED_V8_FLAGS } from "../../mod/host/linux/system/runtime_flags.ts";
-import { ARENAS, EVENT_INTERVAL } from "../build/unpacking.ts";
-import { type Measured, VALUE, type Writer } from "./commits.ts";
-import { LeanHttp } from "./http_client.ts";
+import type { ProfileName } from "../../../mod/base/timing.ts";
+import {
+  DAEMON_V8_FLAGS,
+  UNCACHED_V8_FLAGS,
+} from "../../../mod/host/linux/system/runtime_flags.ts";
+import { ARENAS, EVENT_INTERVAL } from "../../build/unpacking.ts";
+import { type Measured, VALUE, type Writer } from "../commits.ts";
+import { LeanHttp } from "../http_client.ts";
 
 const ENTRIES = ["baseline_node.ts", "baseline_threads.ts"];
 const RUN = [

@@ -15,19 +15,19 @@
  *
  * @module
  */
-import { concat, encodeText } from "../../mod/base/codec/bytes.ts";
-import { KEY_BYTES, NONCE_BYTES, RUNTIME_CIPHER } from "../../mod/base/codec/seal.ts";
-import { LAZY_BESIDE_MS } from "../../mod/config/persist/persist_driver.ts";
-import { hostCipher } from "../../mod/host/ffi/host_cipher.ts";
-import { profileNamed, type Timing, timingOf } from "../../mod/base/timing.ts";
-import { fileLibrary, O_CLOEXEC, O_DSYNC, O_RDWR } from "../../mod/host/ffi/file.ts";
+import { concat, encodeText } from "../../../mod/base/codec/bytes.ts";
+import { KEY_BYTES, NONCE_BYTES, RUNTIME_CIPHER } from "../../../mod/base/codec/seal.ts";
+import { LAZY_BESIDE_MS } from "../../../mod/config/persist/persist_driver.ts";
+import { hostCipher } from "../../../mod/host/ffi/host_cipher.ts";
+import { profileNamed, type Timing, timingOf } from "../../../mod/base/timing.ts";
+import { fileLibrary, O_CLOEXEC, O_DSYNC, O_RDWR } from "../../../mod/host/ffi/file.ts";
 import {
   anonymousBytes,
   effortMs,
   memoryReleaser,
   MemoryWatch,
-} from "../../mod/host/linux/system/memory.ts";
-import { turbofanPauser } from "../../mod/host/linux/system/turbofan.ts";
+} from "../../../mod/host/linux/system/memory.ts";
+import { turbofanPauser } from "../../../mod/host/linux/system/turbofan.ts";
 import type { Role } from "./baseline_threads.ts";
 
 const LOOPBACK = "127.0.0.1";

@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { collectGarbage } from "../../mod/host/linux/system/garbage.ts";
+import { collectGarbage } from "../../../mod/host/linux/system/garbage.ts";
 
 /** The first message to a thread: what it is to be, and the path of its socket or database. */
 export interface Role {

@@ -1,8 +1,8 @@
 /** An etcd cluster and its client, as a reference for pentad's commits. @module */
-import { encodeText } from "../../mod/base/codec/bytes.ts";
-import { type Measured, VALUE, type Writer } from "./commits.ts";
-import { LeanHttp } from "./http_client.ts";
-import { pause } from "../../tests/support/local_cluster.ts";
+import { encodeText } from "../../../mod/base/codec/bytes.ts";
+import { type Measured, VALUE, type Writer } from "../commits.ts";
+import { LeanHttp } from "../http_client.ts";
+import { pause } from "../../../tests/support/local_cluster.ts";
 
 const START_MS = 20_000;
 
