@@ -8,6 +8,7 @@ import { Hono } from "hono";
 import { encodeText, toHex } from "../base/codec/bytes.ts";
 import { type Problem, problem, ProblemError } from "../base/problem/problem.ts";
 import { equalSecrets, sha256 } from "../base/codec/seal.ts";
+import { CommittedRequests } from "./committed_requests.ts";
 import { withAbsentVoters } from "./http/absent_voters.ts";
 import { accepts } from "./http/accept.ts";
 import { BODY_LIMIT_MS, readJson, readQuery } from "./http/body.ts";
@@ -86,6 +87,7 @@ export function createApp(node: RunningNode, options: AppOptions = {}): Hono {
     keepAliveMs: options.keepAliveMs ?? KEEP_ALIVE_MS,
     bodyMs: options.bodyMs ?? BODY_LIMIT_MS,
     stallMs: options.stallMs ?? STALL_MS,
+    committed: new CommittedRequests(),
     streams: 0,
     watchers: 0,
     changes: 0,

@@ -96,7 +96,7 @@ function requestBody(body: z.ZodType | "bytes"): Json {
   return { required: true, content: { "application/json": { schema: input(body) } } };
 }
 
-function responses({ answer, body, problems = [] }: Route): Json {
+function responses({ method, answer, body, problems = [] }: Route): Json {
   const { status, content, also } = answer;
   const all: Record<string, Json> = {
     [status]: {
@@ -106,7 +106,9 @@ function responses({ answer, body, problems = [] }: Route): Json {
         : { "application/json": { schema: output(content) } },
     },
   };
-  for (const code of [...problems, ...(body === undefined ? [] : WITH_BODY), ...EVERYWHERE]) {
+  const ofKey = method === "GET" ? [] : ["config.reused-request"] as const;
+  const ofBody = body === undefined ? [] : WITH_BODY;
+  for (const code of [...problems, ...ofKey, ...ofBody, ...EVERYWHERE]) {
     const key = String(PROBLEMS[code].status);
     const before = all[key]?.description;
     const description = `\`${code}\`: ${PROBLEMS[code].title}`;

@@ -21,8 +21,13 @@ export async function mustRepeat(
 ): Promise<void> {
   const earlier = await node.transaction(index).catch(() => null);
   if (earlier === null || hasSameEffect(earlier, operations)) return;
-  const why = `request ${earlier.request} has already made another change: ${txnText(index)}`;
-  throw new ProblemError("config.reused-request", why);
+  throw reusedRequest(earlier.request, index);
+}
+
+/** The error for a change whose request ID belongs to the transaction at `index`. */
+export function reusedRequest(id: string, index: number): ProblemError {
+  const why = `request ${id} has already made another change: ${txnText(index)}`;
+  return new ProblemError("config.reused-request", why);
 }
 
 /**

@@ -7,6 +7,7 @@
  */
 import * as z from "zod";
 import type { ProblemCode } from "../base/problem/problem.ts";
+import type { CommittedRequests } from "./committed_requests.ts";
 import type { EventPieces } from "./http/event_pieces.ts";
 import type { RunningNode } from "./node/running_node.ts";
 
@@ -29,6 +30,7 @@ export interface Shared {
   readonly stallMs: number;
   /** Formats chunks of the event log, and shares them between all readers. */
   readonly pieces: EventPieces;
+  readonly committed: CommittedRequests;
   /** Number of open streams of the event log. */
   streams: number;
   /** Number of open streams of changes to the replicated tree. */
@@ -38,7 +40,8 @@ export interface Shared {
 }
 
 /** One validated request. */
-export interface Call<Query, Body> extends Omit<Shared, "streams" | "watchers" | "changes"> {
+export interface Call<Query, Body>
+  extends Omit<Shared, "committed" | "streams" | "watchers" | "changes"> {
   readonly shared: Shared;
   readonly request: Request;
   readonly parameters: Readonly<Record<string, string>>;

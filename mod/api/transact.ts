@@ -44,6 +44,14 @@ export async function propose(
   throw new ProblemError(outcome.problem.code, outcome.problem.why);
 }
 
+/**
+ * Throws if another request with the same ID caused the transaction at `index`. The cluster has then
+ * taken this one for a retry, and changed nothing.
+ */
+export async function mustOwn(call: AnyCall, index: number): Promise<void> {
+  if (call.mayBeRetry) await call.shared.committed.claim(call, index);
+}
+
 /** Returns the operations that replace the whole content of `path` with `data`. */
 export function writeWhole(path: string, data: Uint8Array, exists: boolean): Operation[] {
   const first: Operation = exists ? { op: "truncate", path, size: 0 } : { op: "create", path };
@@ -107,7 +115,7 @@ export async function updateFile(
       author,
       reason,
     });
-    if (outcome.ok) return;
+    if (outcome.ok) return await mustOwn(call, outcome.index);
     if (outcome.problem.code !== "config.version-mismatch") {
       throw new ProblemError(outcome.problem.code, outcome.problem.why);
     }

@@ -14,7 +14,7 @@ import { mustRepeat } from "../repeated_change.ts";
 import { type Call, json, JSON_TYPE, type JsonReply, type Route, route } from "../route.ts";
 import type { TreeEntry } from "../node/running_node.ts";
 import { ENTRY } from "../schemas.ts";
-import { propose, writeWhole } from "../transact.ts";
+import { mustOwn, propose, writeWhole } from "../transact.ts";
 import { decodeTreePath, rawBelow } from "../tree_path.ts";
 
 const PREFIX = "/v1/config";
@@ -60,7 +60,6 @@ export const configRoutes: readonly Route[] = [
       ...["api.precondition-required", "config.version-mismatch", "config.no-quorum"] as const,
       ...["config.bad-path", "config.is-a-directory", "config.not-found"] as const,
       ...["config.not-a-directory", "config.too-large", "config.full"] as const,
-      "config.reused-request",
       ...["config.guest-exists", "config.unknown-outcome", "config.decided"] as const,
     ],
     handle: writePath,
@@ -74,7 +73,6 @@ export const configRoutes: readonly Route[] = [
     problems: [
       ...["api.precondition-required", "config.version-mismatch", "config.no-quorum"] as const,
       ...["config.bad-path", "config.not-found", "config.not-empty"] as const,
-      "config.reused-request",
       "config.unknown-outcome",
     ],
     handle: removePath,
@@ -238,6 +236,7 @@ async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<
   const applied = call.mayBeRetry ? call.node.stamp().version : 0;
   const { index, crc32 } = await propose(call, { expect, operations });
   if (index <= applied) await mustRepeat(call.node, index, operations);
+  if (call.mayBeRetry) await mustOwn(call, index);
   // No value needs escaping, and `JSON.stringify` would add to the cost of every write.
   const values = `"txn_id":"${txnText(index)}","version":${index},"crc32":${crc32}`;
   return { text: `{"schema":"pentad.change/1",${values}}\n`, status, etag: etagOf(index) };

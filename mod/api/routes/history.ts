@@ -10,6 +10,7 @@ import { EXPORT_HEADERS, LINES_TYPE } from "../http/export.ts";
 import { pointOf, txnOf } from "../points.ts";
 import { type Call, json, type Route, route } from "../route.ts";
 import { DIFFS, HISTORY, TRANSACTION } from "../schemas.ts";
+import { mustOwn } from "../transact.ts";
 import { checkTreePath } from "../tree_path.ts";
 
 /** Maximum number of transactions in one response. */
@@ -153,6 +154,7 @@ async function undo(call: Call<z.infer<typeof DRY_RUN>, unknown>): Promise<Respo
   const { index, crc32, files, omitted } = await node.undo({
     ...{ txn, dryRun, author, reason, request: requestId },
   });
+  if (index !== null) await mustOwn(call, index);
   return json({
     schema: "pentad.undo/1",
     undone: txn,

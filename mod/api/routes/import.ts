@@ -4,7 +4,7 @@ import { txnText } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { importChange } from "../imported_files.ts";
 import { json, type Route, route } from "../route.ts";
-import { propose } from "../transact.ts";
+import { mustOwn, propose } from "../transact.ts";
 
 const PROPERTIES = z.record(z.string().regex(/^[a-z][a-z0-9_-]*$/), z.string());
 const ANSWER = z.lazy(() =>
@@ -42,6 +42,7 @@ export const importRoutes: readonly Route[] = [
       const { mode } = call.node.overview().ha;
       if (mode !== "disarmed") throw new ProblemError("import.armed", `HA is ${mode}`);
       const { index } = await propose(call, change);
+      await mustOwn(call, index);
       return json({ schema: "pentad.import-answer/1", txn_id: txnText(index) });
     },
   }),

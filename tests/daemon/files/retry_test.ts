@@ -30,3 +30,32 @@ Deno.test("a request ID repeats the outcome of its own change, and is refused fo
     await cluster.close();
   }
 });
+
+Deno.test("an HA change or an undo is refused if it has the request ID of another change", async () => {
+  const cluster = new LocalCluster({ names: ["nodeA"], disk: false, watchdog: "none" });
+  try {
+    await cluster.form();
+    const node = cluster.node(0);
+    await node.until("it writes", ({ config }) => config.writable);
+    const { txn_id } = JSON.parse(await node.run("config", "set", "a", "one", "--json"));
+    const headers = { "Idempotency-Key": "00000000000000aa" };
+    const send = (method: string, path: string, body?: object) =>
+      node.api(method, path, { headers, ...(body && { body: JSON.stringify(body) }) });
+    const web = { id: "exec:web", command: "sleep infinity", state: "stopped" };
+    assert.equal((await send("POST", "/v1/ha/resources", web)).status, 201);
+    const others: readonly Parameters<typeof send>[] = [
+      ["POST", "/v1/ha/resources", { ...web, id: "exec:mail" }],
+      ["PATCH", "/v1/ha/resources/exec:web", { state: "started" }],
+      ["DELETE", "/v1/ha/resources/exec:web"],
+      ["POST", "/v1/ha/disarm", {}],
+      ["POST", `/v1/history/${txn_id}/undo`],
+    ];
+    for (const other of others) {
+      const { code } = await (await send(...other)).json();
+      assert.equal(code, "config.reused-request", other.slice(0, 2).join(" "));
+    }
+    assert.equal((await send("POST", "/v1/ha/resources", web)).status, 201);
+  } finally {
+    await cluster.close();
+  }
+});
