@@ -35,7 +35,8 @@ export interface ServeOptions {
   /** A Unix socket, in a directory of its own, for a group with read-only access. */
   readonly readers?: { readonly socket: string; readonly group: number } | null;
   readonly closeLimitMs?: number;
-  readonly lookMs?: number;
+  /** Interval between checks of the sockets; null if the caller makes them, with `look`. */
+  readonly lookMs?: number | null;
 }
 
 /** A running API server. */
@@ -45,6 +46,8 @@ export interface ApiServer {
    * when the server started.
    */
   readonly address: string | null;
+  /** Reopens the sockets that are missing, and notices a renewed certificate. */
+  look(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -77,9 +80,10 @@ export async function serveApi(node: RunningNode, options: ServeOptions): Promis
     if (error instanceof ProblemError) throw error;
     throw placeFault(`"${place}": ${messageOf(error)}`, error);
   }
-  const looking = setInterval(() => void doors.look(), lookMs);
+  const looking = lookMs === null ? undefined : setInterval(() => void doors.look(), lookMs);
   return {
     address: doors.address,
+    look: () => doors.look(),
     async close() {
       clearInterval(looking);
       await doors.close(closeLimitMs);

@@ -122,3 +122,27 @@ Deno.test("a crashed API thread is restarted, and the node keeps running", async
   await server.close();
   assert.match(lost[0] ?? "", /A fault of its own/);
 });
+
+Deno.test("the node's regular report makes the thread recreate a socket that was removed", async () => {
+  const directory = Deno.makeTempDirSync();
+  const socket = `${directory}/api.sock`;
+  let report = () => {};
+  const server = await startApi(new FakeNode(), {
+    socket,
+    onLost: (why) => assert.fail(why),
+    every(_periodMs, work) {
+      report = work;
+      return () => {};
+    },
+  });
+  try {
+    Deno.removeSync(socket);
+    const watcher = Deno.watchFs(directory);
+    report();
+    for await (const { paths } of watcher) if (paths.includes(socket)) break;
+    assert.ok(Deno.statSync(socket).isSocket);
+  } finally {
+    await server.close();
+    Deno.removeSync(directory, { recursive: true });
+  }
+});

@@ -45,7 +45,7 @@ interface Trouble {
 
 type Asked = Pick<
   RunningNode,
-  "overview" | "resources" | "contents" | "change" | "pastEvents" | "note"
+  "overview" | "resources" | "contents" | "change" | "pastEvents" | "note" | "stamp"
 >;
 
 /** Sends notifications while this node is responsible for them. */
@@ -54,13 +54,15 @@ export class Notifier {
   readonly #timer: ReturnType<typeof setInterval>;
   #conditions = new Conditions();
   #busy = false;
+  /** A version of the configuration that has no targets; null if the last poll found some. */
+  #emptyAt: number | null = null;
   readonly #troubles = new Map<string, Trouble>();
   /** What was reported to targets while there was no quorum to record it. */
   readonly #unrecorded = new Map<string, Told>();
 
   constructor(node: Asked) {
     this.#node = node;
-    this.#timer = setInterval(() => void this.#look(), LOOK_MS);
+    this.#timer = setInterval(() => void this.look(), LOOK_MS);
   }
 
   close(): void {
@@ -75,7 +77,8 @@ export class Notifier {
     return this.#troubles.get(name)?.why ?? null;
   }
 
-  async #look(): Promise<void> {
+  /** Sends the notifications that are due. */
+  async look(): Promise<void> {
     if (this.#busy) return;
     this.#busy = true;
     try {
@@ -88,13 +91,16 @@ export class Notifier {
   }
 
   async #tell(): Promise<void> {
-    // Read the notification targets first: most clusters have none, so the poll can end early.
+    // Most clusters have no targets. Until their configuration changes, the node need not be woken.
+    const applied = this.#node.stamp(Infinity).version;
+    if (applied === this.#emptyAt) return;
     const [file, told, drilled] = await this.#node.contents([
       { path: NOTIFICATIONS_FILE },
       { path: TOLD_FILE },
       { path: DRILL_FILE },
     ]);
     const { targets } = readTargets(file?.data ?? null);
+    this.#emptyAt = targets.length === 0 ? applied : null;
     if (targets.length === 0) return;
     const overview = this.#node.overview();
     if (overview.cluster === null || overview.starting_ms !== null || !speaks(overview)) {

@@ -16,7 +16,7 @@ import { encodeSuccesses, readChanges, type Success } from "./short_changes.ts";
 
 /** Time limit for closing the API thread; it takes longer only if the thread hangs. */
 const CLOSE_MS = 10_000;
-/** How often the node sends its state to the API thread without being asked. */
+/** How often the node sends its state to the API thread, which then also checks its sockets. */
 const STAMP_MS = 2000;
 /** Pause before a failed API thread is started again. */
 const AGAIN_MS = 1000;
@@ -51,7 +51,7 @@ function plainWorker(module: URL, name: string): Worker {
 const API = new URL("./api_worker.ts", import.meta.url);
 
 /** An API server that runs in a thread of its own. */
-export interface ThreadedApi extends ApiServer {
+export interface ThreadedApi extends Omit<ApiServer, "look"> {
   /** Makes the thread collect its garbage. */
   rest(): void;
 }

@@ -6,6 +6,7 @@
  */
 import { collectGarbage } from "../../host/linux/system/garbage.ts";
 import { problemOf } from "../http/problem_json.ts";
+import type { Stamp } from "../node/running_node.ts";
 import { Notifier } from "../notify/notifier.ts";
 import { type ApiServer, serveApi } from "../serve.ts";
 import { FarNode } from "./far_node.ts";
@@ -24,19 +25,25 @@ let notifier: Notifier | null = null;
 
 scope.onmessage = ({ data }) => {
   if (data.kind === "answer") node?.answered(data.id, data.answer);
-  else if (data.kind === "stamp") node?.stamped(data.stamp);
+  else if (data.kind === "stamp") onStamp(data.stamp);
   else if (data.kind === "wake") node?.wake(data.id);
   else if (data.kind === "rest") collectGarbage();
   else if (data.kind === "close") close();
   else serve(data);
 };
 
+/** The node's regular report wakes this thread anyway, so the sockets need no timer of their own. */
+function onStamp(stamp: Stamp): void {
+  node?.stamped(stamp);
+  server?.look();
+}
+
 async function serve(
   { options, ...line }: Extract<ToApi, { readonly kind: "serve" }>,
 ): Promise<void> {
   node = new FarNode({ ...line, post });
   try {
-    server = await serveApi(node, options);
+    server = await serveApi(node, { ...options, lookMs: null });
     notifier = new Notifier(node);
     post({ kind: "listening", address: server.address });
   } catch (error) {

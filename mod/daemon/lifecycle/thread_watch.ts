@@ -6,6 +6,7 @@
  * @module
  */
 import { formatMillis, type Millis } from "../../base/time.ts";
+import { polledText } from "../../host/linux/fs/polled.ts";
 import type { StallStatus } from "../../node/view.ts";
 
 /** Interval between checks for a blocked thread. */
@@ -89,8 +90,8 @@ function causeOf(
  */
 export function waitedForProcessor(): Millis | null {
   try {
-    const text = Deno.readTextFileSync(`/proc/self/task/${Deno.pid}/schedstat`);
-    const nanoseconds = Number(text.split(" ")[1]);
+    const text = polledText(`/proc/self/task/${Deno.pid}/schedstat`);
+    const nanoseconds = Number(text?.split(" ")[1]);
     return Number.isFinite(nanoseconds) ? nanoseconds / 1e6 : null;
   } catch {
     return null;

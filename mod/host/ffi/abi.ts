@@ -8,6 +8,7 @@
 /** The constants that are the same on both architectures, named as in C. */
 const COMMON = {
   // asm-generic/fcntl.h
+  O_RDONLY: 0,
   O_WRONLY: 0o1,
   O_RDWR: 0o2,
   O_NONBLOCK: 0o4000,
@@ -19,6 +20,8 @@ const COMMON = {
   SYS_pidfd_send_signal: 424,
   SYS_pidfd_open: 434,
   // linux/time.h
+  CLOCK_PROCESS_CPUTIME_ID: 2,
+  CLOCK_THREAD_CPUTIME_ID: 3,
   CLOCK_BOOTTIME: 7,
   // asm-generic/signal.h
   SIGKILL: 9,

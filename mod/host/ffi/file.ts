@@ -7,7 +7,7 @@ import { HERE } from "./abi.ts";
 import { openLibc } from "./libc.ts";
 
 /** Flags for open(2) and lseek(2). */
-export const { O_RDWR, O_DSYNC, O_CLOEXEC, O_DIRECT, SEEK_END } = HERE;
+export const { O_RDONLY, O_RDWR, O_DSYNC, O_CLOEXEC, O_DIRECT, SEEK_END } = HERE;
 
 /** Error numbers, from asm-generic/errno-base.h and errno.h. */
 export const EPERM = 1;

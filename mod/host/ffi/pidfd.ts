@@ -1,6 +1,6 @@
 /**
  * Process handles that cannot refer to a reused pid (pidfd_open(2), pidfd_send_signal(2)), and the
- * clock that keeps running while the host is suspended (clock_gettime(2)).
+ * kernel's clocks (clock_gettime(2)).
  *
  * @module
  */
@@ -39,12 +39,17 @@ function library(): Library {
 const timespec = new Uint32Array(4);
 const timespecBytes = new Uint8Array(timespec.buffer);
 
-/** CLOCK_BOOTTIME in milliseconds. */
+/** Reads the clock that keeps running while the host is suspended. */
 export function boottime(): Instant {
-  if (library().clock_gettime(CLOCK_BOOTTIME, timespecBytes) !== 0) {
-    throw new Error("Cannot read CLOCK_BOOTTIME");
+  return instant(clockMs(CLOCK_BOOTTIME));
+}
+
+/** Reads one of the kernel's clocks, in milliseconds. */
+export function clockMs(clock: number): number {
+  if (library().clock_gettime(clock, timespecBytes) !== 0) {
+    throw new Error(`Cannot read clock ${clock}`);
   }
-  return instant((timespec[0] ?? 0) * 1000 + (timespec[2] ?? 0) / 1e6);
+  return (timespec[0] ?? 0) * 1000 + (timespec[2] ?? 0) / 1e6;
 }
 
 /**

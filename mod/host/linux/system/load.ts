@@ -7,10 +7,8 @@
 import type { HostSample, HostSizes, LoadPort } from "../../ports.ts";
 import type { ResourceMeter } from "../process/usage.ts";
 import type { FreeSpace } from "../fs/free_space.ts";
-import { readableText } from "../fs/readable.ts";
+import { polledText } from "../fs/polled.ts";
 
-/** Maximum number of characters that are used from each file. */
-const TEXT_LENGTH_MAX = 16 * 1024;
 /**
  * Interval between measurements of resource usage; each measurement reads files for every process.
  */
@@ -95,7 +93,7 @@ export class LinuxLoadPort implements LoadPort {
   }
 
   #read(name: string): string {
-    return (readableText(`${this.#options.proc}/${name}`) ?? "").slice(0, TEXT_LENGTH_MAX);
+    return polledText(`${this.#options.proc}/${name}`) ?? "";
   }
 }
 

@@ -11,9 +11,10 @@
  * @module
  */
 import { collectGarbage } from "./garbage.ts";
-import { readableText } from "../fs/readable.ts";
+import { polledText } from "../fs/polled.ts";
 import { HERE } from "../../ffi/abi.ts";
 import { openLibc } from "../../ffi/libc.ts";
+import { clockMs } from "../../ffi/pidfd.ts";
 
 /**
  * How much memory usage must grow before it is worth returning memory to the kernel again.
@@ -117,7 +118,7 @@ export class MemoryWatch {
  * loads the compilers, and that growth would cause the next collection.
  */
 export function anonymousBytes(): number {
-  const kib = /^RssAnon:\s+(\d+) kB$/m.exec(readableText("/proc/self/status") ?? "")?.[1];
+  const kib = /^RssAnon:\s+(\d+) kB$/m.exec(polledText("/proc/self/status") ?? "")?.[1];
   return kib === undefined ? Deno.memoryUsage().rss : 1024 * Number(kib);
 }
 
@@ -126,9 +127,8 @@ export function anonymousBytes(): number {
  * writes, the database's thread verifies its file in slices, which does not make the process busy.
  */
 export function effortMs(): number {
-  const [own = 0, all = 0] = [process.threadCpuUsage(), process.cpuUsage()]
-    .map(({ user, system }) => (user + system) / 1000);
-  return own + (all - own) / 4;
+  const own = clockMs(HERE.CLOCK_THREAD_CPUTIME_ID);
+  return own + (clockMs(HERE.CLOCK_PROCESS_CPUTIME_ID) - own) / 4;
 }
 
 /** A range of addresses in a process. */
