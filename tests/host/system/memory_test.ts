@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import {
   AGAIN_CHECKS,
   anonymousBytes,
+  HeapWatch,
   LATER_CHECKS,
   memoryReleaser,
   MemoryWatch,
@@ -157,4 +158,14 @@ Deno.test("memoryReleaser() drops the program's mapped pages, which reload uncha
   const after = mappedKib();
   assert(after < before / 2, `${before} KiB of files were in memory, and now ${after}`);
   assert.equal(digestOfProgram(), digest);
+});
+
+Deno.test("garbage is recycled when the heap exceeds its lowest size by an eighth", () => {
+  const dueAt = (...sizes: readonly number[]) => {
+    const heap = new HeapWatch();
+    return sizes.filter((used) => heap.isDue(used));
+  };
+  assert.deepEqual(dueAt(88, 80, 90, 91, 80, 85, 92), [91, 92]);
+  // The growth was no garbage, so the larger size is the new base.
+  assert.deepEqual(dueAt(80, 200, 201, 220, 230), [200, 230]);
 });

@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { collectGarbage } from "./garbage.ts";
+import { collectGarbage, recycleGarbage } from "./garbage.ts";
 import { polledText } from "../fs/polled.ts";
 import { HERE } from "../../ffi/abi.ts";
 import { openLibc } from "../../ffi/libc.ts";
@@ -47,6 +47,9 @@ export const AGAIN_CHECKS = 12;
  */
 export const LATER_CHECKS = 10;
 
+/** A factor, so that a large heap, whose collection blocks the thread longer, has it less often. */
+const IDLE_HEAP_GROWTH = 1.125;
+
 const SYMBOLS = {
   // int madvise(void *addr, size_t length, int advice);
   madvise: { parameters: ["u64", "usize", "i32"], result: "i32" },
@@ -57,8 +60,9 @@ const SYMBOLS = {
 } as const satisfies Deno.ForeignLibraryInterface;
 
 /**
- * Which memory to release to the kernel. `free`: only memory that is already free. `garbage`: run a
- * garbage collection first, which blocks this thread. `code`: run the second collection.
+ * Which memory to release to the kernel. `free`: memory that is already free (but see
+ * {@link HeapWatch}). `garbage`: shrink the heap first, which blocks this thread.
+ * `code`: run the second collection.
  */
 export type Spare = "free" | "garbage" | "code";
 
@@ -109,6 +113,22 @@ export class MemoryWatch {
     // Growth is measured from the lowest memory usage since the last collection.
     if (hasGrown) this.#least = Infinity;
     return spare;
+  }
+}
+
+/**
+ * Decides when an idle thread recycles its garbage. The runtime leaves some in the old generation for
+ * each read from a socket, and V8 would let the heap double before it collects that.
+ */
+export class HeapWatch {
+  /** The lowest usage since garbage was last recycled. */
+  #least = Infinity;
+
+  /** True if the caller should recycle now. `used` is the size of all objects in the heap. */
+  isDue(used: number): boolean {
+    const hasGrown = used > this.#least * IDLE_HEAP_GROWTH;
+    this.#least = hasGrown ? Infinity : Math.min(this.#least, used);
+    return hasGrown;
   }
 }
 
@@ -175,8 +195,10 @@ export function memoryReleaser(): (spare: Spare) => Promise<void> {
     const libc = openLibc(SYMBOLS);
     const image = libc.getauxval(BigInt(HERE.AT_PHDR));
     const untouched = untouchedOf(Deno.readTextFileSync("/proc/self/smaps"), image);
+    const heap = new HeapWatch();
     return async (spare) => {
       if (spare !== "free") collectGarbage();
+      else if (heap.isDue(Deno.memoryUsage().heapUsed)) recycleGarbage();
       await libc.malloc_trim?.(0n);
       for (const { from, to } of untouched) libc.madvise(from, to - from, HERE.MADV_DONTNEED);
     };
