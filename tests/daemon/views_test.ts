@@ -92,14 +92,14 @@ test(".clusterlog shows the messages of all nodes on every node, including a res
   assert.equal(new Set(keys).size, keys.length, "each once");
 
   const oldest = keyOf(log.at(-1) as Entry);
+  const oldestOn = async (at: number) =>
+    (await logOf(at)).find((entry) => keyOf(entry) === oldest) ?? null;
+  await eventually("nodeB has the entry that it must give back", () => oldestOn(1));
   await cluster.node(0).powerCut();
   await cluster.node(0).releaseMount();
   await cluster.node(0).start();
   await cluster.node(0).until("it is mounted", ({ mount }) => mount.state === "mounted");
-  await eventually(
-    "what was said before the restart is back",
-    async () => (await logOf(0)).some((entry) => keyOf(entry) === oldest) ? true : null,
-  );
+  await eventually("what was said before the restart is back", () => oldestOn(0));
 });
 
 interface Entry {
