@@ -31,7 +31,7 @@ Deno.test("a request ID repeats the outcome of its own change, and is refused fo
   }
 });
 
-Deno.test("an HA change or an undo is refused if it has the request ID of another change", async () => {
+Deno.test("an HA change, an undo or an import is refused if it has the request ID of another change", async () => {
   const cluster = new LocalCluster({ names: ["nodeA"], disk: false, watchdog: "none" });
   try {
     await cluster.form();
@@ -55,6 +55,11 @@ Deno.test("an HA change or an undo is refused if it has the request ID of anothe
       assert.equal(code, "config.reused-request", other.slice(0, 2).join(" "));
     }
     assert.equal((await send("POST", "/v1/ha/resources", web)).status, 201);
+    await node.run("ha", "disarm");
+    await node.until("HA is disarmed", ({ ha }) => ha.mode === "disarmed");
+    const resources = [{ id: "exec:mail", properties: { command: "sleep infinity" } }];
+    const imported = await send("POST", "/v1/import", { resources, rules: [], files: [] });
+    assert.equal((await imported.json()).code, "config.reused-request");
   } finally {
     await cluster.close();
   }
