@@ -15,8 +15,6 @@ import { TcpFront } from "./http/tcp_front.ts";
  * response by then is cut off.
  */
 const CLOSE_LIMIT_MS = 3000;
-/** How often the server checks that its sockets still exist. */
-const LOOK_MS = 2000;
 
 /** Address and tokens for access to the API over TCP. */
 export interface ApiPlace {
@@ -35,8 +33,8 @@ export interface ServeOptions {
   /** A Unix socket, in a directory of its own, for a group with read-only access. */
   readonly readers?: { readonly socket: string; readonly group: number } | null;
   readonly closeLimitMs?: number;
-  /** Interval between checks of the sockets; null if the caller makes them, with `look`. */
-  readonly lookMs?: number | null;
+  /** Interval between checks of the sockets. Without it, the caller must call `look`. */
+  readonly lookMs?: number;
 }
 
 /** A running API server. */
@@ -57,8 +55,7 @@ export interface ApiServer {
  * retried later, so that a program that occupies its address cannot keep the node from starting.
  */
 export async function serveApi(node: RunningNode, options: ServeOptions): Promise<ApiServer> {
-  const { socket, api = null, readers = null, closeLimitMs = CLOSE_LIMIT_MS, lookMs = LOOK_MS } =
-    options;
+  const { socket, api = null, readers = null, closeLimitMs = CLOSE_LIMIT_MS, lookMs } = options;
   // Without a token, anyone who can reach the port could control the cluster, so TCP access
   // requires one.
   if (api !== null && api.token.length < TOKEN_CHARACTERS_MIN) {
@@ -80,7 +77,7 @@ export async function serveApi(node: RunningNode, options: ServeOptions): Promis
     if (error instanceof ProblemError) throw error;
     throw placeFault(`"${place}": ${messageOf(error)}`, error);
   }
-  const looking = lookMs === null ? undefined : setInterval(() => void doors.look(), lookMs);
+  const looking = lookMs === undefined ? undefined : setInterval(() => void doors.look(), lookMs);
   return {
     address: doors.address,
     look: () => doors.look(),

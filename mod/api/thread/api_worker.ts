@@ -43,7 +43,7 @@ async function serve(
 ): Promise<void> {
   node = new FarNode({ ...line, post });
   try {
-    server = await serveApi(node, { ...options, lookMs: null });
+    server = await serveApi(node, options);
     notifier = new Notifier(node);
     post({ kind: "listening", address: server.address });
   } catch (error) {

@@ -1,5 +1,5 @@
 /** The table that `deno task bench cost` prints. @module */
-import { percentile } from "../machine_limits.ts";
+import { median } from "../commits.ts";
 
 const COLUMNS = [
   "pentad",
@@ -52,7 +52,7 @@ export function cellsOf(samples: Columns<readonly number[]>, digits: number): st
 }
 
 function medianText(values: readonly number[] | undefined, digits: number): string {
-  return values === undefined ? "-" : percentile(values, 0.5).toFixed(digits);
+  return values === undefined ? "-" : median(values).toFixed(digits);
 }
 
 export function printHead(): void {
