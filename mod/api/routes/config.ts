@@ -236,6 +236,7 @@ async function change(call: Call<unknown, unknown>, asked: PathChange): Promise<
   const applied = call.mayBeRetry ? call.node.stamp().version : 0;
   const { index, crc32 } = await propose(call, { expect, operations });
   if (index <= applied) await mustRepeat(call.node, index, operations);
+  // This comes second, so that a request that the history refutes cannot claim the transaction.
   if (call.mayBeRetry) await mustOwn(call, index);
   // No value needs escaping, and `JSON.stringify` would add to the cost of every write.
   const values = `"txn_id":"${txnText(index)}","version":${index},"crc32":${crc32}`;

@@ -1,5 +1,5 @@
 /**
- * Reads the few files in `/proc` that the daemon polls. They stay open, so a reading takes one system
+ * Reads the few files in `/proc` that the daemon polls. They stay open, so each poll takes one system
  * call. The runtime needs up to twelve, because such a file reports a size of zero.
  *
  * @module
@@ -17,7 +17,7 @@ const files = new Map<string, number>();
 
 /**
  * Returns the current text of a file that is never replaced; null if it cannot be read. The kernel
- * generates the text anew for each read from offset 0.
+ * regenerates the text for each read from offset 0.
  */
 export function polledText(path: string): string | null {
   const libc = fileLibrary();
@@ -25,7 +25,7 @@ export function polledText(path: string): string | null {
   if (file < 0) return null;
   const length = Number(libc.pread(file, Deno.UnsafePointer.of(buffer), BigInt(buffer.length), 0n));
   if (length < 0) {
-    // In a container, the server of the file (lxcfs) may have restarted, so open it anew next time.
+    // In a container, the server of the file (lxcfs) may have restarted, so the next call reopens it.
     files.delete(path);
     libc.close(file);
     return null;
