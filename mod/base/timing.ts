@@ -184,6 +184,16 @@ export function addressesExpire({ addressGoneMs, deadMs, fenceWaitMs }: Timing):
 }
 
 /**
+ * True if the profile with this timeout waits for only one countdown of the watchdog. Linux starts
+ * a second one when a daemon's death closes the device, so another process must then hold it open.
+ */
+export function needsHolder(watchdogMs: Millis): boolean {
+  return PROFILE_NAMES.map(timingOf).some((timing) =>
+    timing.watchdogMs === watchdogMs && timing.fenceWaitMs < timing.fenceWaitMinMs + watchdogMs
+  );
+}
+
+/**
  * How long a node's resources keep running after its daemon has announced a restart. It is the same
  * for every profile, because it depends on how long a busy host takes to start a program.
  */

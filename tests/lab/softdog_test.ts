@@ -1,6 +1,6 @@
 /**
- * The kernel's software watchdog, on a real kernel: loaded, stopped, and kept running if it cannot
- * be stopped.
+ * The kernel's software watchdog, on a real kernel: loaded, stopped, kept running if it cannot be
+ * stopped, and held open when its daemon dies.
  */
 import assert from "node:assert/strict";
 import { Lab } from "../../scripts/lab/lab.ts";
@@ -14,6 +14,11 @@ const WORKER =
 
 /** A starting node loads its keeper: half a minute on a slow machine. */
 const BEGIN_SECONDS = 120;
+
+/** What the kernel logs when a close restarts the countdown, and when the countdown ends. */
+const [CLOSED, RESET] = ["watchdog did not stop", "Initiating system reboot"];
+
+const CONSOLE_CHARS = 3000;
 
 const missing = labMissing();
 if (missing !== null) console.log(`skipped  lab tests: ${missing}`);
@@ -47,7 +52,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a watchdog that cannot be stopped does not reset an idle host",
+  name: "a watchdog that cannot be stopped does not reset an idle host, and no death restarts it",
   ignore: missing !== null,
   ...{ sanitizeOps: false, sanitizeResources: false },
   fn: async () => {
@@ -55,14 +60,20 @@ Deno.test({
     try {
       const host = lab.host(1);
       const program = (await lab.program(PROGRAM, [WORKER])).join(" ");
-      const log = `${lab.share}/watchdog.log`;
-      await host.must(`setsid ${program} < /dev/null > /lab/watchdog.log 2>&1 &`);
-      await until("the host is reset", BEGIN_SECONDS, () => host.pid() === null);
-      const turns = ["armed: Software Watchdog", "disarmed"];
-      assert.deepEqual((await Deno.readTextFile(log)).trimEnd().split("\n"), [
-        ...[...turns, ...turns, ...turns, "armed: Software Watchdog"],
-        "nobody feeds it any more",
-      ]);
+      const both = `${program} crash; ${program}`;
+      await host.must(`setsid sh -c '${both}' < /dev/null > /lab/watchdog.log 2>&1 &`);
+      await until("the host is reset", 2 * BEGIN_SECONDS, () => host.pid() === null);
+      const armed = "armed Software Watchdog";
+      const steps = [
+        ["dies"],
+        ["begins", CLOSED, "probed Software Watchdog"],
+        [armed, "disarms"],
+        [armed, "disarms"],
+        [armed, "prolongs", CLOSED],
+        [armed, "dies", RESET],
+      ];
+      const shown = host.console().match(new RegExp(`(?<=step: )[\\w ]+|${CLOSED}|${RESET}`, "g"));
+      assert.deepEqual(shown, steps.flat(), host.console().slice(-CONSOLE_CHARS));
     } finally {
       await lab.close();
     }

@@ -27,6 +27,9 @@ const COMMON = {
   SIGINT: 2,
   SIGKILL: 9,
   SIGTERM: 15,
+  // sys/wait.h, spawn.h
+  WNOHANG: 1,
+  POSIX_SPAWN_SETSID: 0x80,
   // sys/mount.h
   MS_NOSUID: 2,
   MS_NODEV: 4,
@@ -68,6 +71,7 @@ const COMMON = {
   MSG_DONTWAIT: 0x40,
   MSG_NOSIGNAL: 0x4000,
   SOL_SOCKET: 1,
+  SCM_RIGHTS: 1,
   SCM_CREDENTIALS: 2,
   SO_TYPE: 3,
   SO_SNDBUF: 7,

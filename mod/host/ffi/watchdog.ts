@@ -66,6 +66,10 @@ export class WatchdogFile {
     return fd < 0 ? null : new WatchdogFile(libc, fd);
   }
 
+  get descriptor(): number {
+    return this.#fd;
+  }
+
   /** Returns the device's capability flags and name; null if the file is not a watchdog. */
   info(): WatchdogInfo | null {
     const bytes = new Uint8Array(INFO_BYTES);

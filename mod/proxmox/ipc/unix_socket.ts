@@ -7,6 +7,7 @@
 import { encodeText, equalBytes } from "../../base/codec/bytes.ts";
 import { HERE } from "../../host/ffi/abi.ts";
 import { addressOf, errno, openLibc } from "../../host/ffi/libc.ts";
+import { CMSGHDR, MSGHDR } from "../../host/ffi/message.ts";
 import { CStruct } from "../../host/ffi/struct.ts";
 import type { Credentials } from "./access.ts";
 
@@ -40,16 +41,6 @@ const SYMBOLS = {
 const libc = openLibc(SYMBOLS);
 
 export const UCRED = new CStruct({ pid: "i32", uid: "u32", gid: "u32" });
-export const CMSGHDR = new CStruct({ cmsg_len: "u64", cmsg_level: "i32", cmsg_type: "i32" });
-export const MSGHDR = new CStruct({
-  msg_name: "pointer",
-  msg_namelen: "u32",
-  msg_iov: "pointer",
-  msg_iovlen: "u64",
-  msg_control: "pointer",
-  msg_controllen: "u64",
-  msg_flags: "i32",
-});
 /** The size of `struct sockaddr_un`. */
 export const ADDRESS_BYTES = 110;
 

@@ -6,6 +6,7 @@
  */
 import type { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../base/time.ts";
+import { needsHolder } from "../../base/timing.ts";
 import type { Watchdog, WatchdogPort } from "../../host/ports.ts";
 import type { HostClock } from "./clock.ts";
 import type { Incarnation } from "./incarnation.ts";
@@ -32,7 +33,8 @@ export class HostWatchdog {
    * watchdog.
    */
   #opening = 0;
-  #isOpen = false;
+  /** True if a daemon has the device open, and no holder has. */
+  #closesWithDaemon = false;
   /** The timeout that the last keepalive has asked for. */
   #limitMs: Millis = Infinity;
 
@@ -59,7 +61,7 @@ export class HostWatchdog {
   arm(timeoutMs: Millis): number {
     this.#timeoutMs = timeoutMs;
     this.#limitMs = Infinity;
-    this.#isOpen = true;
+    this.#closesWithDaemon = !needsHolder(timeoutMs);
     this.#wind();
     return ++this.#opening;
   }
@@ -72,17 +74,19 @@ export class HostWatchdog {
     this.onPet(this.world.now);
   }
 
-  /** Called when a daemon has died, which closes the device if that daemon had it open. */
+  /** Called when a daemon has died, which closes the device if only that daemon had it open. */
   close(): void {
-    if (this.#isOpen && this.armed && this.world.options.watchdogPetsOnClose) this.#wind();
-    this.#isOpen = false;
+    if (this.#closesWithDaemon && this.armed && this.world.options.watchdogPetsOnClose) {
+      this.#wind();
+    }
+    this.#closesWithDaemon = false;
   }
 
   prolong(opening: number, timeoutMs: Millis): void {
     if (opening !== this.#opening || this.#timeoutMs === null) return;
     this.#timeoutMs = timeoutMs;
     this.pet(opening);
-    this.#isOpen = false;
+    this.#closesWithDaemon = false;
   }
 
   disarm(opening: number): void {

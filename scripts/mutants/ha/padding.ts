@@ -23,6 +23,15 @@ export const PADDING_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "no holder keeps the watchdog of a faster profile open",
+    file: "base/timing.ts",
+    find: "timing.fenceWaitMs < timing.fenceWaitMinMs + watchdogMs",
+    put: "timing.fenceWaitMs < timing.fenceWaitMinMs",
+    shape: PADDING,
+    only: "the holder",
+    seeds: 1,
+  },
+  {
     name: "the padding is omitted for an older node",
     file: "base/padding.ts",
     find: "boot !== null && vitals?.shortWatchdog === true",

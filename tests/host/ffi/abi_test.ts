@@ -8,6 +8,7 @@ import * as aio from "../../../mod/host/ffi/background_write.ts";
 import * as block from "../../../mod/host/ffi/block_ioctl.ts";
 import { STATUS_AT } from "../../../mod/host/ffi/clock_state.ts";
 import * as ipmi from "../../../mod/host/ffi/ipmi_device.ts";
+import { CMSGHDR, MSGHDR } from "../../../mod/host/ffi/message.ts";
 import { NVME_PASSTHRU_CMD } from "../../../mod/host/ffi/nvme_ioctl.ts";
 import * as file from "../../../mod/host/ffi/file.ts";
 import { STATVFS, STATVFS_BYTES } from "../../../mod/host/ffi/statvfs.ts";
@@ -27,6 +28,8 @@ const HEADERS = [
   "linux/ipmi.h",
   "sys/epoll.h",
   "sys/un.h",
+  "sys/wait.h",
+  "spawn.h",
 ];
 const COMPILERS: Readonly<Record<Machine, readonly string[]>> = {
   x86_64: ["x86_64-linux-gnu-gcc", ...(Deno.build.arch === "x86_64" ? ["cc"] : [])],
@@ -41,8 +44,8 @@ const PR_CALLS = {
 
 const STRUCTS = {
   "struct ucred": unix.UCRED,
-  "struct cmsghdr": unix.CMSGHDR,
-  "struct msghdr": unix.MSGHDR,
+  "struct cmsghdr": CMSGHDR,
+  "struct msghdr": MSGHDR,
   "struct sg_io_hdr": block.SG_IO_HDR,
   "struct pr_registration": block.PR_REGISTRATION,
   "struct pr_reservation": block.PR_RESERVATION,

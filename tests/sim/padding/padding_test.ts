@@ -5,6 +5,7 @@
  */
 import assert from "node:assert/strict";
 import type { Prng } from "../../../mod/base/prng.ts";
+import { timingOf } from "../../../mod/base/timing.ts";
 import type { SimNode } from "../../../mod/sim/mod.ts";
 import { commitSeed } from "../../support/seed.ts";
 import { FOR_GOOD_MS, SHAPES, Site } from "./site.ts";
@@ -56,6 +57,21 @@ Deno.test("a daemon that is killed just before the watchdog fires cannot delay t
     site.freeze(owner);
     site.killLate(owner);
     site.takeOver(owner);
+  }
+});
+
+Deno.test("the faster profiles have no padding, so the holder keeps a late kill from delaying the reset", () => {
+  for (const profile of ["fast", "quiet"] as const) {
+    const { leaseMs, beatMs } = timingOf(profile);
+    for (let frozenMs = 0; frozenMs < leaseMs; frozenMs += 2 * beatMs) {
+      const site = new Site(frozenMs, THREE, profile);
+      const owner = site.start({ padding: true });
+      site.cut(owner, "both");
+      site.pass(frozenMs);
+      site.freeze(owner);
+      site.killLate(owner);
+      site.takeOver(owner);
+    }
   }
 });
 

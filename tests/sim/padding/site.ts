@@ -1,8 +1,9 @@
-/** A simulated `standard` cluster with one service, whose nodes may run an older version. @module */
+/** A simulated cluster with one service, whose nodes may run an older version. @module */
 import assert from "node:assert/strict";
 import { PADDING_FILE, PADDING_OFF } from "../../../mod/base/padding.ts";
 import { type NodeId, resourceId } from "../../../mod/base/id.ts";
 import type { Instant, Millis } from "../../../mod/base/time.ts";
+import type { ProfileName } from "../../../mod/base/timing.ts";
 import { NodeCore, type NodeOptions } from "../../../mod/node/mod.ts";
 import { Admin } from "../../../mod/sim/admin.ts";
 import { Checks, SimCluster, type SimNode } from "../../../mod/sim/mod.ts";
@@ -30,9 +31,9 @@ export class Site {
   readonly #stuck = new Set<SimNode>();
   readonly #admin: Admin;
 
-  constructor(seed: number, shape: Shape) {
+  constructor(seed: number, shape: Shape, profile: ProfileName = "standard") {
     this.cluster = new SimCluster(seed, {
-      shape: { ...shape, profile: "standard" },
+      shape: { ...shape, profile },
       options: { watchdogPetsOnClose: true, processStartFails: 0 },
       makeCore: (options, now) => this.#coreOf(options, now),
       events: {

@@ -21,7 +21,7 @@ const ROOT = "pentad";
 const DEPTH_MAX = 8;
 
 /** The group of the programs that the daemon starts and does not track, such as health checks. */
-const UNTRACKED = `/sys/fs/cgroup/${ROOT}/untracked`;
+export const UNTRACKED = `/sys/fs/cgroup/${ROOT}/untracked`;
 
 /**
  * Shell commands with which such a program gives up the daemon's privileges: the exemption from the

@@ -19,6 +19,8 @@ export interface RunPaths {
   readonly keeperLock: string;
   readonly keeperPid: string;
   readonly keeperLog: string;
+  /** The process that keeps the watchdog device open; see `watchdog/holder.ts`. */
+  readonly holderPid: string;
   readonly records: string;
   readonly logs: string;
   /** Directory with the stages of resources; see `stage_records.ts`. */
@@ -41,6 +43,7 @@ export function runPaths(folder: string): RunPaths {
     keeperLock: `${folder}/keeper.lock`,
     keeperPid: `${folder}/keeper.pid`,
     keeperLog: `${folder}/keeper.log`,
+    holderPid: `${folder}/holder.pid`,
     records: `${folder}/resources.json`,
     logs: `${folder}/logs`,
     stages: `${folder}/stages`,

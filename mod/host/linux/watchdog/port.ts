@@ -23,7 +23,7 @@ import type { Watchdog, WatchdogPort } from "../../ports.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 import { readableNames, readableValue } from "../fs/readable.ts";
 import { WatchdogOrders } from "./watchdog_orders.ts";
-import type { WatchdogNews, WatchdogStart } from "./watchdog_worker.ts";
+import type { WatchdogNews, WatchdogOptions, WatchdogStart } from "./watchdog_worker.ts";
 
 type Done = (watchdog: Watchdog | null, why?: string) => void;
 
@@ -67,14 +67,10 @@ const device: Device = {
 
 /** Arms a watchdog device on this host. */
 export class DeviceWatchdogPort implements WatchdogPort {
-  readonly #softdog: boolean;
+  readonly #options: WatchdogOptions;
 
-  /**
-   * `softdog` specifies whether the kernel's software watchdog may be loaded if the host has no
-   * other watchdog.
-   */
-  constructor({ softdog }: { readonly softdog: boolean }) {
-    this.#softdog = softdog;
+  constructor(options: WatchdogOptions) {
+    this.#options = options;
   }
 
   open(timeoutMs: Millis, done: Done): void {
@@ -172,7 +168,7 @@ export class DeviceWatchdogPort implements WatchdogPort {
       event.preventDefault();
       answer(null, `the watchdog thread failed: ${event.message}`);
     };
-    const message: WatchdogStart = { timeoutMs, softdog: this.#softdog, orders: orders.shared };
+    const message: WatchdogStart = { ...this.#options, timeoutMs, orders: orders.shared };
     worker.postMessage(message);
   }
 }

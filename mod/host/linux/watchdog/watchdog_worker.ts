@@ -9,18 +9,25 @@ import { instant, type Millis } from "../../../base/time.ts";
 import { RESTART_MS } from "../../../base/timing.ts";
 import { boottime } from "../../ffi/pidfd.ts";
 import { WatchdogFile } from "../../ffi/watchdog.ts";
+import { Holder } from "./holder.ts";
 import { loadSoftdog } from "./softdog.ts";
 import { unstoppable, watchdogDevices, watchdogsBelow } from "./watchdog_choice.ts";
 import { Countdown, lengthen } from "./watchdog_countdown.ts";
 import { fitIdentityOf } from "./watchdog_fitness.ts";
 import { WatchdogOrders } from "./watchdog_orders.ts";
 
-/** The message that makes the thread open a device. With orders that have ended, it is a probe. */
-export interface WatchdogStart {
-  readonly orders: SharedArrayBuffer;
-  readonly timeoutMs: Millis;
+/** What is the same for every device of a daemon. */
+export interface WatchdogOptions {
   /** Whether `softdog` may be loaded if no device is suitable and no other program holds one. */
   readonly softdog: boolean;
+  /** The file that names the holder (`holder.ts`). */
+  readonly holderPid: string;
+}
+
+/** The message that makes the thread open a device. With orders that have ended, it is a probe. */
+export interface WatchdogStart extends WatchdogOptions {
+  readonly orders: SharedArrayBuffer;
+  readonly timeoutMs: Millis;
 }
 
 /**
@@ -48,12 +55,18 @@ const FORBIDDEN = 'the host has no hardware watchdog, and the settings contain "
 const scope = globalThis as unknown as WorkerScope;
 
 scope.onmessage = async ({ data }) => {
-  const why = await work(data);
+  const holder = new Holder(data.holderPid);
+  await holder.endPredecessor();
+  const why = await work(data, holder);
+  holder.end();
   scope.postMessage(why === null ? { news: "closed" } : { news: "none", why });
 };
 
 /** Operates a device until it is closed. Returns why there is none; null if there was one. */
-async function work({ orders: shared, timeoutMs, softdog }: WatchdogStart): Promise<string | null> {
+async function work(
+  { orders: shared, timeoutMs, softdog }: WatchdogStart,
+  holder: Holder,
+): Promise<string | null> {
   const orders = new WatchdogOrders(shared);
   const seconds = Math.floor(timeoutMs / 1000);
   const devices = watchdogDevices(timeoutMs);
@@ -63,12 +76,12 @@ async function work({ orders: shared, timeoutMs, softdog }: WatchdogStart): Prom
     scope.postMessage({ news: "armed", identity });
     return null;
   }
-  const end = useFirst(devices, seconds, orders);
+  const end = useFirst(devices, seconds, orders, holder);
   if (end === "used") return null;
   const why = end !== null ? end : softdog ? await loadSoftdog() : FORBIDDEN;
   if (why === null) {
     const loaded = watchdogDevices(timeoutMs).filter((path) => !devices.includes(path));
-    if (useFirst(loaded, seconds, orders) === "used") return null;
+    if (useFirst(loaded, seconds, orders, holder) === "used") return null;
   }
   return why ?? "softdog is loaded, but its device is unsuitable";
 }
@@ -82,15 +95,18 @@ function useFirst(
   paths: readonly string[],
   seconds: number,
   orders: WatchdogOrders,
+  holder: Holder,
 ): "used" | string | null {
   let held: string | null = null;
   for (const path of paths) {
+    // Once the device counts down, this thread must not wait for a disk.
+    if (!orders.ended) holder.prepare(seconds);
     const file = WatchdogFile.open(path);
     if (file === null) {
       held ??= `"${path}" cannot be opened: another program is using the watchdog`;
       continue;
     }
-    if (operate(file, seconds, orders)) return "used";
+    if (operate(file, seconds, orders, holder)) return "used";
   }
   return held;
 }
@@ -99,15 +115,23 @@ function useFirst(
  * Operates a device until it is disarmed, and closes it. Returns false if the device proved
  * unsuitable and has been stopped; the caller can then try the next one.
  */
-function operate(file: WatchdogFile, seconds: number, orders: WatchdogOrders): boolean {
+function operate(
+  file: WatchdogFile,
+  seconds: number,
+  orders: WatchdogOrders,
+  holder: Holder,
+): boolean {
   let timeout = seconds;
   for (;;) {
+    const keepHeld = () => orders.ended ? undefined : holder.keep(file, timeout);
+    keepHeld();
     const identity = arm(file, timeout);
     const isArmed = identity !== null;
     if (isArmed) {
       scope.postMessage({ news: "armed", identity });
-      serve(orders, new Countdown(file, boottime, timeout));
+      serve(orders, new Countdown(file, boottime, timeout), keepHeld);
     }
+    holder.end();
     if (orders.isProlonged) {
       lengthen(file, orders.seconds);
       // Closing it only when the daemon exits would restart the countdown at that later time.
@@ -138,12 +162,13 @@ function arm(file: WatchdogFile, seconds: number): string | null {
   return set !== null && set >= 1 && set <= seconds && file.keepAlive() ? identity : null;
 }
 
-function serve(orders: WatchdogOrders, countdown: Countdown): void {
+function serve(orders: WatchdogOrders, countdown: Countdown, keepHeld: () => void): void {
   for (let seen = 0; !orders.ended;) {
     const turn = orders.await(seen, Infinity);
     if (turn === seen || orders.ended) continue;
     seen = turn;
     countdown.restart(instant(orders.decidedAt), () => orders.turn !== seen, orders.limit);
+    keepHeld();
   }
 }
 
