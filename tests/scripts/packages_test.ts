@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { gunzipSync } from "node:zlib";
 import { packagesOf } from "../../scripts/build/packages/packages.ts";
+import { safeRestart } from "../../scripts/build/packages/restart.ts";
 import { TARGETS } from "../../scripts/build/target.ts";
 
 /** How each distribution names an architecture. */
@@ -42,3 +43,16 @@ for (const { machine } of TARGETS) {
     assert.deepEqual(make(machine), made);
   });
 }
+
+Deno.test("a package restarts the daemon only if the disarming has succeeded, and never fails", () => {
+  const script = safeRestart("echo restart", "").replaceAll("/usr/bin/pentad", "pentad");
+  for (const code of [0, 1]) {
+    const { success, stdout, stderr } = new Deno.Command("sh", {
+      args: ["-ec", `pentad() { echo "$2"; return ${code}; }\n${script}`],
+    }).outputSync();
+    const [steps = "", said = ""] = [stdout, stderr].map((each) => new TextDecoder().decode(each));
+    assert.ok(success);
+    assert.equal(steps, `--before-restart\n${code === 0 ? "restart\n" : ""}--after-restart\n`);
+    assert.equal(said.includes("install.not-restarted"), code !== 0);
+  }
+});

@@ -80,6 +80,13 @@ export const INSTALL_PROBLEMS = {
     status: 500,
     exit: EXIT.failed,
   },
+  "install.not-restarted": {
+    title: "Cannot restart the daemon safely",
+    remedy: "the package is installed; once pentad status shows all nodes online, run " +
+      "pentad ha disarm --wait 60 && systemctl restart pentad && pentad ha arm",
+    status: 500,
+    exit: EXIT.failed,
+  },
   "install.not-all": {
     title: "Cannot upgrade the next node now",
     remedy: "fix the reported problem and rerun the command; it resumes where it left off",

@@ -116,6 +116,11 @@ export const OTHERS: Explanations = {
     "the service exists but is not running",
     "incorrect settings, a port that is in use, or a missing library",
   ],
+  "install.not-restarted": [
+    "the new version is installed, but the daemon still runs the old one; a restart while HA is " +
+    "armed could reset this host",
+    "the cluster lost its quorum, or a node did not stop its watchdog in time",
+  ],
   "install.not-all": [
     "some nodes have the new version and the others still have the old one; the two versions " +
     "work together",

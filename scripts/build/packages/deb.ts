@@ -15,6 +15,7 @@ import {
   type PackageParts,
   SUMMARY,
 } from "./content.ts";
+import { safeRestart } from "./restart.ts";
 
 /** Debian's names of the architectures. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: "amd64", aarch64: "arm64" };
@@ -44,9 +45,7 @@ if [ "$1" = configure ]; then
   if [ -d /run/systemd/system ]; then
     systemctl --system daemon-reload > /dev/null || true
     if [ -n "$2" ]; then
-      /usr/bin/pentad install --before-restart || true
-      deb-systemd-invoke restart pentad.service > /dev/null || true
-      /usr/bin/pentad install --after-restart || true
+${safeRestart("deb-systemd-invoke restart pentad.service > /dev/null", "      ")}
       deb-systemd-invoke try-restart pentad-witness.service > /dev/null || true
     else
       deb-systemd-invoke start pentad.service > /dev/null || true

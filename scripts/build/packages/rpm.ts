@@ -19,6 +19,7 @@ import {
   type PackageParts,
   SUMMARY,
 } from "./content.ts";
+import { safeRestart } from "./restart.ts";
 
 /** Flags of a file that is documentation, and of one that is a licence. */
 const [DOCUMENT, LICENCE_TEXT] = [2, 128];
@@ -56,9 +57,8 @@ const SCRIPTS = {
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || :
   if [ "$1" -gt 1 ]; then
-    /usr/bin/pentad install --before-restart || :
-    systemctl try-restart pentad.service pentad-witness.service || :
-    /usr/bin/pentad install --after-restart || :
+${safeRestart("systemctl try-restart pentad.service", "    ")}
+    systemctl try-restart pentad-witness.service || :
   else systemctl enable --now pentad.service || :
   fi
 fi
