@@ -14,6 +14,11 @@ export const MEMORY_MIB = 2048;
 /** The disk's speed in each direction. */
 export const DISK_MIB_S = 40;
 const DISK_BYTES = 4096 * MIB;
+/**
+ * Two control groups of equal weight, like systemd's system.slice and machine.slice. Without them,
+ * the nice values of three daemons would add up against each single neighbour, as on no real host.
+ */
+const SLICES = ["nodes", "neighbours"] as const;
 /** Takes the control groups to enter, separated by spaces, and then the command. */
 const ENTER = 'for group in $0; do echo $$ > "$group/cgroup.procs" || exit; done; exec "$@"';
 
@@ -50,7 +55,10 @@ export class Confinement {
     Deno.writeTextFileSync(`${this.#groupOf("memory")}/memory.${file}`, String(bytes));
     // Other work on this machine must not take most of the one processor.
     const [weight, usual] = this.#isUnified ? ["weight", 100] : ["shares", 1024];
-    Deno.writeTextFileSync(`${this.#groupOf("cpu")}/cpu.${weight}`, String(4 * usual));
+    Deno.writeTextFileSync(`${this.#groupOf("cpu")}/cpu.${weight}`, String(16 * usual));
+    const cpu = this.#groupOf("cpu");
+    if (this.#isUnified) Deno.writeTextFileSync(`${cpu}/cgroup.subtree_control`, "+cpu");
+    for (const slice of SLICES) this.#make(`${cpu}/${slice}`);
   }
 
   /** Slows the disk down, which the set-up need not wait for. */
@@ -63,8 +71,11 @@ export class Confinement {
   }
 
   /** Returns a command prefix that confines a command. Each systemd needs a `member` of its own. */
-  prefix(member: string): readonly string[] {
-    const groups = this.#isUnified ? [this.#make(`${this.#groupOf("")}/${member}`)] : this.#made;
+  prefix(slice: typeof SLICES[number], member: string = slice): readonly string[] {
+    const cpu = `${this.#groupOf("cpu")}/${slice}`;
+    const groups = this.#isUnified
+      ? [this.#make(`${cpu}/${member}`)]
+      : [cpu, this.#groupOf("memory"), this.#groupOf("blkio")];
     const processor = String(navigator.hardwareConcurrency - 1);
     return ["sh", "-c", ENTER, groups.join(" "), "taskset", "--cpu-list", processor];
   }

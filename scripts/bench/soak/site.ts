@@ -39,7 +39,7 @@ export class Site {
     for (const [at, name] of NODES.entries()) {
       const disk = `${confinement.disk}/${name}`;
       Deno.mkdirSync(disk);
-      const prefix = [...confinement.prefix(name), ...network.prefix(at)];
+      const prefix = [...confinement.prefix("nodes", name), ...network.prefix(at)];
       this.#hosts.push(await SystemdHost.make({ given: this.#given, disk, network: prefix }));
       await this.#install(at, network.address(at));
     }
