@@ -19,7 +19,14 @@ import type { StartSpec } from "../agents/agent_driver.ts";
 import type { Arrival } from "../agents/migration.ts";
 import type { OwnChecks } from "../checks/own_checks.ts";
 import { type HaContext, isTold } from "../context.ts";
-import { freshLocal, isDown, isGuestRoom, type Local, reportedState } from "./local_resource.ts";
+import {
+  freshLocal,
+  isDown,
+  isGuestRoom,
+  isServing,
+  type Local,
+  reportedState,
+} from "./local_resource.ts";
 import { type Machines, vmidOf } from "../files/vm_definitions.ts";
 import { Migrations } from "./migrations.ts";
 import { hasLeft, isSending, Transfers } from "./transfers.ts";
@@ -223,7 +230,7 @@ export class Agent {
   /** True if the resource has been healthy for at least {@link STEADY_MS}. */
   isSteady(id: ResourceId): boolean {
     const local = this.#locals.get(id);
-    return local?.state === "running" && local.isUp && this.#context.now - local.since >= STEADY_MS;
+    return local !== undefined && isServing(local) && this.#context.now - local.since >= STEADY_MS;
   }
 
   onListed(listed: Extract<HaEvent, { readonly kind: "listed" }>): void {

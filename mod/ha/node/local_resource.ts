@@ -192,3 +192,8 @@ export function isDown({ state }: Local): boolean {
 export function isGuestRoom({ state }: Local): boolean {
   return state === "arriving" || state === "arrived";
 }
+
+/** True if the resource runs, and has finished starting. */
+export function isServing({ state, isUp }: Local): boolean {
+  return state === "running" && isUp;
+}

@@ -15,7 +15,7 @@ import type { ManagerStatus, ServiceEntry } from "../files/manager_status.ts";
 import type { Definitions, Resource } from "../files/resources.ts";
 import { kindOfAction } from "../kinds.ts";
 import type { RuleBook } from "../rules/lookup.ts";
-import type { Local } from "./local_resource.ts";
+import { isServing, type Local } from "./local_resource.ts";
 
 /** Maximum number of resources that a node prepares for at a time. */
 const PREPARATIONS_MAX = 32;
@@ -148,8 +148,4 @@ const NONE: ReadonlyMap<ResourceId, ServiceEntry> = new Map();
 function prepareMsOf(resource: Resource | undefined): Millis {
   if (resource === undefined) return 0;
   return kindOfAction(resource.action).prepareMs?.(resource.action) ?? 0;
-}
-
-function isServing({ state, isUp }: Local): boolean {
-  return state === "running" && isUp;
 }

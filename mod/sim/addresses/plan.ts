@@ -3,6 +3,7 @@ import { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../base/time.ts";
 import { type ProfileName, type Timing, timingOf } from "../../base/timing.ts";
 import type { ClusterShape } from "../cluster.ts";
+import { pick } from "../pick.ts";
 
 /** What happens first, while all is well. Only `power` may cost the holder its address. */
 export type Trial = "power" | "restart" | "crash" | "pause" | "peer" | "disarmed";
@@ -116,8 +117,4 @@ function drawStorm(prng: Prng, { nodes }: ClusterShape, timing: Timing): Storm {
     aside: pick(prng, ["none", "none", "none", "crash", "pause", "power"]),
     asideAtMs: upTo(addressGoneMs),
   };
-}
-
-function pick<const T>(prng: Prng, items: readonly T[]): T {
-  return items[prng.u32() % items.length] as T;
 }

@@ -2,6 +2,7 @@
 import { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../base/time.ts";
 import type { ClusterShape } from "../cluster.ts";
+import { pick } from "../pick.ts";
 
 /** Something that happens while the cluster is otherwise calm. Lists have one value for each node. */
 export type Episode =
@@ -119,8 +120,4 @@ function drawEpisodes(prng: Prng, check: HealthPlan["check"], nodes: readonly nu
     { kind: "failure" },
     { kind: "flapping", rhythms: nodes.map(() => prng.chance(0.7) ? rhythm() : null) },
   ];
-}
-
-function pick<T>(prng: Prng, items: readonly T[]): T {
-  return items[prng.u32() % items.length] as T;
 }

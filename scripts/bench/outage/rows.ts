@@ -5,7 +5,7 @@ export type Topology = typeof TOPOLOGIES[number];
 export type Service = "address" | "postgresql" | "web";
 export type Fault = "power cut" | "server killed" | "planned move";
 export type Peer = "keepalived" | "patroni" | "pacemaker";
-/** A product with its settings. The first four are pentad, and `release` is its last release. */
+/** A product with its settings: pentad in three set-ups, its last release, or a peer. */
 export type Contender = "standard" | "fast" | "unpadded" | "release" | Peer | `${Peer}-tuned`;
 
 /** A service and what happens to it. */

@@ -49,7 +49,7 @@ export class Observer {
       .pipeThrough(new TextLineStream());
     for await (const line of lines) {
       const { address, mac, at } = JSON.parse(line) as Answer;
-      // The last byte of a lab host's hardware address is its number.
+      // A lab host's MAC address ends in the host's number.
       const host = `h${Number.parseInt(mac.slice(-2), 16)}`;
       const turns = this.#turns.get(address) ?? [];
       this.#turns.set(address, turns);

@@ -96,7 +96,7 @@ export class MemoryWatch {
     return this.#rested >= REST_CHECKS;
   }
 
-  /** Called instead of {@link look} when nothing may be released, so that the wait starts anew. */
+  /** Called instead of {@link look} when nothing may be released, so that the wait starts again. */
   interrupt(): void {
     this.#rested = 0;
   }
