@@ -10,6 +10,11 @@ import { Turns } from "./turns.ts";
 
 /** Each cluster that waits, with its client, takes about 4 % of a processor. */
 const SITES_PER_PROCESSOR = 9;
+/**
+ * A cluster of databases counts as this many. Its former writer recovers and is rewound after each
+ * fault, which would slow the takeovers of the others.
+ */
+const DATABASE_SITES = 4;
 const LOG_LINES = 25;
 
 export interface RunOptions {
@@ -57,8 +62,11 @@ export class Run {
     );
     const shares = Map.groupBy(phases, (_, at) => at % clusters).values();
     const rounds: Round[] = [];
+    const places = cell.scene.service === "postgresql" ? DATABASE_SITES : 1;
     await Promise.all(
-      shares.map((share) => this.#sites.shared(() => this.#measureSite(cell, share, rounds))),
+      shares.map((share) =>
+        this.#sites.shared(() => this.#measureSite(cell, share, rounds), places)
+      ),
     );
     return { cell, rounds, hasFailed: rounds.length < count };
   }

@@ -10,9 +10,9 @@ export class Turns {
     this.#places = places;
   }
 
-  /** Runs `task` once a place is free. */
-  shared<T>(task: () => Promise<T>): Promise<T> {
-    return this.#run(1, task);
+  /** Runs `task` once there are enough free places. */
+  shared<T>(task: () => Promise<T>, places = 1): Promise<T> {
+    return this.#run(places, task);
   }
 
   /** Runs `task` while no other one runs. */

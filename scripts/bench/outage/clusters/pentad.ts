@@ -50,10 +50,13 @@ export class PentadCluster implements Cluster {
     for (const node of others) {
       const ticket = await this.#run(first, "join", "ticket", "new", "-q");
       await this.#run(node, "join", "--ticket", ticket);
-      await eventually(`${node.name} votes`, async () => {
-        const { config, nodes } = await statusOf(node);
-        return config.writable && nodes.some(({ self, role }) => self && role === "voter");
-      }, 100);
+      for (const each of [node, first]) {
+        await eventually(`${each.name} counts the vote of ${node.name}`, async () => {
+          const { config, nodes } = await statusOf(each);
+          const joined = nodes.find(({ name }) => name === node.name);
+          return config.writable && joined?.role === "voter" && joined.state === "online";
+        }, 100);
+      }
     }
     if (witness !== null) await this.#addWitness(witness);
     await this.#run(first, ...await this.#prepareService());
