@@ -280,9 +280,22 @@ async function heard(cli: JoinWork["cli"], self: string): Promise<StatusDocument
     const { nodes } = await cli.client.get<StatusDocument>("/v1/status");
     const others = nodes.filter(({ name }) => name !== self);
     const isWhole = ({ links }: { readonly links: string }) => new Set(links.split("/")).size === 1;
-    if (others.every(isWhole) || performance.now() >= end) return others;
+    const isDone = others.every(isWhole) && await isCounted(cli, nodes);
+    if (isDone || performance.now() >= end) return others;
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }
+}
+
+/**
+ * True if the other members report that this node is online. Until then, the first node of a pair
+ * lacks its vote, and would refuse the command that follows the join.
+ */
+async function isCounted(cli: JoinWork["cli"], nodes: StatusDocument["nodes"]): Promise<boolean> {
+  const own = nodes.find(({ self }) => self)?.id;
+  const { view } = await cli.client.get<{ view: { peers: { online: number[] }[] } }>(
+    "/v1/heartbeat",
+  );
+  return view.peers.every(({ online }) => online.some((id) => id === own));
 }
 
 /**
