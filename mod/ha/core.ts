@@ -735,6 +735,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     const { until } = this.#lease;
     this.#context.tell({ fact: "ha.guard", state: "lapsed", until, because });
     this.#barrierTag = null;
+    this.#manager.onLapse();
     this.#reports.tellVitals();
   }
 

@@ -46,6 +46,17 @@ export class LeaselessNodes {
     this.#losses.set(node, [...before, now].slice(-UNSTEADY.times));
   }
 
+  /**
+   * Called when this node's own lease has ended. The others may well have kept theirs: if they have
+   * fallen silent since `since`, or do so next, that is not held against them.
+   */
+  excuse(since: Instant): void {
+    this.#holders.clear();
+    for (const [node, losses] of this.#losses) {
+      this.#losses.set(node, losses.filter((at) => at < since));
+    }
+  }
+
   /** True if the node keeps losing its lease, for example because of a loose cable. */
   isUnsteady(node: NodeId, now: Instant): boolean {
     const [first, ...later] = this.#losses.get(node) ?? [];

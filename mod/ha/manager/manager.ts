@@ -151,6 +151,12 @@ export class Manager {
     } else if (!this.#downAt.has(health.node)) this.#downAt.set(health.node, this.#context.now);
   }
 
+  /** Called when this node's own lease has expired. */
+  onLapse(): void {
+    const { now, timing } = this.#context;
+    this.#leaseless.excuse(after(now, -timing.leaseMs));
+  }
+
   /** Records whether this node itself holds no lease although it hears from a majority. */
   noteLease(isLeaseless: boolean): void {
     const { self, now } = this.#context;

@@ -412,3 +412,17 @@ Deno.test("users are told that an address does not wait for the watchdog, unless
   const [silent] = stage.status("nodeB").nodes;
   assert.match(silent ? whenTaken(silent) : "", /^within 3 s \(ip:10.9.0.1 within 2 s\)$/);
 });
+
+Deno.test("a node that keeps being cut off does not blame the others", () => {
+  const stage = new Stage(1, { nodes: 3, resources: { [WEB]: {} }, rules: PREFERENCE });
+  const { network } = stage.cluster.site;
+  for (let cuts = 0; cuts < 3; cuts++) {
+    network.partition([[0, 1], [2]]);
+    stage.run(3000);
+    network.heal();
+    stage.run(3000);
+  }
+  for (const { name } of stage.cluster.nodes) {
+    assert.equal(stage.status(name).resources[0]?.protection?.takeover_node, "nodeB", name);
+  }
+});
