@@ -4,6 +4,7 @@ import type { Incident, TimedEvent } from "./incident.ts";
 
 /** Matches the duration of a takeover phase in an event's text, such as `fence=1.5s`. */
 const PHASE = /\b(?:detect|fence|claim|start)=[\d.]+s/g;
+const PROOF = /\bproof=\w+/;
 
 /** The parts of an incident summary; each is empty if there is nothing to report. */
 export interface Summary {
@@ -16,14 +17,23 @@ export function summaryOf({ events, cause }: Incident): Summary {
   const moved = events.filter(({ code }) => code === "ha.takeover").flatMap(({ args }) => {
     return typeof args.id === "string" ? [`${args.id} from ${args.from} to ${args.node}`] : [];
   });
-  const phases = events.findLast(({ code }) => code === "ha.takeover")?.text.match(PHASE) ?? [];
   return {
     // If the incident was caused by a known host failure, report that failure rather than guess
     // that the network has failed.
     because: (depthOf(cause.code) === "host" ? null : lostAll(events)) ?? causeText(cause),
     moved: [...new Set(moved)].join(", "),
-    phases: phases.join(", ").replaceAll("=", " "),
+    phases: phasesOf(events),
   };
+}
+
+/** The phases of the last takeover. Names its resource if others had a different proof. */
+function phasesOf(events: readonly TimedEvent[]): string {
+  const takeovers = events.filter(({ code }) => code === "ha.takeover");
+  const last = takeovers.at(-1);
+  const phases = last?.text.match(PHASE)?.join(", ").replaceAll("=", " ") ?? "";
+  const proofs = new Set(takeovers.flatMap(({ text }) => text.match(PROOF) ?? []));
+  if (proofs.size < 2 || phases === "") return phases;
+  return `${phases} for ${last?.args.id}; others had an earlier proof`;
 }
 
 /**

@@ -39,6 +39,22 @@ Deno.test("a takeover a minute after the silence belongs to the same incident", 
   assert.ok(!isAbout(incident, "exec:we") && !isAbout(incident, "node"));
 });
 
+Deno.test("the phases name their resource if another one had an earlier proof", () => {
+  const phasesWith = (proof: string) => {
+    const [incident] = incidentsIn(events(
+      [0, "heartbeat.silent", { node: "nodeA" }],
+      [6, "ha.takeover", { id: "ip:front", how: `proof=${proof}, detect=6s fence=5s` }],
+      [54, "ha.takeover", { id: "exec:web", how: "proof=wait, detect=6s fence=54s" }],
+    ));
+    return incident && summaryOf(incident).phases;
+  };
+  assert.equal(phasesWith("wait"), "detect 6s, fence 54s");
+  assert.equal(
+    phasesWith("expiry"),
+    "detect 6s, fence 54s for exec:web; others had an earlier proof",
+  );
+});
+
 Deno.test("the cause is the most fundamental event, not the first one noticed", () => {
   const found = causes(events(
     [1, "heartbeat.isolated"],

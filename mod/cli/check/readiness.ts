@@ -241,7 +241,7 @@ function ofFile(here: Installed, next: NextProgram): Finding[] {
       : next.version === here.version
       ? well(
         "file",
-        `the file is pentad ${next.version}, but a different build from the one in use`,
+        `the file is pentad ${next.version}, like the version in use, but is not the installed file`,
       )
       : well("file", `the file is pentad ${next.version}; version ${here.version} is in use`),
     fault === null
