@@ -6,8 +6,8 @@
  */
 import type { StatusDocument } from "../../../mod/node/view.ts";
 import { type Ran, until } from "../../../scripts/lab/shell.ts";
-import { MAKE_MARIADB, mariadbSettings } from "../../daemon/databases/mariadb_world.ts";
 import { BIN } from "../../daemon/databases/postgresql_world.ts";
+import { pause } from "../../support/local_cluster.ts";
 import { shellBlocks } from "../../support/manual.ts";
 import { fingerprint, letIn } from "../../support/ssh_roots.ts";
 import { BEGIN_SECONDS, isWhole } from "../forming.ts";
@@ -33,16 +33,8 @@ printf '%s\\n' 'auth sufficient pam_rootok.so' 'session required pam_permit.so' 
 : >/etc/pam.d/other`;
 /** An agent's check takes a lab host seconds. */
 const PATIENCE = { monitor_interval: 120, monitor_timeout: 120, start_timeout: BEGIN_SECONDS };
-const BOOKS = "/disk/mariadb";
-/** Creates a small database that clients may write to, and puts it where the other host finds it. */
-const MAKE_BOOKS = `mkdir ${BOOKS} ${BOOKS}/data; cd ${BOOKS}; chown mysql: . data
-cat >my.cnf <<'EOT'\n${mariadbSettings(["bind-address=0.0.0.0"])}\nEOT
-set -- ${BOOKS}; ${MAKE_MARIADB}
-tar -cf /lab/mariadb.tar .`;
-const BOOKS_PARAMETERS = `config=${BOOKS}/my.cnf datadir=${BOOKS}/data log=${BOOKS}/log \
-  pid=/run/mysqld/pid socket=/run/mysqld/socket replication_user=replica`;
-const LEDGER = `create database books; create table books.ledger (id int);
-  create user clerk; grant all on books.* to clerk`;
+/** A host that has rebooted recovers and rewinds its database first. */
+const COPY_SECONDS = 2 * BEGIN_SECONDS;
 
 export class Shop {
   readonly machines: Machines;
@@ -85,7 +77,7 @@ export class Shop {
     await this.#form();
     await this.#addDisk();
     await this.run(0, add);
-    await machines.node(0).ask("PATCH", "/v1/ha/resources/ocf:shop", PATIENCE);
+    await machines.node(0).ask("PATCH", "/v1/ha/resources/ocf:shop", PATIENCE, BEGIN_SECONDS);
   }
 
   async #form(): Promise<void> {
@@ -113,35 +105,25 @@ export class Shop {
     await this.run(nodeOf(status, "disk:data") === node.name ? 0 : 1, "mkfs.ext4 -q /dev/drbd200");
     const params = `device=/dev/drbd200 directory=${FILES} fstype=ext4`;
     const files = { id: "ocf:files", agent: "heartbeat:Filesystem", params, state: "stopped" };
-    await node.ask("POST", "/v1/ha/resources", { ...files, ...PATIENCE });
+    await node.ask("POST", "/v1/ha/resources", { ...files, ...PATIENCE }, BEGIN_SECONDS);
     const resources = ["disk:data", files.id];
     const rules = [
       { id: "data", kind: "resource-affinity", resources, affinity: "positive" },
       { id: "data-first", kind: "ordering", resources, strict: true },
     ];
-    for (const rule of rules) await node.ask("POST", "/v1/ha/rules", rule);
-    await node.ask("PATCH", `/v1/ha/resources/${files.id}`, { state: "started" });
-  }
-
-  /** Adds MariaDB as the database `books`. */
-  async addMariaDb(): Promise<void> {
-    await this.run(0, MAKE_BOOKS);
-    await this.run(1, `mkdir ${BOOKS}; tar -xf /lab/mariadb.tar -C ${BOOKS}; sync`);
-    const add = "pentad database add books --agent heartbeat:mariadb --on h1,h2";
-    await this.run(0, `${add} --param ${BOOKS_PARAMETERS}`);
-    await this.machines.node(0).ask("PATCH", "/v1/ha/resources/ocf:books", PATIENCE);
-    await this.run(0, `mariadb -S /run/mysqld/socket -e "${LEDGER}"`);
+    for (const rule of rules) await node.ask("POST", "/v1/ha/rules", rule, BEGIN_SECONDS);
+    await node.ask("PATCH", `/v1/ha/resources/${files.id}`, { state: "started" }, BEGIN_SECONDS);
   }
 
   /** Moves these resources to PostgreSQL's writer; returns the index of that machine. */
   async gather(ids: readonly string[]): Promise<number> {
     await this.untilProtected();
-    const status = await this.machines.node(0).mustStatus();
+    const status = await this.machines.node(0).until("it answers", () => true, BEGIN_SECONDS);
     const at = nodeOf(status, "ocf:shop") === this.machines.node(0).name ? 0 : 1;
     const node = this.machines.node(at);
     const away = ids.filter((id) => nodeOf(status, id) !== node.name);
     for (const id of away) {
-      await node.ask("POST", `/v1/ha/resources/${id}/migrate`, { node: node.name });
+      await node.ask("POST", `/v1/ha/resources/${id}/migrate`, { node: node.name }, BEGIN_SECONDS);
     }
     await this.untilOn(node, ids);
     if (away.length > 0) await this.untilProtected();
@@ -151,11 +133,12 @@ export class Shop {
   /** Waits until all resources run, each node has every copy, and the witness votes. */
   async untilProtected(): Promise<void> {
     for (const node of this.machines.nodes.slice(0, 2)) {
-      const status = await node.until("both nodes have all data", isProtected, BEGIN_SECONDS);
+      const status = await node.until("both nodes have all data", isProtected, COPY_SECONDS, rest);
       const server = this.machines.nodes.find(({ name }) => name === nodeOf(status, "ocf:files"));
       this.customer.fileServer = server?.host ?? null;
       await until("the witness counts", BEGIN_SECONDS, async () => {
-        return (await node.ask("GET", "/v1/storage/witness")).votes === true;
+        const { votes } = await node.ask("GET", "/v1/storage/witness", undefined, BEGIN_SECONDS);
+        return votes === true;
       });
     }
   }
@@ -169,6 +152,11 @@ export class Shop {
     );
     this.customer.fileServer = node.host;
   }
+}
+
+/** Frequent requests for the status take the processor that a lab host needs to catch up. */
+function rest(): Promise<void> {
+  return pause(1000);
 }
 
 function nodeOf({ resources }: StatusDocument, id: string): string | null {

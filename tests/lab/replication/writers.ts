@@ -8,52 +8,50 @@ import type { LabHost } from "../../../scripts/lab/host.ts";
 import type { Lab } from "../../../scripts/lab/lab.ts";
 import { ran } from "../../../scripts/lab/shell.ts";
 import { pause } from "../../support/local_cluster.ts";
-import { promised } from "../../support/promised.ts";
-import { FILES } from "./customer.ts";
+import { FILES } from "../replace/customer.ts";
 
 const WRITE_PAUSE_MS = 250;
-/** Each connection costs a lab host a process, and a host that is not the writer refuses them all. */
-const CONNECT_PAUSE_MS = 1500;
+const REFUSED_PAUSE_MS = 1000;
+/** Each connection costs a lab host a process, so a session outlasts a refusal. */
+const CONNECT_PAUSE_MS = 4000;
+const READ_SECONDS = "120";
 
 /** Something that confirms writes on one host at a time. */
 export interface Store {
   /** The resource that makes a host the writer. */
   readonly id: string;
-  /** The command that takes requests on its standard input. It exits if one is refused. */
+  /** The command that takes requests on its standard input. */
   readonly session: (lab: Lab, host: LabHost) => readonly string[];
-  /** A request that prints the number once it is confirmed. */
+  /** A request that prints the number once it is confirmed. If it is refused, it prints 0. */
   readonly write: (number: number) => string;
   /** The command that prints all numbers. */
   readonly read: (lab: Lab, host: LabHost) => readonly string[];
+  /** The command that prints 1 if the host regards itself as the writer. */
+  readonly role: (lab: Lab, host: LabHost) => readonly string[];
+  /** A script that lets the writer confirm without the other copy. */
+  readonly unfence: string;
 }
 
 function psql({ network }: Lab, { name }: LabHost): readonly string[] {
   const server = `host=${network.address(name, 0)} user=pentad password=PASSWORD dbname=postgres`;
-  return [...network.prefix, "psql", "-XAtq", "-v", "ON_ERROR_STOP=1", server];
-}
-
-function mariadb({ network }: Lab, { name }: LabHost): readonly string[] {
-  return [...network.prefix, "mariadb", "-BNn", "-u", "clerk", "-h", network.address(name, 0)];
+  return [...network.prefix, "psql", "-XAtq", `${server} sslmode=disable`];
 }
 
 /** Only the disk's file system has `lost+found`. */
 const APPEND = `use Fcntl; $| = 1; while (<STDIN>) {
-  chdir "${FILES}" and -d "lost+found" or exit 1;
-  sysopen(F, "ledger", O_WRONLY | O_APPEND | O_CREAT | O_SYNC) and syswrite(F, $_) or exit 1;
-  close F; chdir "/"; print }`;
+  $is_written = chdir("${FILES}") && -d "lost+found" &&
+    sysopen(F, "ledger", O_WRONLY | O_APPEND | O_CREAT | O_SYNC) && syswrite(F, $_);
+  close F; chdir "/"; print $is_written ? $_ : "0\\n" }`;
 
 export const POSTGRESQL: Store = {
   id: "ocf:shop",
   session: psql,
-  write: (number) => `insert into ledger values (${number}) returning id;`,
-  read: (lab, host) => [...psql(lab, host), "-c", "table ledger"],
-};
-
-export const MARIADB: Store = {
-  id: "ocf:books",
-  session: mariadb,
-  write: (number) => `insert into books.ledger values (${number}); select ${number};`,
-  read: (lab, host) => [...mariadb(lab, host), "-e", "select * from books.ledger"],
+  write: (number) =>
+    `insert into orders values (${number});\n\\if :ERROR \\echo 0 \\else \\echo ${number} \\endif`,
+  read: (lab, host) => [...psql(lab, host), "-c", "table orders"],
+  role: (lab, host) => [...psql(lab, host), "-c", "select (not pg_is_in_recovery())::int"],
+  unfence: `runuser -u postgres -- psql -c "alter system set synchronous_standby_names = ''" \
+    -c "select pg_reload_conf()"`,
 };
 
 export const DISK: Store = {
@@ -61,11 +59,14 @@ export const DISK: Store = {
   session: (_lab, host) => [...host.remote, "--", `exec perl -e '${APPEND}'`],
   write: String,
   read: (_lab, host) => [...host.remote, "--", `cat ${FILES}/ledger`],
+  role: (_lab, host) => [...host.remote, "--", "grep -c ro:Primary /proc/drbd"],
+  unfence: "drbdadm resume-io data",
 };
 
 interface Confirmation {
   readonly number: number;
   readonly host: LabHost;
+  /** In milliseconds since 1970, like the times of the hosts' events. */
   readonly sentAt: number;
   readonly confirmedAt: number;
 }
@@ -97,23 +98,28 @@ export class Writers {
     this.#running = [];
   }
 
-  /** When this host first confirmed a write that was sent after `since`; null if it has not. */
-  firstOn(host: LabHost, since: number): number | null {
-    const first = this.confirmed.find((each) => each.host === host && each.sentAt >= since);
-    return first?.confirmedAt ?? null;
+  /** The writes that were sent to this host after `since`, and that it has confirmed. */
+  confirmedOn(host: LabHost, since: number): readonly Confirmation[] {
+    return this.confirmed.filter((each) => each.host === host && each.sentAt >= since);
   }
 
-  /** Fails unless `heir` has every write, and has been the only writer since it took over. */
-  async assertOnly(heir: LabHost, since: number): Promise<void> {
+  async isWriter(host: LabHost): Promise<boolean> {
+    const { out } = await ran(["timeout", READ_SECONDS, ...this.store.role(this.#lab, host)]);
+    return out.trim() === "1";
+  }
+
+  /** Says what is wrong, unless `heir` has every write and has been the only writer since its first. */
+  async broken(heir: LabHost, since: number): Promise<readonly string[]> {
     const { id, read } = this.store;
-    const tookOver = this.firstOn(heir, since) ?? Infinity;
+    const tookOver = this.confirmedOn(heir, since)[0]?.confirmedAt ?? Infinity;
     const late = this.confirmed.filter(({ host, sentAt }) => host !== heir && sentAt > tookOver);
-    promised(late.length === 0, `${id} has one confirming writer, but the old one confirmed later`);
-    const { code, out, err } = await ran(read(this.#lab, heir));
+    const { code, out, err } = await ran(["timeout", READ_SECONDS, ...read(this.#lab, heir)]);
     if (code !== 0) throw new Error(`${id} cannot be read on ${heir.name}: ${err}`);
     const found = new Set(out.split("\n").map(Number));
-    const lost = this.confirmed.map(({ number }) => number).filter((each) => !found.has(each));
-    promised(lost.length === 0, `${id} has every confirmed write, but not ${lost.join()}`);
+    const lost = this.confirmed.filter(({ number }) => !found.has(number));
+    return Object.entries({ "the old writer confirmed after its heir": late, "lost": lost })
+      .filter(([, writes]) => writes.length > 0)
+      .map(([what, writes]) => `${id}: ${what}: ${writes.map(({ number }) => number).join(" ")}`);
   }
 
   async #keepWriting(host: LabHost): Promise<void> {
@@ -124,7 +130,7 @@ export class Writers {
       this.#sessions.add(session);
       await this.#write(host, session);
       this.#sessions.delete(session);
-      await pause(CONNECT_PAUSE_MS);
+      if (this.#isWriting) await pause(CONNECT_PAUSE_MS);
     }
   }
 
@@ -134,12 +140,13 @@ export class Writers {
     // The shared connection of ssh keeps the output open after its client has been ended.
     const ended = session.status.then(() => ({ value: undefined }));
     while (this.#isWriting) {
-      const [number, sentAt] = [++this.#last, performance.now()];
+      const [number, sentAt] = [++this.#last, Date.now()];
       requests.write(new TextEncoder().encode(`${this.store.write(number)}\n`)).catch(() => {});
       const { value } = await Promise.race([answers.read(), ended]);
-      if (Number(value) !== number) break;
-      this.confirmed.push({ number, host, sentAt, confirmedAt: performance.now() });
-      await pause(WRITE_PAUSE_MS);
+      if (value === undefined) break;
+      const isConfirmed = Number(value) === number;
+      if (isConfirmed) this.confirmed.push({ number, host, sentAt, confirmedAt: Date.now() });
+      await pause(isConfirmed ? WRITE_PAUSE_MS : REFUSED_PAUSE_MS);
     }
     await session[Symbol.asyncDispose]();
   }
