@@ -22,12 +22,7 @@ import { timingOf } from "../base/timing.ts";
 import { streamItems } from "../api/http/listing.ts";
 import type { ChangeRequest, TreeEntry } from "../api/node/running_node.ts";
 import { randomBytes } from "../host/linux/system/random.ts";
-import {
-  recordsWritten,
-  refuseRemovals,
-  refuseRevival,
-  refuseUnreadable,
-} from "../operations/record_writes.ts";
+import { checkClientWrite, recordsWritten, refuseUnreadable } from "../operations/record_writes.ts";
 import type { NodeRuntime } from "../runtime/mod.ts";
 import type { Fact, Outcome, Proposal, Request, SpecChange, Tag, Transaction } from "../streams.ts";
 
@@ -124,28 +119,9 @@ export class NodeRequests {
 
   /** Like {@link change}, for a client: it may not revive an old copy, or remove a record in use. */
   changeForClient(ask: ChangeRequest): Promise<Outcome> {
-    const { config } = this.#runtime.node;
-    const needed = refuseRemovals(config, ask.operations);
-    const isCurrent = ({ path, version }: ChangeRequest["expect"][number]) =>
-      (config.stat(path)?.version ?? 0) === version;
-    if (needed !== null && ask.expect.every(isCurrent)) {
-      return Promise.resolve({ ok: false, problem: needed });
-    }
-    const written = recordsWritten(config, ask.operations);
-    if (written.size === 0) return this.change(ask);
-    // The verdict holds only for the versions that this node has now.
-    const seen = [...written.keys()].map((path) => ({
-      path,
-      version: config.stat(path)?.version ?? 0,
-    }));
-    // A client that expects another version is told so, or gets the outcome of its earlier attempt.
-    const isStale = ask.expect.some(({ path, version }) =>
-      seen.some((each) => each.path === path && each.version !== version)
-    );
-    const problem = refuseUnreadable(written) ??
-      (isStale ? null : refuseRevival(config, written, ask.reason));
-    if (problem !== null) return Promise.resolve({ ok: false, problem });
-    return this.change({ ...ask, expect: [...ask.expect, ...seen] });
+    const verdict = checkClientWrite(this.#runtime.node.config, ask);
+    if ("problem" in verdict) return Promise.resolve({ ok: false, problem: verdict.problem });
+    return this.change({ ...ask, expect: verdict.expect });
   }
 
   /** Proposes a transaction and waits for its outcome. Never stores a record that does not parse. */

@@ -7,7 +7,7 @@
 import { type Problem, problem } from "../base/problem/problem.ts";
 import { refuseRemoval } from "../base/record_removal.ts";
 import { isRecordPath, RESOURCES_FILE } from "../base/tree_paths.ts";
-import type { Operation } from "../streams.ts";
+import type { Operation, Transaction } from "../streams.ts";
 import { recordAt, type RecordTree } from "./records.ts";
 
 /** The words that `disk use` and `database use` put in the reason of their transaction. */
@@ -20,6 +20,34 @@ const FILE_BYTES_MAX = 1024 * 1024;
 const NOTHING = new Uint8Array(0);
 
 type Reader = Pick<RecordTree, "read">;
+type Expected = Transaction["expect"];
+
+interface VersionedTree extends Reader {
+  stat(path: string): { readonly version: number } | null;
+}
+
+/**
+ * Checks a client's transaction against this node's tree. Returns why it is refused, or the
+ * versions that it must expect.
+ */
+export function checkClientWrite(
+  tree: VersionedTree,
+  { expect, operations, reason }: Pick<Transaction, "expect" | "operations" | "reason">,
+): { readonly problem: Problem } | { readonly expect: Expected } {
+  const versionOf = (path: string) => tree.stat(path)?.version ?? 0;
+  const outdated = expect.filter(({ path, version }) => versionOf(path) !== version);
+  const needed = outdated.length === 0 ? refuseRemovals(tree, operations) : null;
+  if (needed !== null) return { problem: needed };
+  const written = recordsWritten(tree, operations);
+  // A client that expects another version is told so, or gets the outcome of its earlier attempt.
+  const isStale = outdated.some(({ path }) => written.has(path));
+  const problem = refuseUnreadable(written) ??
+    (isStale ? null : refuseRevival(tree, written, reason));
+  if (problem !== null) return { problem };
+  // This node may lag behind the log, so the verdict holds only for the versions that it has seen.
+  const seen = [...written.keys()].map((path) => ({ path, version: versionOf(path) }));
+  return { expect: [...expect, ...seen] };
+}
 
 /** Returns the content of each record that `operations` write and leave in place, by path. */
 export function recordsWritten(

@@ -8,6 +8,7 @@ import { COMMANDS_FILE, RESOURCES_FILE } from "../base/tree_paths.ts";
 import { NOTHING_DEFINED } from "../base/text/nothing_defined.ts";
 import { decodeText, encodeText } from "../base/codec/bytes.ts";
 import { requestId, type ResourceId, resourceId } from "../base/id.ts";
+import { checkClientWrite } from "../operations/record_writes.ts";
 import type { NodeRuntime } from "../runtime/mod.ts";
 import type { Operation, Outcome, Transaction } from "../streams.ts";
 import type { SimCluster, SimNode } from "./cluster.ts";
@@ -128,14 +129,17 @@ export class Admin {
   }
 
   /**
-   * Changes the configuration tree through any node that can write now; does nothing if no node
-   * can.
+   * Changes the configuration tree through any node that can write now, with the checks of its API;
+   * does nothing if no node can.
    */
   change(make: (config: ConfigTree) => readonly Operation[]): void {
     const runtime = this.#cluster.nodes.find(isWritable)?.runtime;
     if (!runtime) return;
     const { config } = runtime.node;
-    const transaction = this.#signer.sign(config, { expect: [], operations: make(config) });
+    const operations = make(config);
+    const verdict = checkClientWrite(config, { expect: [], operations, reason: "" });
+    if ("problem" in verdict) return;
+    const transaction = this.#signer.sign(config, { expect: verdict.expect, operations });
     runtime.request({ request: "config.propose", tag: this.#signer.tag(), transaction });
   }
 

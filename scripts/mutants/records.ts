@@ -82,6 +82,16 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
     seeds: 15,
   },
   {
+    name: "a node that lags lets an old record of a disk be written back",
+    file: "operations/record_writes.ts",
+    find: "return { expect: [...expect, ...seen] };",
+    put: "return { expect };",
+    shape: ["--accidents"],
+    simulator: "sim/copies.ts",
+    from: 453082801,
+    seeds: 1,
+  },
+  {
     name: "the host with the only current copy of a disk is replaced",
     file: "operations/disks/kind.ts",
     find: "if (disk.current.includes(other)) return null;",

@@ -6,14 +6,13 @@
  * @module
  */
 import { newestCopies } from "../../base/cluster/disk_facts.ts";
-import { diskPath, printDisk, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
+import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../base/time.ts";
 import { DISK_KIND } from "../../operations/disks/kind.ts";
-import { refuseRevival } from "../../operations/record_writes.ts";
 import type { SimCluster } from "../cluster.ts";
 import { type DrbdHost, type DrbdImage, uuidOf } from "./drbd.ts";
-import { DISK, type SimReplicatedDisk } from "./replicated_disk.ts";
+import type { SimReplicatedDisk } from "./replicated_disk.ts";
 
 /**
  * - `empty`, `restore`: while the node is off for `ms`, its copy is wiped, or replaced by an image
@@ -21,7 +20,7 @@ import { DISK, type SimReplicatedDisk } from "./replicated_disk.ts";
  * - `fill`: writes to the node's device fail, until the node is restarted after `ms`.
  * - `restore-config`: the disk's record is replaced by the one from a backup.
  * - `undo`: once the node's copy is the only current one, the node dies for `ms`, and the record
- *   from before the other copy became old is written back, unless the daemon would refuse that.
+ *   from before the other copy became old is written back through the other node's API.
  * - `cut-resync`, `cut-recovery`: the node loses power during the next resynchronization, or just
  *   after the next promotion.
  */
@@ -57,6 +56,8 @@ export interface AccidentParts {
   /** The newest record that any node has. */
   readonly record: () => ReplicatedDisk | null;
   readonly store: (record: ReplicatedDisk) => void;
+  /** Writes the record through a node's API, which may refuse it. */
+  readonly storeAsClient: (record: ReplicatedDisk) => void;
 }
 
 export class Accidents {
@@ -154,11 +155,8 @@ export class Accidents {
   }
 
   #undo(): void {
-    const { record, store } = this.#parts;
-    const [now, before] = [record(), this.#backups.findLast(({ current }) => current.length === 2)];
-    if (now === null || before === undefined) return;
-    const written = new Map([[diskPath(DISK), printDisk(before)]]);
-    if (refuseRevival({ read: () => printDisk(now) }, written, "undo") === null) store(before);
+    const before = this.#backups.findLast(({ current }) => current.length === 2);
+    if (before !== undefined) this.#parts.storeAsClient(before);
   }
 
   #once(isDue: () => boolean, run: () => void): void {

@@ -9,7 +9,7 @@ import { without } from "../../base/cluster/disk_facts.ts";
 import { diskPath, printDisk, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import type { Fact } from "../../streams.ts";
-import { Admin, RULES_FILE } from "../admin.ts";
+import { Admin, RULES_FILE, wholeFile } from "../admin.ts";
 import { Checks, type Violation } from "../checks.ts";
 import { SimCluster, type SimNode } from "../cluster.ts";
 import { Accidents } from "../copies/accidents.ts";
@@ -191,6 +191,8 @@ class CopiesRun {
       disk: this.#disk,
       record: () => this.#record(),
       store: (disk) => this.#admin.write(diskPath(DISK), decodeText(printDisk(disk)) ?? ""),
+      storeAsClient: (disk) =>
+        this.#admin.change((config) => wholeFile(config, diskPath(DISK), printDisk(disk))),
     });
     for (const each of this.#plan.accidents) {
       this.#cluster.world.at(each.at, () => {
