@@ -289,7 +289,8 @@ export class LocalNode {
     wanted: (status: StatusDocument) => boolean,
     limitMs = 30_000,
   ): Promise<StatusDocument> {
-    const end = performance.now() + limitMs;
+    const began = performance.now();
+    const end = began + limitMs;
     for (let status = await this.status();; status = await this.status()) {
       if (status !== null && wanted(status)) return status;
       if (performance.now() > end) {
@@ -298,8 +299,13 @@ export class LocalNode {
           `${this.name}: timed out after ${limitMs} ms waiting for: ${what}\n${last}\n${this.log()}`,
         );
       }
-      await pause(25);
+      await pause(this.pauseAfter(performance.now() - began));
     }
+  }
+
+  /** How long {@link until} pauses between two requests, once it has waited for this long. */
+  protected pauseAfter(_waitedMs: number): number {
+    return 25;
   }
 
   /** Calls `onLine` for each line of the node's event log until `signal` aborts. */

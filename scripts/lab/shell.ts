@@ -1,4 +1,5 @@
 /** Runs programs on this machine for the lab. @module */
+import { pacer } from "../../tests/support/pace.ts";
 
 /** The result of a program. */
 export interface Ran {
@@ -30,9 +31,9 @@ export async function until(
   seconds: number,
   done: () => boolean | Promise<boolean>,
 ): Promise<void> {
-  for (const end = performance.now() + seconds * 1000; performance.now() < end;) {
+  const rest = pacer(20);
+  for (const end = performance.now() + seconds * 1000; performance.now() < end; await rest()) {
     if (await done()) return;
-    await new Promise((wake) => setTimeout(wake, 20));
   }
   throw new Deno.errors.TimedOut(`${what}: not within ${seconds} s`);
 }

@@ -1,7 +1,7 @@
 /** A host with a real systemd on which pentad is installed. @module */
 import assert from "node:assert/strict";
-import { pause } from "../support/local_cluster.ts";
 import type { SystemdHost } from "../support/systemd_host.ts";
+import { pacer } from "../support/pace.ts";
 
 /** So that a hang fails with a clear message. */
 const LIMIT_MS = 120_000;
@@ -26,7 +26,8 @@ export class Host {
   }
 
   async until(what: string, wanted: () => Promise<boolean>): Promise<void> {
-    for (const end = performance.now() + LIMIT_MS; performance.now() < end; await pause(LOOK_MS)) {
+    const rest = pacer(LOOK_MS);
+    for (const end = performance.now() + LIMIT_MS; performance.now() < end; await rest()) {
       if (await wanted()) return;
     }
     const { out } = await this.host.run("journalctl", "--no-pager", "-n", "60");

@@ -5,8 +5,8 @@
  * @module
  */
 import assert from "node:assert/strict";
-import { pause } from "../support/local_cluster.ts";
 import type { SshHosts } from "../support/ssh_hosts.ts";
+import { pacer } from "../support/pace.ts";
 
 const DECODER = new TextDecoder();
 /** Where `pentad install` puts the program. */
@@ -60,7 +60,8 @@ export class Machines {
     what: string,
     wanted: (status: { cluster: unknown; nodes: { state: string; role: string }[] }) => boolean,
   ): Promise<void> {
-    for (const end = performance.now() + 60_000;; await pause(100)) {
+    const rest = pacer(100);
+    for (const end = performance.now() + 60_000;; await rest()) {
       const { code, out } = await this.run(at, PENTAD, "--json", "status");
       if ([0, 3, 4].includes(code) && wanted(JSON.parse(out))) return;
       if (performance.now() < end) continue;

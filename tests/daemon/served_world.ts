@@ -7,6 +7,7 @@ import { nodeToken } from "../../mod/host/linux/process/run_directory.ts";
 import type { StatusDocument } from "../../mod/node/view.ts";
 import { pause } from "../support/local_cluster.ts";
 import { SshHosts } from "../support/ssh_hosts.ts";
+import { pacer } from "../support/pace.ts";
 
 const DECODER = new TextDecoder();
 export const PENTAD = "/usr/local/bin/pentad";
@@ -120,7 +121,8 @@ export class ServedMachines {
     what: string,
     wanted: (status: StatusDocument) => boolean,
   ): Promise<StatusDocument> {
-    for (const end = performance.now() + PATIENCE_MS;; await pause(50)) {
+    const rest = pacer(50);
+    for (const end = performance.now() + PATIENCE_MS;; await rest()) {
       const status = await this.status(at);
       if (status !== null && wanted(status)) return status;
       if (performance.now() < end) continue;

@@ -12,6 +12,8 @@ export const LUN = "/dev/sda";
 const SOCKET = "/run/pentad/api.sock";
 /** The API answers faster than this if the host is on and not frozen. */
 const ANSWER_SECONDS = 15;
+/** Each status costs a lab host about 25 ms. */
+const LOOK_MS = 500;
 
 /** See the module's documentation. */
 export class LabNode {
@@ -153,7 +155,7 @@ export class LabNode {
           `${name}: not in ${seconds} s: ${what}\n${last}\n${await this.events()}`,
         );
       }
-      await new Promise((wake) => setTimeout(wake, 200));
+      await new Promise((wake) => setTimeout(wake, LOOK_MS));
     }
   }
 

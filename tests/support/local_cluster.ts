@@ -68,6 +68,11 @@ export class LocalNode extends Node {
     return [program ?? "", ...words];
   }
 
+  /** Asking forty times a second takes a tenth of a core. This delays a wait by at most a tenth. */
+  protected override pauseAfter(waitedMs: number): number {
+    return Math.max(super.pauseAfter(waitedMs), Math.min(250, waitedMs / 10));
+  }
+
   /** The API answers before a member has read its database, so this waits for that too. */
   override async start(...flags: readonly string[]): Promise<void> {
     await super.start(...flags);

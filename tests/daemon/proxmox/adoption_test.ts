@@ -9,10 +9,10 @@ import {
   writePmxcfsDatabase,
 } from "../../../mod/proxmox/adoption/pmxcfs_database.ts";
 import { textIn } from "../../../mod/proxmox/adoption/tree.ts";
-import { pause } from "../../support/local_cluster.ts";
 import { executable } from "../../support/pentad_command.ts";
 import { isSkipped } from "../../support/skip.ts";
 import { SystemdHost } from "../../support/systemd_host.ts";
+import { pacer } from "../../support/pace.ts";
 import { build } from "../built.ts";
 import { installPveUnits, putFile, pveUnitsMissing, unitLog } from "./pve_units.ts";
 
@@ -27,7 +27,8 @@ function sh(host: SystemdHost, script: string): Promise<string> {
 }
 
 async function until(host: SystemdHost, script: string): Promise<void> {
-  for (const end = performance.now() + LIMIT_MS; performance.now() < end; await pause(250)) {
+  const rest = pacer(250);
+  for (const end = performance.now() + LIMIT_MS; performance.now() < end; await rest()) {
     if ((await host.run("sh", "-ec", script)).code === 0) return;
   }
   assert.fail(`not in time: ${script}\n${await sh(host, "journalctl --no-pager -n 60")}`);

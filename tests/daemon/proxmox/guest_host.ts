@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import type { EventLine, StatusDocument } from "../../../mod/node/view.ts";
 import type { StandIns } from "../../proxmox/stand_ins/stand_ins.ts";
-import { type LocalNode, pause } from "../../support/local_cluster.ts";
+import type { LocalNode } from "../../support/local_cluster.ts";
+import { pacer } from "../../support/pace.ts";
 import type { PveHosts } from "./pve_hosts.ts";
 
 /** Long enough for a takeover on a busy machine. */
@@ -120,7 +121,8 @@ export class GuestHost {
   }
 
   async until(what: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
-    for (const end = performance.now() + LIMIT_MS; !await isMet(); await pause(LOOK_MS)) {
+    const rest = pacer(LOOK_MS);
+    for (const end = performance.now() + LIMIT_MS; !await isMet(); await rest()) {
       assert.ok(performance.now() < end, `timed out waiting for: ${what}`);
     }
   }

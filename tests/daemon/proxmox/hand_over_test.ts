@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import type { Finding } from "../../../mod/explain/finding.ts";
 import { SCRIPTS } from "../../../scripts/build/packages/deb.ts";
 import { must } from "../../../scripts/lab/shell.ts";
-import { pause } from "../../support/local_cluster.ts";
 import { executable } from "../../support/pentad_command.ts";
 import { isSkipped } from "../../support/skip.ts";
 import { SystemdHost } from "../../support/systemd_host.ts";
+import { pacer } from "../../support/pace.ts";
 import { build } from "../built.ts";
 import {
   installPveUnits,
@@ -62,7 +62,8 @@ class Site {
 
   /** Waits until a shell command succeeds. */
   async until(script: string): Promise<void> {
-    for (const end = performance.now() + LIMIT_MS; performance.now() < end; await pause(200)) {
+    const rest = pacer(200);
+    for (const end = performance.now() + LIMIT_MS; performance.now() < end; await rest()) {
       if ((await this.host.run("sh", "-ec", script)).code === 0) return;
     }
     assert.fail(`not in time: ${script}\n${await this.sh("journalctl --no-pager -n 80")}`);

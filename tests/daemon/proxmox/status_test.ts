@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import type { ResourceStatus } from "../../../mod/node/view.ts";
 import { STATE_FILE } from "../../../mod/proxmox/readiness/replication_state.ts";
 import { LibqbClient, libqbMissing, ROOT } from "../../proxmox/ipc/libqb_client.ts";
-import { pause } from "../../support/local_cluster.ts";
 import { isSkipped } from "../../support/skip.ts";
+import { pacer } from "../../support/pace.ts";
 import { PveHosts, pveHostsMissing } from "./pve_hosts.ts";
 
 const ignore = isSkipped("the status of Proxmox VE", libqbMissing() ?? await pveHostsMissing());
@@ -15,7 +15,8 @@ function field(text: string): string {
 }
 
 async function untilMatch(read: () => Promise<string>, pattern: RegExp): Promise<void> {
-  for (const end = performance.now() + 120_000;; await pause(100)) {
+  const rest = pacer(100);
+  for (const end = performance.now() + 120_000;; await rest()) {
     const text = await read();
     if (pattern.test(text) || performance.now() > end) return assert.match(text, pattern);
   }

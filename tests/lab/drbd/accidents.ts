@@ -19,6 +19,8 @@ import { BACK_SECONDS, commandOn, removeDisk, untilRecord } from "./commands.ts"
 
 const ROUNDS = Number(Deno.env.get("PENTAD_TEST_ACCIDENTS") || 2);
 const NAME = "books";
+/** Between two records. Without a pause, the writer takes its host's whole processor. */
+const PAUSE_SECONDS = 0.5;
 const FILE = `/disk/copies/${NAME}.img`;
 const RECORD = `ha/disks/${NAME}`;
 const EMPTY = `size=$(stat -c %s ${FILE}); : > ${FILE}; truncate -s $size ${FILE}`;
@@ -161,7 +163,9 @@ class AccidentRun {
     await ledger.install();
     ledger.forgetAfter(0);
     const both = `--resources disk:${NAME},exec:${NAME}`;
-    await command(`ha add exec:${NAME} --command '${ledger.command}' --state stopped`);
+    await command(
+      `ha add exec:${NAME} --command '${ledger.command} ${PAUSE_SECONDS}' --state stopped`,
+    );
     await command(`ha rules add resource-affinity ${NAME} ${both} --affinity positive`);
     await command(`ha rules add ordering ${NAME}-first ${both} --strict 1`);
     await trio.nodes[0].ask("PATCH", `/v1/ha/resources/exec:${NAME}`, { state: "started" });

@@ -4,7 +4,7 @@ import { type Ran, ran, until } from "../../../scripts/lab/shell.ts";
 import { pause } from "../../support/local_cluster.ts";
 import { promised } from "../../support/promised.ts";
 
-const PAUSE_MS = 100;
+const PAUSE_MS = 500;
 /** A host that has lost its power never ends a connection. */
 const WRITE_SECONDS = 10;
 const READ_SECONDS = 60;
