@@ -26,13 +26,32 @@ export async function buildProgram(
   cli: Cli,
   words?: readonly string[],
 ): Promise<CommandUnknownOpts> {
+  // The command name is the first argument that is not a global option or an option's value.
+  const [name] = words === undefined ? [] : rootCommand(cli).parseOptions([...words]).operands;
+  const program = rootCommand(cli, name);
+  program.hook("preAction", (_, command) => {
+    cli.globals = program.opts();
+    cli.command = historyNameOf(command);
+  });
+  for (const command of await loadCommands(cli, () => buildProgram(cli), name)) {
+    settle(command, cli);
+    program.addCommand(command);
+  }
+  return program;
+}
+
+/** The global options of the command `name`. */
+function rootCommand(cli: Cli, name?: string) {
+  const data = new Option(
+    "--data <path>",
+    "read this state directory, backup or support bundle instead of querying a daemon",
+  );
   const program = new Command("pentad")
     .description("a high-availability cluster in one executable")
-    .option("--socket <path>", "path of the daemon's socket (or PENTAD_SOCKET)")
-    .option(
-      "--data <path>",
-      "read this state directory, backup or support bundle instead of querying a daemon",
-    )
+    .option("--socket <path>", "path of the daemon's socket (or PENTAD_SOCKET)");
+  // A global option would hide the one that `protect` has under this name.
+  if (name !== "protect") program.addOption(data);
+  const whole = program
     .option(
       "--api <url>",
       "address of a daemon's TCP API (or PENTAD_API); its token is read from PENTAD_TOKEN",
@@ -46,18 +65,8 @@ export async function buildProgram(
       seconds,
     )
     .helpCommand(false);
-  program.hook("preAction", (_, command) => {
-    cli.globals = program.opts();
-    cli.command = historyNameOf(command);
-  });
-  settle(program, cli);
-  // The command name is the first argument that is not a global option or an option's value.
-  const [name] = words === undefined ? [] : program.parseOptions([...words]).operands;
-  for (const command of await loadCommands(cli, () => buildProgram(cli), name)) {
-    settle(command, cli);
-    program.addCommand(command);
-  }
-  return program;
+  settle(whole, cli);
+  return whole;
 }
 
 /** Finds the command and runs it. Throws ProblemErrors. */

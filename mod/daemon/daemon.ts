@@ -41,6 +41,9 @@ import {
 import type { ShutdownHow } from "../base/cluster/shutdown.ts";
 import type { NewContainer } from "../operations/files/new_container.ts";
 import { prepareContainer } from "./prepare_container.ts";
+import { checkAddress } from "./protect/check_address.ts";
+import { HostJobs, lookAtHost } from "./protect/host_jobs.ts";
+import type { Job } from "../operations/protect/host_calls.ts";
 import type { Description } from "../join/mod.ts";
 import {
   answerOf,
@@ -334,6 +337,10 @@ export class Daemon implements RunningNode {
   readonly resourceOutput = (id: ResourceId) => readOutput(this.#settings.run, id);
   readonly prepareContainer = (container: NewContainer) =>
     prepareContainer(this.#reader().ports.process, container);
+  readonly lookAtHost = lookAtHost;
+  readonly #jobs = new HostJobs();
+  readonly runOnHost = (job: Job) => this.#jobs.run(job);
+  readonly checkAddress = (address: string) => checkAddress(this.#reader().ports.address, address);
   simulate(request: string, limitMs?: number): Promise<string> {
     this.#simulations ??= new Simulations([
       ...this.#selfCommand,

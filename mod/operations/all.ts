@@ -6,6 +6,8 @@ import { DATABASE_OPERATIONS } from "./databases/operations.ts";
 import { DISK_OPERATIONS } from "./disks/operations.ts";
 import { DRILL_OPERATIONS } from "./drills/operations.ts";
 import type { AnyOperation } from "./operation.ts";
+import { PROTECT } from "./protect/protect.ts";
+import { UNPROTECT } from "./protect/unprotect.ts";
 
 export const OPERATIONS: readonly AnyOperation[] = [
   ...CLUSTER_OPERATIONS,
@@ -14,4 +16,6 @@ export const OPERATIONS: readonly AnyOperation[] = [
   ...DATABASE_OPERATIONS,
   ...DRILL_OPERATIONS,
   ...DISK_OPERATIONS,
+  PROTECT,
+  UNPROTECT,
 ];

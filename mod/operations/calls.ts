@@ -7,6 +7,7 @@ import type { DeviceAnswer, FenceAction, FenceDevice, FenceDeviceView } from "..
 import type { Expectation } from "../streams.ts";
 import type { Imported } from "./cluster/imported.ts";
 import type { NewContainer, Prepared } from "./files/new_container.ts";
+import type { Job, JobState, Lack, Script, ScriptResult } from "./protect/host_calls.ts";
 import type { PastEvent, StatusDocument } from "../node/view.ts";
 
 /** A shared disk, and the verdict of its latest self-test. */
@@ -52,6 +53,10 @@ export interface NodeQuestions {
   memberAddresses(): readonly Pick<Member, "name" | "peer" | "links">[];
   /** Returns the path of the volume that this node would create for a disk. Throws if it has no room. */
   planVolume(volume: { name: string; from: string; size: number }): string;
+  /** Runs a script that changes nothing. */
+  lookAtHost(script: Script): ScriptResult;
+  /** Says why this node could not take an address; null if it could. */
+  checkAddress(address: string): Lack | null;
 }
 
 /**
@@ -68,6 +73,8 @@ export interface NodeActions {
   /** Switches all devices off, and on again. Must never be repeated. */
   powerCycle(devices: readonly FenceDevice[]): readonly CycledDevice[];
   switchPower(device: FenceDevice, action: FenceAction): DeviceAnswer;
+  /** Starts a job unless it runs already, and waits a moment for its end. */
+  runOnHost(job: Job): JobState;
 }
 
 export type NodeCalls = NodeQuestions & NodeActions;

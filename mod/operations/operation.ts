@@ -43,6 +43,8 @@ export interface Advance<State, Result> {
   readonly preview?: Result;
   /** Replaces `preview` in the answer to the request. It is not stored, so it may be large. */
   readonly firstPreview?: Result;
+  /** The member that takes the next step, which must know this kind. Not for a first step. */
+  readonly node?: string;
 }
 
 /** The operation is complete. */

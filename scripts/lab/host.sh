@@ -113,6 +113,30 @@ serve_console() {
   done
 }
 
+# Hands over to systemd, with nothing enabled but its journal and /disk/boot.sh. This script has done
+# the rest of a boot already, and each further unit would cost a second.
+become_systemd() {
+  local units=/etc/systemd/system each
+  if [ ! -e $units/lab-boot.service ]; then
+    rm -rf ${units:?}/* /var/log/journal /etc/rc?.d/S*
+    mkdir -p $units/{sysinit,sockets,timers,multi-user}.target.wants /etc/systemd/system-generators
+    for each in /lib/systemd/system/{sysinit,sockets,timers,multi-user}.target.wants/*; do
+      [[ $each == *journald.s* ]] || ln -s /dev/null "$units/${each#/lib/systemd/system/}"
+    done
+    for each in /lib/systemd/system-generators/systemd-*; do
+      ln -s /dev/null "/etc/systemd/system-generators/${each##*/}"
+    done
+    ln -s /dev/null $units/systemd-remount-fs.service
+    ln -s ../lab-boot.service $units/multi-user.target.wants/
+    tr -d - < /proc/sys/kernel/random/uuid > /etc/machine-id
+    printf '%s\n' '[Unit]' ConditionPathExists=/disk/boot.sh '[Service]' ExecStart=/disk/boot.sh \
+      KillMode=process > $units/lab-boot.service
+    sync
+  fi
+  { until [ -S /run/systemd/private ]; do sleep 0.2; done; serve_console; } &
+  exec /lib/systemd/systemd --unit=multi-user.target --show-status=0
+}
+
 [ -n "${INSIDE:-}" ] || build_root
 unset INSIDE
 cd / || exit 1
@@ -120,5 +144,6 @@ mount_all
 watchdog
 network
 remote_login
+[ ! -e "/lab/$LABHOST.systemd" ] || become_systemd
 [ ! -x /disk/boot.sh ] || setsid /disk/boot.sh < /dev/null > /disk/boot.log 2>&1 &
 serve_console

@@ -22,6 +22,8 @@ export interface LabOptions {
   readonly nics?: number;
   readonly memory?: string;
   readonly diskBytes?: number;
+  /** The numbers of the hosts whose first process becomes systemd. */
+  readonly systemd?: readonly number[];
   /**
    * The lab's directory. By default it is a new temporary one, and the lab ends with this process.
    */
@@ -76,7 +78,7 @@ export class Lab {
     const lab = new Lab(await Deno.realPath(folder), saved);
     try {
       if (options.folder === undefined) await lab.#startReaper();
-      await setUp(() => lab.#build(saved, diskBytes));
+      await setUp(() => lab.#build(saved, diskBytes, options.systemd ?? []));
     } catch (error) {
       await lab.close();
       throw error;
@@ -169,12 +171,13 @@ export class Lab {
     await Deno.rename(made, output);
   }
 
-  async #build(saved: Saved, diskBytes: number): Promise<void> {
+  async #build(saved: Saved, diskBytes: number, systemd: readonly number[]): Promise<void> {
     await Deno.writeTextFile(`${this.folder}/lab.json`, JSON.stringify(saved));
     await Deno.mkdir(`${this.share}/keys`, { recursive: true });
     for (const script of SCRIPTS) {
       await Deno.copyFile(`${HERE}${script}`, `${this.share}/${script}`);
     }
+    for (const number of systemd) await Deno.writeTextFile(`${this.share}/h${number}.systemd`, "");
     const key = `${this.share}/keys/lab`;
     await must("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "lab", "-f", key);
     await this.network.build();

@@ -29,6 +29,7 @@ import { DISK_OPERATION_MUTANTS } from "./operations/disks.ts";
 import { DRILL_OPERATION_MUTANTS } from "./operations/drills.ts";
 import { RUNNER_MUTANTS } from "./operations/runner.ts";
 import { PACEMAKER_MUTANTS } from "./operations/pacemaker.ts";
+import { PROTECT_MUTANTS } from "./operations/protect.ts";
 import { PLACE_MUTANTS } from "./places.ts";
 import { PROTECTION_MUTANTS } from "./ha/protection.ts";
 import { INSTANCE_MUTANTS } from "./ha/instances.ts";
@@ -271,6 +272,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SNAPSHOT_MUTANTS,
   ...STORAGE_MUTANTS,
   ...PACEMAKER_MUTANTS,
+  ...PROTECT_MUTANTS,
   ...PLACE_MUTANTS,
   ...PROTECTION_MUTANTS,
   ...DISK_MUTANTS,

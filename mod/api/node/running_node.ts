@@ -11,6 +11,13 @@ import type { TimingRow } from "../../base/timing.ts";
 import type { FileDiffs, Point } from "../../config/mod.ts";
 import type { DeviceAnswer, FenceAction, FenceDevice, StoryLine } from "../../ha/mod.ts";
 import type { NewContainer, Prepared } from "../../operations/files/new_container.ts";
+import type {
+  Job,
+  JobState,
+  Lack,
+  Script,
+  ScriptResult,
+} from "../../operations/protect/host_calls.ts";
 import type { Description } from "../../join/mod.ts";
 import type { EventLine, Overview, PastEvent, ResourceStatus } from "../../node/view.ts";
 import type { VerifyReport } from "../../base/cluster/verify_report.ts";
@@ -326,6 +333,12 @@ export interface RunningNode {
   resourceOutput(id: ResourceId): Promise<string>;
   /** Checks a new container on this node, and looks up the digest of its image. */
   prepareContainer(container: NewContainer): Promise<Prepared>;
+  /** Runs a script that changes nothing on this host. */
+  lookAtHost(script: Script): Promise<ScriptResult>;
+  /** Starts a job on this host unless it runs already, and waits a moment for its end. */
+  runOnHost(job: Job): Promise<JobState>;
+  /** Says why this node could not take an address; null if it could. */
+  checkAddress(address: string): Promise<Lack | null>;
   /**
    * Runs a simulation in a child process. The request and the resulting document are JSON texts, so
    * that the node's thread need not look into them. `limitMs` includes the wait for its turn.

@@ -34,6 +34,8 @@ export const QUESTIONS: OnNode<NodeQuestions> = {
   unsafeDevice: (node, devices) => Promise.resolve(unsafeDevice(node, devices)),
   memberAddresses: (node) => Promise.try(() => node.describe().nodes),
   planVolume: (node, volume) => node.storage.planVolume(volume),
+  lookAtHost: (node, script) => node.lookAtHost(script),
+  checkAddress: (node, address) => node.checkAddress(address),
 };
 
 export const ACTIONS: OnNode<NodeActions> = {
@@ -41,4 +43,5 @@ export const ACTIONS: OnNode<NodeActions> = {
   powerCycle,
   writeImport,
   switchPower: (node, device, action) => node.switchPower(device, action),
+  runOnHost: (node, job) => node.runOnHost(job),
 };

@@ -143,6 +143,7 @@ export class Run {
         state: step.state,
         progress: step.progress,
         result: step.preview ?? before.result,
+        ...ownerOf(step.node, cluster),
       }
       : "result" in step
       ? { ...ended, status: "done", result: step.result, problem: null }
@@ -209,4 +210,13 @@ export class Run {
       stopping.addEventListener("abort", end);
     });
   }
+}
+
+/** The fields that hand an operation to a node, whose runner finds it at its next look. */
+function ownerOf(
+  node: string | undefined,
+  { status }: Cluster,
+): Partial<Pick<StoredOperation, "node" | "boot">> {
+  if (node === undefined) return {};
+  return { node, boot: status.nodes.find(({ name }) => name === node)?.boot ?? "" };
 }

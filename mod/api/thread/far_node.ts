@@ -103,6 +103,9 @@ export class FarNode implements RunningNode {
   readonly renewKey = this.#later("node", "renewKey");
   readonly resourceOutput = this.#later("node", "resourceOutput");
   readonly prepareContainer = this.#later("node", "prepareContainer");
+  readonly lookAtHost = this.#later("node", "lookAtHost");
+  readonly runOnHost = this.#later("node", "runOnHost");
+  readonly checkAddress = this.#later("node", "checkAddress");
   readonly simulate = this.#later("node", "simulate");
   readonly switchPower = this.#later("node", "switchPower");
   readonly contents = this.#later("node", "contents");

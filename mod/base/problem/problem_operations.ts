@@ -21,6 +21,30 @@ export const OPERATION_PROBLEMS = {
     status: 409,
     exit: EXIT.unsafe,
   },
+  "ha.cannot-protect": {
+    title: "Cannot protect the service",
+    remedy: "remove the cause, and run the command again; nothing was changed",
+    status: 422,
+    exit: EXIT.failed,
+  },
+  "ha.cannot-unprotect": {
+    title: "Cannot turn the service into a plain one",
+    remedy: "remove the cause, and run the command again; nothing was changed",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "ha.hosts-unready": {
+    title: "Cannot protect the service: the hosts are not ready",
+    remedy: "do what each line says, and run the command again; nothing was changed",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "ha.task-failed": {
+    title: "Cannot complete the change to the service",
+    remedy: "remove the cause, and run the command again; the service is as it was before",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "operation.busy": {
     title: "Cannot start while another operation is open",
     remedy:

@@ -25,6 +25,10 @@ const PARTS: readonly Part[] = [
   part("join", async (cli) => (await import("./join/mod.ts")).joinCommand(cli)),
   part("deploy", async (cli) => (await import("./deploy.ts")).deployCommand(cli)),
   part("leave", async (cli) => (await import("./leave.ts")).leaveCommand(cli)),
+  {
+    names: ["protect", "unprotect"],
+    load: async (cli) => (await import("./protect/mod.ts")).protectCommands(cli),
+  },
   part("status", async (cli) => (await import("./status.ts")).statusCommand(cli)),
   part("events", async (cli) => (await import("./events.ts")).eventsCommand(cli)),
   part("explain", async (cli) => (await import("./explain.ts")).explainCommand(cli)),

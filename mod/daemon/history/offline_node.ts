@@ -173,6 +173,9 @@ export class OfflineNode implements RunningNode {
   readonly timing = refuse;
   readonly resourceOutput = refused;
   readonly prepareContainer = refused;
+  readonly lookAtHost = refused;
+  readonly runOnHost = refused;
+  readonly checkAddress = refused;
   readonly simulate = refused;
   readonly switchPower = refused;
   readonly undo = refused;

@@ -2,6 +2,22 @@
 import type { Explanations } from "./explanation.ts";
 
 export const OPERATIONS: Explanations = {
+  "ha.cannot-protect": [
+    "pentad protect has looked at the service on this host, and changed nothing",
+    "the service does not run here, a directory cannot move to another host, or a node is away",
+  ],
+  "ha.cannot-unprotect": [
+    "nothing was changed, and the service is as protected as it was",
+    "pentad protect did not set it up, its disk is not mounted, or its group has new members",
+  ],
+  "ha.hosts-unready": [
+    "pentad protect has looked at all hosts, and changed nothing",
+    "a host lacks a package, a user, a file or room, has another version, or the address is in use",
+  ],
+  "ha.task-failed": [
+    "a step of pentad protect or unprotect failed, and the steps before it were taken back",
+    "a disk is full, another program writes to the data, or the service does not start",
+  ],
   "operation.busy": [
     "nothing was changed: two operations on the same thing could undo each other's work",
     "another administrator or script has started one, or an earlier command was interrupted and " +

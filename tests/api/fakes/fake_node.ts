@@ -176,6 +176,10 @@ export class FakeNode implements RunningNode, MembershipNode {
       isThere ? { image: `${image}@sha256:${"1".repeat(64)}` } : { why: "there is no such image" },
     );
   }
+  /** Replace these to play a host. */
+  lookAtHost: RunningNode["lookAtHost"] = () => Promise.resolve({ code: 0, out: "", err: "" });
+  runOnHost: RunningNode["runOnHost"] = () => Promise.resolve({ code: 0, err: "" });
+  checkAddress: RunningNode["checkAddress"] = () => Promise.resolve(null);
   /** Runs the real simulator, in this process. */
   async simulate(request: string): Promise<string> {
     return await (await import("./fake_simulator.ts")).simulateOn(this, request);

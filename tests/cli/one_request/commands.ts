@@ -14,6 +14,7 @@ import { withFenceDevices } from "../../operations/interrupted/cluster.ts";
 import { SHOP } from "../../operations/interrupted/databases.ts";
 import { setMode, setNode } from "../../operations/interrupted/manager.ts";
 import { ROWS } from "../../operations/interrupted/rows.ts";
+import { withHostsInTurn } from "../../operations/protect/world.ts";
 import { done, type World } from "../world.ts";
 
 /** One use of a command, which must succeed. */
@@ -196,6 +197,8 @@ export const CHANGES: readonly Change[] = [
   operation("database use", "shop --on nodeB --accept-loss"),
   operation("database overwrite", "shop --on nodeB --accept-loss"),
   operation("database remove", "shop"),
+  operation("protect", "nginx --data /var/www --yes", { prepare: withHostsInTurn }),
+  operation("unprotect", "nginx --yes"),
   operation("disk add", "data --size 1G"),
   use("disk add", "data --from /srv/data --every 15m", {
     react: ROWS.find(({ variant }) => variant === "scheduled")?.react ?? assert.fail(),

@@ -65,12 +65,15 @@ async function run(row: Row, interruption: Interruption | null): Promise<Ending>
   let steps = 0;
   let cancelled: Promise<Response> | null = null;
   pair.onCommitted = (by) => {
-    if (by !== "nodeA" || ++steps !== interruption?.after) return;
+    if ((by !== "nodeA" && !row.needsBothNodes) || ++steps !== interruption?.after) return;
     const { accident } = interruption;
     client.abort();
-    if (accident.includes("node dies")) pair.kill("nodeA");
+    if (accident.includes("node dies")) pair.kill(by);
     if (accident.includes("cancelled")) {
-      cancelled = pair.nodeB.request("DELETE", `/v1/operations/${ID}`);
+      cancelled = pair[by === "nodeA" ? "nodeB" : "nodeA"].request(
+        "DELETE",
+        `/v1/operations/${ID}`,
+      );
     }
   };
   const [method, path, body] = row.request;
@@ -79,6 +82,7 @@ async function run(row: Row, interruption: Interruption | null): Promise<Ending>
   await pair.until(async () => {
     if (!client.signal.aborted) await pair.nodeA.request("GET", `/v1/operations/${ID}`);
     await cancelled;
+    if (row.needsBothNodes) await pair.reviveOnceMissed();
     return openOperations(node).length === 0;
   });
   const { status = "done", problem } = readOperation(node, ID) ?? {};

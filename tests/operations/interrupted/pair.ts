@@ -6,8 +6,9 @@
 import { createApp } from "../../../mod/api/mod.ts";
 import { OperationRunner } from "../../../mod/api/operations/runner.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
+import type { Script } from "../../../mod/operations/protect/host_calls.ts";
 import { FakeNode } from "../../api/fakes/fake_node.ts";
-import { obeyCommands, setNode } from "./manager.ts";
+import { obeyCommands, restart, setNode } from "./manager.ts";
 
 export type Name = "nodeA" | "nodeB";
 
@@ -24,12 +25,25 @@ export class Pair {
   /** Called after each transaction of a daemon, before it learns the outcome. */
   onCommitted: (by: Name) => void = () => {};
   readonly #stops = { nodeA: new AbortController(), nodeB: new AbortController() };
-  readonly nodeA: Daemon = this.#daemon("nodeA");
-  readonly nodeB: Daemon = this.#daemon("nodeB");
+  nodeA: Daemon = this.#daemon("nodeA");
+  nodeB: Daemon = this.#daemon("nodeB");
 
   kill(name: Name): void {
     this.#stops[name].abort();
     setNode(this.node, name, { state: "down" });
+  }
+
+  /** Boots a dead node again, after the survivor has had the chance to claim its operations. */
+  async reviveOnceMissed(): Promise<void> {
+    const dead = (["nodeA", "nodeB"] as const).find((name) => this.#stops[name].signal.aborted);
+    if (dead === undefined) return;
+    const { runner } = this[dead === "nodeA" ? "nodeB" : "nodeA"];
+    runner.wake();
+    await runner.look();
+    this.#stops[dead] = new AbortController();
+    this[dead] = this.#daemon(dead);
+    restart(this.node, dead);
+    setNode(this.node, dead, { state: "online" });
   }
 
   /** Gives the manager, the workers and both runners their turns until `isDone`. */
@@ -64,6 +78,11 @@ export class Pair {
         return { ...document, nodes, node: { name, id, boot: boot ?? "" } };
       },
       stamp: () => ({ ...this.node.stamp(), node: name }),
+      lookAtHost: (script) => this.node.lookAtHost(onHost(name, script)),
+      runOnHost: (job) =>
+        stopping.aborted
+          ? Promise.reject(new ProblemError("node.stopped", "the daemon is dead"))
+          : this.node.runOnHost(onHost(name, job)),
       change: async (ask) => {
         if (stopping.aborted) throw new ProblemError("node.stopped", "the daemon is dead");
         const outcome = await this.node.change(ask);
@@ -89,6 +108,11 @@ export class Pair {
         }),
     };
   }
+}
+
+/** Tells a fake host which of the two it is. */
+function onHost<Given extends Script>(name: Name, script: Given): Given {
+  return { ...script, env: { ...script.env, HOSTNAME: name } };
 }
 
 export { setNode };

@@ -17,6 +17,8 @@ export interface Row {
   react?(node: FakeNode): void;
   /** What else must end as before or as after, besides the files, mode, profile and maintenance. */
   observe?(node: FakeNode): unknown;
+  /** True if the operation has steps on each host, so that a node that dies must return. */
+  readonly needsBothNodes?: true;
   /** The problem with which the operation is undone even if nobody interrupts it. */
   readonly refusal?: string;
   /** The problem with which it gives up instead, always leaving the same part of its work. */

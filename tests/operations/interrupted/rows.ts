@@ -5,6 +5,7 @@ import { APPLY_ROWS } from "./cluster_file.ts";
 import { DATABASE_ROWS } from "./databases.ts";
 import { DISK_ROWS } from "./disks.ts";
 import { DRILL_ROWS } from "./drills.ts";
+import { PROTECT_ROWS } from "./protect.ts";
 import type { Row } from "./row.ts";
 
 export const ROWS: readonly Row[] = [
@@ -14,4 +15,5 @@ export const ROWS: readonly Row[] = [
   ...DATABASE_ROWS,
   ...DRILL_ROWS,
   ...DISK_ROWS,
+  ...PROTECT_ROWS,
 ];

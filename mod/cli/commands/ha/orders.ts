@@ -156,7 +156,7 @@ async function ordersOf(cli: Cli): Promise<readonly string[]> {
  * configuration history, as the reason recorded for the transaction that removed the command from
  * the command file.
  */
-async function lookAtMove(
+export async function lookAtMove(
   cli: Cli,
   { id, ids, node, since, runs }: {
     readonly id: string;
@@ -240,10 +240,10 @@ export function groupNameIn(id: string): string | null {
 }
 
 /** The state of a single resource, or of a group with its members. */
-type ResourceOrGroup = ResourceStatus & { readonly members?: readonly ResourceStatus[] };
+export type ResourceOrGroup = ResourceStatus & { readonly members?: readonly ResourceStatus[] };
 
 /** Returns the members of a group, or the single resource. */
-function resourcesIn(found: ResourceOrGroup): readonly ResourceStatus[] {
+export function resourcesIn(found: ResourceOrGroup): readonly ResourceStatus[] {
   return found.members ?? [found];
 }
 

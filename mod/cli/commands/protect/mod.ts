@@ -1,0 +1,131 @@
+/** `pentad protect` and `pentad unprotect`. @module */
+import { resolve } from "node:path";
+import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
+import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
+import type { Cli } from "../../cli.ts";
+import {
+  DRY_RUN_HELP,
+  type OperationCall,
+  type OperationDocument,
+  runOperation,
+  runUnlessInterrupted,
+} from "../../client/operation.ts";
+import { ask } from "../../join/ask.ts";
+import { safeText } from "../../output/print.ts";
+import { prove, tellVerdict } from "./proof.ts";
+
+/** Before it answers, the daemon counts the service's files. */
+const CHECK_MS = 30 * 60_000;
+const YES_HELP = "do not ask before the change";
+
+interface Outcome {
+  readonly name: string;
+  readonly resource: string;
+  readonly node: string;
+  readonly plan: readonly string[];
+  readonly plan_id: string;
+}
+
+interface Consent {
+  readonly yes?: true | undefined;
+  readonly dryRun?: true | undefined;
+}
+
+export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
+  const protect = new Command("protect")
+    .description("let another node take over a service that runs on this host, with its data")
+    .argument("<service>", "such as a systemd unit")
+    .option("--data <directory>", "a directory with its data; may be repeated", addPath)
+    .option("--config <directory>", "one with more of its configuration; may be repeated", addPath)
+    .option("--address <ip/prefix>", "an unused address that moves with the service")
+    .option("--name <name>", "of the group and the disk; default: that of the service")
+    .option("--size <size>", "of the replicated disk; default: twice the data, and at least 1G")
+    .option("--standby <node>", "the node that takes over, if there are more than two")
+    .option("--prove", "then move the service there and back")
+    .option("--yes", YES_HELP)
+    .option("--dry-run", DRY_RUN_HELP)
+    .action(async (service, { prove: mustProve, yes, dryRun, ...options }) => {
+      const call = callOf("/v1/protect", { service: serviceOf(cli, service), ...options });
+      const planning = { ...call, input: { ...call.input, plan_only: true } };
+      const ended = await agreeAndRun(cli, { call, planning }, { yes, dryRun });
+      if (dryRun || ended.result === null) return printJson(cli, ended);
+      const { resource } = ended.result;
+      const isProtected = await tellVerdict(cli, resource);
+      if (isProtected && (mustProve ?? (!yes && await wantsProof(cli)))) await prove(cli, resource);
+      else if (isProtected) {
+        cli.print.note("to test a move there and back, repeat the command with --prove");
+      }
+      printJson(cli, ended);
+    });
+  const unprotect = new Command("unprotect")
+    .description("turn a protected service into a plain one, on the host where it runs now")
+    .argument("<service>", "its name, or what was given to pentad protect")
+    .option("--yes", YES_HELP)
+    .option("--dry-run", DRY_RUN_HELP)
+    .action(async (service, consent) => {
+      const call = callOf("/v1/unprotect", { service: serviceOf(cli, service) });
+      const ended = await agreeAndRun(cli, { call, planning: { ...call, dryRun: true } }, consent);
+      if (!consent.dryRun && ended.result !== null) {
+        cli.print.note(`${ended.result.name} is a plain service on ${ended.result.node}`);
+      }
+      printJson(cli, ended);
+    });
+  return [protect, unprotect];
+}
+
+function addPath(path: string, earlier: readonly string[] = []): string[] {
+  if (path === "") throw new ProblemError("cli.usage", "the name of a directory is empty");
+  return [...earlier, resolve(path)];
+}
+
+/** The daemon has another working directory, so a file needs its absolute path. */
+function serviceOf(cli: Cli, given: string): string {
+  return cli.isHere && (given.includes("/") || /\.ya?ml$/.test(given) || given === ".")
+    ? resolve(given)
+    : given;
+}
+
+function callOf(path: string, input: Readonly<Record<string, unknown>>): OperationCall {
+  return { method: "POST", path, input, printsJson: true, checkMs: CHECK_MS };
+}
+
+/** With `--yes`, the operation prints its own plan. Ctrl-C cancels it, which undoes it. */
+async function agreeAndRun(
+  cli: Cli,
+  { call, planning }: { readonly call: OperationCall; readonly planning: OperationCall },
+  { yes, dryRun }: Consent,
+): Promise<OperationDocument<Outcome>> {
+  if (yes && !dryRun) return await runUnlessInterrupted<Outcome>(cli, call, {});
+  const planned = await runOperation<Outcome>(cli, planning);
+  const { plan = [], plan_id: id } = planned.result ?? {};
+  if (plan.length === 0) return planned;
+  // The first step of a dry run has printed the plan as its notes.
+  if (!planning.dryRun) plan.forEach((line) => cli.print.note(safeText(line)));
+  cli.exit = dryRun ? EXIT.changes : EXIT.ok;
+  if (dryRun) return planned;
+  if (!cli.io.inputTerminal) {
+    throw new ProblemError(
+      "cli.usage",
+      "nothing was changed; to go on without a terminal, add --yes",
+    );
+  }
+  if (!await agrees(cli, "Go on?")) {
+    throw new ProblemError("operation.cancelled", "you did not agree to the plan");
+  }
+  const input = { ...call.input, plan_id: id };
+  return await runUnlessInterrupted<Outcome>(cli, { ...call, input }, {});
+}
+
+async function wantsProof(cli: Cli): Promise<boolean> {
+  const question = "Test it with a move there and back, which restarts the service twice?";
+  return cli.io.inputTerminal && await agrees(cli, question);
+}
+
+async function agrees({ io }: Cli, question: string): Promise<boolean> {
+  io.err(`${question} [yes/no] `);
+  return /^y(es)?$/i.test(await ask());
+}
+
+function printJson({ print }: Cli, ended: OperationDocument<Outcome>): void {
+  if (print.format === "json") print.json(ended);
+}

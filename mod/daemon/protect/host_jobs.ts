@@ -1,0 +1,123 @@
+/** Runs the scripts of `protect` and `unprotect` on this host. @module */
+import { messageOf } from "../../base/problem/message_of.ts";
+import { commandOf, resultOf } from "../../host/linux/system/command.ts";
+import type { Job, JobState, Script, ScriptResult } from "../../operations/protect/host_calls.ts";
+
+const ENVIRONMENT = { LC_ALL: "C", SYSTEMD_PAGER: "", SYSTEMD_COLORS: "0" };
+/** Long enough to count some millions of files. */
+const LOOK_MS = 20 * 60_000;
+const LOOK_BYTES_MAX = 8 * 1024 ** 2;
+/** How long a call waits for the job, so that a short one costs no second call. */
+const ANSWER_MS = 1000;
+/** A job that no operation asks about for so long has lost its operation. */
+const ABANDONED_MS = 60_000;
+const TAIL_CHARACTERS = 4096;
+
+/**
+ * Kills the script with all its processes once standard input is closed, which also happens when the
+ * daemon dies. Otherwise a copy would run on next to its own repetition.
+ */
+const SUPERVISOR = `exec 3<&0 < /dev/null
+{ cat <&3; kill -KILL -$$; } > /dev/null 2>&1 &
+exec 3<&- sh -euc "$@"`;
+
+/** Runs a script that changes nothing. */
+export async function lookAtHost({ script, args, env }: Script): Promise<ScriptResult> {
+  const bounds = { limitMs: LOOK_MS, bytesMax: LOOK_BYTES_MAX, env: { ...ENVIRONMENT, ...env } };
+  return await resultOf(["sh", "-euc", script, "sh", ...args], bounds)
+    .catch((error) => ({ code: 1, out: "", err: messageOf(error) }));
+}
+
+/** Runs one job at a time. */
+export class HostJobs {
+  #current: RunningJob | null = null;
+  #abandon: ReturnType<typeof setTimeout> | undefined;
+
+  /** Starts the job unless it runs already. Its end is reported once; a later call repeats it. */
+  async run(job: Job): Promise<JobState> {
+    clearTimeout(this.#abandon);
+    const former = this.#current;
+    if (former !== null && (former.name !== job.name || former.isKilled)) {
+      former.kill();
+      if (await former.result() === null) return { progress: "ending the previous job" };
+      this.#current = null;
+    }
+    const running = this.#current ??= new RunningJob(job);
+    const result = await running.result();
+    if (result !== null) {
+      if (this.#current === running) this.#current = null;
+      return result;
+    }
+    this.#abandon = setTimeout(() => running.kill(), ABANDONED_MS);
+    Deno.unrefTimer(this.#abandon);
+    return { progress: running.progress };
+  }
+}
+
+class RunningJob {
+  readonly name: string;
+  isKilled = false;
+  readonly #child: Deno.ChildProcess;
+  readonly #tails = { out: "", err: "" };
+  readonly #ended: Promise<number>;
+
+  constructor({ name, script, args, env }: Job) {
+    this.name = name;
+    this.#child = commandOf(["setsid", "sh", "-c", SUPERVISOR, "sh", script, "sh", ...args], {
+      env: { ...ENVIRONMENT, ...env },
+      cwd: "/",
+      stdin: "piped",
+      stdout: "piped",
+      stderr: "piped",
+    }).spawn();
+    this.#ended = this.#watch();
+  }
+
+  get progress(): string {
+    return this.#tails.out.trim().split(/[\r\n]/).at(-1)?.trim().slice(0, 200) ?? "";
+  }
+
+  /** Returns null if the job is still running after a moment. */
+  async result(): Promise<Omit<ScriptResult, "out"> | null> {
+    const code = await within(ANSWER_MS, this.#ended);
+    return code === null ? null : { code, err: this.#tails.err };
+  }
+
+  kill(): void {
+    this.isKilled = true;
+    this.#closeInput();
+  }
+
+  #closeInput(): void {
+    // Fails if it is closed already.
+    this.#child.stdin.close().catch(() => {});
+  }
+
+  async #watch(): Promise<number> {
+    const { stdout, stderr, status } = this.#child;
+    const read = Promise.all([this.#keep("out", stdout), this.#keep("err", stderr)]);
+    const { code } = await status;
+    this.#closeInput();
+    // A server that the script has started in a session of its own may keep the pipes open.
+    await within(ANSWER_MS, read);
+    return code;
+  }
+
+  async #keep(which: "out" | "err", stream: ReadableStream<Uint8Array>): Promise<void> {
+    const decoder = new TextDecoder();
+    for await (const chunk of stream) {
+      const text = this.#tails[which] + decoder.decode(chunk, { stream: true });
+      this.#tails[which] = text.slice(-TAIL_CHARACTERS);
+    }
+  }
+}
+
+async function within<Value>(ms: number, promise: Promise<Value>): Promise<Value | null> {
+  const late = Promise.withResolvers<null>();
+  const timer = setTimeout(() => late.resolve(null), ms);
+  try {
+    return await Promise.race([promise, late.promise]);
+  } finally {
+    clearTimeout(timer);
+  }
+}

@@ -1,0 +1,148 @@
+/** Checks and measures the directories that go onto a replicated disk. Pure. @module */
+import { FILES_FOLDER } from "../../base/cluster/disk_place.ts";
+import { formatBytes, parseSize } from "../../base/size.ts";
+import { shellWord } from "../../base/text/shell_word.ts";
+import type { Asking } from "../calls.ts";
+import type { Lack } from "./host_calls.ts";
+import { type Directory, type DiskPlan, originalOf, type Plan, type Service } from "./plan.ts";
+import { cannotProtect } from "./recipe.ts";
+import { look, lookForLines } from "./task.ts";
+
+/** Each service's disk is mounted at its name in this directory. */
+export const MOUNTS_FOLDER = "/var/lib/pentad-services";
+
+const GIB = 1024 ** 3;
+/** ext4 gets an inode for so many bytes. */
+export const BYTES_PER_INODE = 16_384;
+/** What ext4 leaves of a small disk, after its journal and its tables. */
+const USABLE = 0.8;
+const DIRECTORIES_MAX = 32;
+/** The agent `Filesystem` uses a path as a pattern and as a format, and splits it into words. */
+const UNMOUNTABLE = /[\p{Cc}%\\[\]*?^$]| {2}| $/u;
+/** A host needs these to boot, to be reached, or to run pentad. */
+const HOST_OWN = [
+  ...["/bin", "/boot", "/dev", "/lib", "/lib64", "/proc", "/run", "/sbin", "/sys", "/root/.ssh"],
+  ...["/usr/bin", "/usr/lib", "/usr/sbin", "/usr/local/bin", "/var/lib/dpkg", "/var/log/journal"],
+  ...["/etc/drbd.d", "/etc/network", "/etc/ssh", "/etc/systemd", "/etc/pentad", "/etc/pve"],
+  ...["/opt/pentad", "/var/cache/pentad", "/var/lib/pentad", FILES_FOLDER.slice(0, -1)],
+  MOUNTS_FOLDER,
+];
+
+/** Prints the real path, or nothing if that is not a directory. */
+const RESOLVE = `[ ! -d "$1" ] || realpath -- "$1"`;
+
+/** Prints the bytes and the number of files, and then each owner, as in `user 33`. */
+const MEASURE = String.raw`find "$1" -xdev -ignore_readdir_race -printf '%y %n %b %U %G\n' | awk '
+  { bytes += 512 * $3 / ($1 == "d" || $2 < 1 ? 1 : $2); owners["user " $4]; owners["group " $5] }
+  END { printf "%.0f %.0f\n", bytes, NR; for (owner in owners) print owner }'`;
+
+/** Prints what is in the way of a mount at "$1", with the original at "$2". */
+const STATE = String.raw`[ ! -d "$1" ] || echo "exists"
+if [ "$(realpath -m -- "$1")" != "$1" ] || { [ -e "$1" ] && [ ! -d "$1" ]; }; then echo "other"; fi
+if [ -e "$2" ] || [ -L "$2" ]; then echo "original"; fi
+LC_ALL=C.UTF-8 findmnt --list --noheadings --output TARGET | while IFS= read -r target; do
+  case $target/ in "$1"/*) printf 'mount %s\n' "$target" ;; esac
+done`;
+
+export function isWithin(path: string, folder: string): boolean {
+  return `${path}/`.startsWith(folder === "/" ? folder : `${folder}/`);
+}
+
+/** Returns the directories by their real paths, without those inside another. Throws if one is unfit. */
+export function* resolveDirectories(given: readonly Directory[]): Asking<readonly Directory[]> {
+  const all: Directory[] = [];
+  for (const directory of given) {
+    const path = (yield* look(RESOLVE, directory.path)).replace(/\n$/, "");
+    if (path === "") throw cannotProtect(`"${directory.path}" is not a directory on this host`);
+    mustBeMountable(path);
+    all.push({ ...directory, path });
+  }
+  const outermost = all.filter(({ path }, at) =>
+    !all.some((other, its) => isWithin(path, other.path) && (path !== other.path || its < at))
+  );
+  if (outermost.length <= DIRECTORIES_MAX) return outermost;
+  throw cannotProtect(`a service can have at most ${DIRECTORIES_MAX} directories`);
+}
+
+function mustBeMountable(path: string): void {
+  const own = HOST_OWN.find((folder) => isWithin(folder, path) || isWithin(path, folder));
+  if (own !== undefined || path === "/tmp") {
+    throw cannotProtect(
+      `"${path}" cannot move to another host, because each host needs its own ${own ?? path}; ` +
+        "name the directory that holds only the service's files",
+    );
+  }
+  if (!UNMOUNTABLE.test(path)) return;
+  throw cannotProtect(
+    `${JSON.stringify(path)} cannot be a mount point: rename it, so that it has no control ` +
+      "character, none of % \\ [ ] * ? ^ $, and no double or final space",
+  );
+}
+
+/** Throws if a directory overlaps with one of another protected service. */
+export function mustBeApart({ directories }: Service, others: readonly Plan[]): void {
+  for (const { service } of others) {
+    for (const { path: taken } of service.directories) {
+      const own = directories.find(({ path }) => isWithin(path, taken) || isWithin(taken, path));
+      if (own === undefined) continue;
+      throw cannotProtect(
+        `"${own.path}" overlaps with "${taken}", which moves with ${service.resource}; to let ` +
+          "two services share it, add the second one to that group",
+      );
+    }
+  }
+}
+
+export interface Measured {
+  /** Null if the service needs no disk. */
+  readonly disk: DiskPlan | null;
+  /** Such as `user 33` and `group 33`. */
+  readonly owners: readonly string[];
+}
+
+/** Reads through all directories. Throws if they would not fit on a disk of the size `asked`. */
+export function* measure(service: Service, asked: string | undefined): Asking<Measured> {
+  if (service.directories.length === 0) return { disk: null, owners: [] };
+  const owners = new Set<string>();
+  let [bytes, files] = [service.extraBytes ?? 0, service.extraFiles ?? 0];
+  for (const { path, hasForeignOwners } of service.directories) {
+    const [sums = "", ...found] = yield* lookForLines(MEASURE, path);
+    const [itsBytes = 0, itsFiles = 0] = sums.split(" ").map(Number);
+    bytes += itsBytes;
+    files += itsFiles;
+    if (!hasForeignOwners) found.forEach((owner) => owners.add(owner));
+  }
+  const usual = Math.ceil(2 * Math.max(1, bytes, files * BYTES_PER_INODE) / GIB) * GIB;
+  const size = asked === undefined ? usual : parseSize(asked);
+  if (size === null) throw cannotProtect(`"${asked}" is not a valid size (for example, 100G)`);
+  if (size * USABLE >= bytes) return { disk: { size, bytes, files }, owners: [...owners] };
+  throw cannotProtect(
+    `${formatBytes(bytes)} of files do not fit on a disk of ${formatBytes(size)}; ` +
+      `without --size, it gets ${formatBytes(usual)}`,
+  );
+}
+
+/** Says whether a directory exists on this node's host, and what is in the way there. */
+export function* inspectDirectory(
+  { path, role }: Directory,
+): Asking<{ readonly exists: boolean; readonly lacks: readonly Lack[] }> {
+  const original = originalOf(path);
+  const found = yield* lookForLines(STATE, path, original);
+  const lacks = found.flatMap((line): Lack[] => {
+    const mount = /^mount (.*)/.exec(line)?.[1];
+    if (mount === path) {
+      const remedy = "unmount it and remove it from /etc/fstab, or protect a directory inside it";
+      return [{ what: `${path} is a mount point`, remedy }];
+    }
+    if (mount !== undefined) {
+      const remedy = `run umount ${shellWord(mount)}, and remove it from /etc/fstab`;
+      return [{ what: `another file system is mounted at ${mount}, inside ${path}`, remedy }];
+    }
+    if (line === "other") {
+      return [{ what: `${path} is a file, or leads through a link`, remedy: "move that away" }];
+    }
+    if (line !== "original" || role !== "data") return [];
+    return [{ what: `${original} is left from an earlier time`, remedy: "delete or rename it" }];
+  });
+  return { exists: found.includes("exists"), lacks };
+}

@@ -1,0 +1,74 @@
+/** The first step of `protect`: the hosts, the recipe, and what the service consists of. Pure. @module */
+import { FIRST_RELEASE } from "../../base/build/build.ts";
+import { isHostAddress, parseIp } from "../../base/ip.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { isThere } from "../../node/votes.ts";
+import type { Asking } from "../calls.ts";
+import { mustBeArmed } from "../cluster/ha_mode.ts";
+import { membersOf, mustBeMembers, usage } from "../disks/stored.ts";
+import type { Cluster } from "../operation.ts";
+import { measure, mustBeApart, resolveDirectories } from "./directories.ts";
+import type { Plan, ProtectRequest } from "./plan.ts";
+import { cannotProtect } from "./recipe.ts";
+import { recipeFor } from "./recipes.ts";
+import { type Needs, needsOf } from "./survey.ts";
+
+/** Returns a plan without hosts. `others` are the plans of the protected services. */
+export function* firstLook(
+  request: ProtectRequest,
+  others: readonly Plan[],
+  cluster: Cluster,
+): Asking<{ readonly plan: Plan; readonly needs: Needs }> {
+  const source = cluster.status.node?.name ?? "";
+  const { address = null } = request;
+  if (address !== null) checkAddress(address);
+  const standby = standbyOf(request, source, cluster);
+  mustBeArmed(cluster);
+  mustAllTakePart(cluster);
+  const recipe = recipeFor(request.service);
+  const found = yield* recipe.inspect(request, cluster);
+  if (others.some(({ service }) => service.name === found.name)) {
+    const why = `a service called "${found.name}" is protected already; choose another --name`;
+    throw new ProblemError("ha.exists", why);
+  }
+  const service = { ...found, directories: yield* resolveDirectories(found.directories) };
+  mustBeApart(service, others);
+  const { disk, owners } = yield* measure(service, request.size);
+  const plan = { recipe: recipe.name, request, service, address, source, standby, hosts: {}, disk };
+  return { plan, needs: yield* needsOf(plan, owners) };
+}
+
+function checkAddress(address: string): void {
+  const [, host = "", prefix = "1"] = /^([^/]*)(?:\/(\d{1,3}))?$/.exec(address) ?? [];
+  const bytes = parseIp(host);
+  const bits = Number(prefix);
+  if (bytes !== null && isHostAddress(bytes) && bits >= 1 && bits <= 8 * bytes.length) return;
+  throw usage(`"${address}" is not a valid address (for example, 192.0.2.10/24)`);
+}
+
+function standbyOf({ standby }: ProtectRequest, source: string, cluster: Cluster): string {
+  const members = membersOf(cluster);
+  const others = members.filter((name) => name !== source);
+  const [only] = others;
+  if (only === undefined) {
+    throw cannotProtect("there is no second node; add one with pentad deploy HOST");
+  }
+  if (standby === undefined) {
+    if (others.length === 1) return only;
+    throw usage(`choose the node that takes over with --standby: ${others.join(", ")}`);
+  }
+  mustBeMembers(members, [standby]);
+  if (standby !== source) return standby;
+  throw usage(`${source} runs the service, so the standby must be another node`);
+}
+
+/** The operation visits every member, and a released daemon would never hand it on. */
+function mustAllTakePart({ status }: Cluster): void {
+  for (const { name, state, version, self } of status.nodes) {
+    if (!isThere(state)) throw cannotProtect(`${name} is ${state}, and every node must be online`);
+    if (self || (version !== undefined && version.split("+")[0] !== FIRST_RELEASE.version)) {
+      continue;
+    }
+    throw cannotProtect(`${name} runs an older version of pentad; run pentad upgrade --all`);
+  }
+}

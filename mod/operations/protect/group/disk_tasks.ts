@@ -1,0 +1,187 @@
+/** The tasks that give a service a replicated disk with a file system, and take it away. Pure. @module */
+import { diskPath } from "../../../base/cluster/replicated_disk.ts";
+import { ProblemError } from "../../../base/problem/problem.ts";
+import { groupId } from "../../../ha/mod.ts";
+import { isThere } from "../../../node/votes.ts";
+import type { Asking } from "../../calls.ts";
+import { beginDisk } from "../../disks/add.ts";
+import { newDisk, whyNoCopy } from "../../disks/new_disk.ts";
+import {
+  allDisks,
+  checkName,
+  defineParts,
+  deviceOf,
+  diskExists,
+  diskIn,
+  dropParts,
+  faultOf,
+  membersOf,
+  mustBeFree,
+  partsOf,
+  readDisk,
+  statusOfDisk,
+} from "../../disks/stored.ts";
+import {
+  defineResource,
+  dropResource,
+  editGroup,
+  editRule,
+  resourceIn,
+  setResource,
+} from "../../files/definitions.ts";
+import { type Cluster, waitOrFail } from "../../operation.ts";
+import { BYTES_PER_INODE } from "../directories.ts";
+import type { DiskPlan, Plan } from "../plan.ts";
+import { deleteCommand } from "../survey.ts";
+import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
+import {
+  fileSystem,
+  isDefined,
+  isWanted,
+  rootOf,
+  stopAll,
+  storageOf,
+  untilStarted,
+} from "./members.ts";
+import { DELETE_VOLUME, FORMAT } from "./scripts.ts";
+
+/** After these, the new file system is mounted on the source, and cannot leave it. */
+export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
+  const { source, standby, service: { name } } = plan;
+  const [resource, files] = storageOf(plan);
+  const inodes = Math.ceil(Math.max(disk.size / BYTES_PER_INODE, 2 * disk.files));
+  return [
+    // Undone in reverse, so that a standby that is away delays nothing else.
+    ...[standby, source].map((node) => volumeTask(plan, node)),
+    {
+      name: "creating the disk",
+      check: (cluster) => checkDisk(plan, disk, cluster),
+      run: (cluster) => createDisk(plan, disk, cluster),
+      undo: (cluster, { mayHaveServed }) => removeDisk(plan, cluster, mayHaveServed),
+    },
+    { name: "starting the disk", run: (cluster) => startOnSource(plan, resource, cluster) },
+    {
+      name: "creating the file system",
+      node: source,
+      run(cluster) {
+        const args = [deviceOf(diskIn(cluster.files, name)), String(inodes)];
+        return runJob(plan, { name: "creating the file system", script: FORMAT, args }, cluster);
+      },
+      undo: (cluster) => runJob(plan, { name: "ending mkfs", script: ":", args: [] }, cluster),
+    },
+    { name: "mounting the disk", run: (cluster) => startOnSource(plan, files, cluster) },
+  ];
+}
+
+/** Its undo deletes a node's volume, unless the service may have written to it. */
+function volumeTask(plan: Plan, node: string): Task {
+  const { name } = plan.service;
+  const volume = plan.hosts[node]?.volume ?? null;
+  return {
+    name: `choosing a volume on ${node}`,
+    node,
+    run: () => DONE,
+    *undo(cluster, { mayHaveServed }) {
+      if (volume === null || mayHaveServed || diskExists(cluster.files, name)) return DONE;
+      const args = [name, volume, rootOf(plan)];
+      return yield* runJob(
+        plan,
+        { name: `deleting ${volume}`, script: DELETE_VOLUME, args },
+        cluster,
+      );
+    },
+  };
+}
+
+function checkDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): void {
+  const { source, standby, service: { name } } = plan;
+  checkName(name);
+  mustBeFree(cluster.files, name);
+  const world = { members: membersOf(cluster), others: allDisks(cluster.files), now: cluster.now };
+  const disk = newDisk({ nodes: [source, standby], size: String(size) }, world);
+  defineStorage(plan, deviceOf(disk), cluster);
+}
+
+function* createDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): Asking<TaskStep> {
+  const { source, standby, service: { name } } = plan;
+  const waiting = `waiting for ${source} and ${standby} to set up their copies`;
+  if (!hasOwnDisk(plan, cluster)) {
+    const definition = { name, nodes: [source, standby], size: String(size), resource: false };
+    yield* beginDisk(definition, { ...cluster, note: () => {} });
+    defineStorage(plan, deviceOf(diskIn(cluster.files, name)), cluster);
+    return { wait: waiting };
+  }
+  const disk = diskIn(cluster.files, name);
+  if (!disk.isNew) return DONE;
+  const fault = whyNoCopy(disk);
+  if (fault !== null) throw new ProblemError("storage.no-copy", fault);
+  return waitOrFail(cluster, `${waiting}; they must reach each other on TCP port ${disk.port}`);
+}
+
+function defineStorage(plan: Plan, device: string, cluster: Cluster): void {
+  const { name } = plan.service;
+  const members = storageOf(plan);
+  defineParts(cluster, name, { nodes: [plan.source], properties: { state: "stopped" } });
+  const properties = fileSystem({ device, directory: rootOf(plan), fstype: "ext4" });
+  defineResource(cluster, members[1], { ...properties, state: "stopped" });
+  editGroup(cluster, { edit: "add", name, members });
+}
+
+/** The file system is defined together with the disk, so another user's new disk lacks it. */
+function hasOwnDisk(plan: Plan, cluster: Cluster): boolean {
+  return resourceIn(cluster, storageOf(plan)[1]) !== null;
+}
+
+function startOnSource({ source }: Plan, id: string, cluster: Cluster): TaskStep {
+  if (isWanted(cluster, id)) return untilStarted(cluster, [id], source);
+  setResource(cluster, id, { state: "started" });
+  return { wait: `starting ${id}` };
+}
+
+/** Lets the disk run on these nodes only. */
+export function confineDisk({ service }: Plan, nodes: readonly string[], cluster: Cluster): void {
+  const properties = { nodes: nodes.join() };
+  editRule(cluster, { edit: "set", id: partsOf(service.name).rule, properties });
+}
+
+/** Waits for the first synchronization, however long that takes. */
+export function awaitStandby({ service: { name }, source, standby }: Plan): Task {
+  return {
+    name: `copying the disk to ${standby}`,
+    node: source,
+    run(cluster) {
+      const disk = diskIn(cluster.files, name);
+      if (disk.current.includes(standby)) return DONE;
+      const fault = faultOf(disk);
+      if (fault !== null) throw new ProblemError("storage.no-copy", fault);
+      const work = statusOfDisk(cluster, name)?.work ?? null;
+      if (work !== null) {
+        return { wait: `copying the disk to ${standby}: ${Math.floor(work.percent)} %` };
+      }
+      // The time limit counts from the start of the copy, so it cannot apply to its last moment.
+      const isAway = cluster.status.nodes.some((node) =>
+        node.name === standby && !isThere(node.state)
+      );
+      const wait = `waiting for the copy on ${standby}`;
+      return isAway ? waitOrFail(cluster, wait) : { wait };
+    },
+  };
+}
+
+/** Unmounts the disk, and removes it and its group. The nodes keep their volumes. */
+export function removeDisk(plan: Plan, cluster: Cluster, isKept: boolean): TaskStep {
+  if (!hasOwnDisk(plan, cluster)) return DONE;
+  const { name } = plan.service;
+  const storage = storageOf(plan);
+  const stopped = stopAll(cluster, storage);
+  if ("wait" in stopped) return stopped;
+  const volumes = Object.entries(readDisk(cluster.files, name)?.devices ?? {});
+  for (const [node, volume] of isKept ? volumes : []) {
+    cluster.note(`${node} keeps its copy of the disk until you run ${deleteCommand(volume)} there`);
+  }
+  if (isDefined(cluster, groupId(name))) editGroup(cluster, { edit: "dissolve", name });
+  dropResource(cluster, storage[1]);
+  dropParts(cluster, name);
+  cluster.files.remove(diskPath(name));
+  return DONE;
+}

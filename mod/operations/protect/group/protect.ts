@@ -1,0 +1,111 @@
+/** The tasks that turn a service into a group of resources, with its directories on a disk. Pure. @module */
+import { groupId } from "../../../ha/mod.ts";
+import { defineResource, dropResource, editGroup } from "../../files/definitions.ts";
+import type { Cluster } from "../../operation.ts";
+import { originalOf, type Plan } from "../plan.ts";
+import { isRecorded, removeRecord, writeRecord } from "../record.ts";
+import { hostTask, type Task } from "../task.ts";
+import { awaitStandby, confineDisk, makeDisk } from "./disk_tasks.ts";
+import {
+  isDefined,
+  type Member,
+  mountsOf,
+  placeOf,
+  rootOf,
+  stopAll,
+  storageOf,
+  untilGone,
+  untilStarted,
+} from "./members.ts";
+import { COPY_TO_DISK, PUT_BACK, SET_ASIDE } from "./scripts.ts";
+
+export interface GroupRecipe {
+  /** Runs while the service still does, and the disk is mounted on the source. */
+  readonly prepare?: readonly Task[];
+  /** Stops the service on the source, for good. The pause begins with it. */
+  readonly stop: readonly Task[];
+  /** The resources that start after the directories are mounted, in that order. */
+  readonly members: readonly Member[];
+}
+
+export function protectAsGroup(plan: Plan, { prepare = [], stop, members }: GroupRecipe): Task[] {
+  const { disk, source, standby } = plan;
+  const start = startTask(plan, [...mountsOf(plan), ...members]);
+  if (disk === null) return [...prepare, ...stop, start];
+  return [
+    ...makeDisk(plan, disk),
+    copyTask(plan, "copying the files", "live"),
+    awaitStandby(plan),
+    ...prepare,
+    ...setAside(plan, standby),
+    copyTask(plan, "copying what has changed", "live"),
+    ...stop,
+    // Before the last copy, so that a program that writes by path cannot slip in after that.
+    ...setAside(plan, source),
+    copyTask(plan, "copying the last changes", "last"),
+    start,
+  ];
+}
+
+function copyTask(plan: Plan, name: string, when: "live" | "last"): Task {
+  const pairs = plan.service.directories.flatMap((directory) => {
+    const { path, role } = directory;
+    return [when === "last" && role === "data" ? originalOf(path) : path, placeOf(directory)];
+  });
+  const run = { script: COPY_TO_DISK, args: [when, rootOf(plan), ...pairs] };
+  return hostTask(plan, { name, node: plan.source, run });
+}
+
+function setAside(plan: Plan, node: string): Task[] {
+  const args = plan.service.directories
+    .filter(({ path, role }) => role === "data" && plan.hosts[node]?.directories.includes(path))
+    .flatMap(({ path }) => [path, originalOf(path)]);
+  if (args.length === 0) return [];
+  const name = `setting the originals aside on ${node}`;
+  const [run, undo] = [{ script: SET_ASIDE, args }, { script: PUT_BACK, args }];
+  return [hostTask(plan, { name, node, run, undo })];
+}
+
+/** The record is written with the resources, so it shows whether they are this operation's. */
+function startTask(plan: Plan, members: readonly Member[]): Task {
+  const ids = members.map(({ id }) => id);
+  return {
+    name: "starting the resources",
+    isPointOfNoReturn: true,
+    check: (cluster) => defineMembers(plan, members, cluster),
+    run(cluster) {
+      if (isRecorded(cluster.files, plan)) return untilStarted(cluster, ids);
+      defineMembers(plan, members, cluster);
+      writeRecord(cluster.files, plan);
+      return { wait: "starting" };
+    },
+    undo(cluster) {
+      if (!isRecorded(cluster.files, plan)) return untilGone(cluster, ids);
+      const stopped = stopAll(cluster, ids);
+      if ("wait" in stopped) return stopped;
+      dropMembers(plan, ids, cluster);
+      removeRecord(cluster.files, plan);
+      return { wait: "removing" };
+    },
+  };
+}
+
+function defineMembers(plan: Plan, members: readonly Member[], cluster: Cluster): void {
+  const { disk, source, standby, service: { name } } = plan;
+  for (const { id, properties } of members) defineResource(cluster, id, properties);
+  const ids = members.map(({ id }) => id);
+  if (disk !== null) {
+    editGroup(cluster, { edit: "set", name, members: [...storageOf(plan), ...ids] });
+    confineDisk(plan, [source, standby], cluster);
+  } else if (ids.length > 1) editGroup(cluster, { edit: "add", name, members: ids });
+}
+
+/** Removes resources that have stopped. The disk and its file system stay, as a group. */
+export function dropMembers(plan: Plan, ids: readonly string[], cluster: Cluster): void {
+  const { name } = plan.service;
+  if (plan.disk !== null) editGroup(cluster, { edit: "set", name, members: storageOf(plan) });
+  else if (ids.length > 1 && isDefined(cluster, groupId(name))) {
+    editGroup(cluster, { edit: "dissolve", name });
+  }
+  for (const id of ids) dropResource(cluster, id);
+}

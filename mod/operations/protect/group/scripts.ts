@@ -1,0 +1,152 @@
+/** The scripts that move directories onto a replicated disk, and back. Pure. @module */
+import { TRY_AGAIN } from "../task.ts";
+
+/** Enters the disk that is mounted at "$1". A path from there cannot lead to another file system. */
+export const ENTER_DISK = `cd -- "$1" 2> /dev/null && [ "$(stat -c %d .)" != "$(stat -c %d ..)" ] ||
+  { echo "the disk is not mounted at $1" >&2; exit ${TRY_AGAIN}; }
+shift`;
+
+/**
+ * Defines `copy FROM TO STAMP`, which makes TO equal to FROM, and may be repeated. The variable `when`
+ * must be `live` or `last`.
+ *
+ * rsync skips a file with the same size and modification time, which misses a program that restores
+ * that time or writes through a mapping. So whatever has changed its status since the previous pass
+ * began is copied in any case. The first `sync` makes each mapped page report its next change. After
+ * an interrupted pass, which may have been a power cut, no copied file is trusted.
+ *
+ * While the service runs, a file may vanish (24), or do so while its attributes are read (23).
+ */
+export const COPY = String.raw`transfer() {
+  for attempt in 1 2 3; do
+    code=0
+    rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --one-file-system \
+      --modify-window=-1 --force "$@" || code=$?
+    case $code$when in 0* | 24live) return ;; 23live) ;; *) break ;; esac
+  done
+  exit 1
+}
+copy() {
+  [ ! -e "$3.next" ] || rm -f -- "$3"
+  touch -d '2 seconds ago' -- "$3.next"
+  sync -f -- "$3.next" "$1"
+  if [ -e "$3" ]; then
+    find "$1" -xdev -ignore_readdir_race -type f -cnewer "$3" -printf '%P\0' > "$3.list"
+    [ ! -s "$3.list" ] ||
+      transfer --ignore-times --from0 --files-from="$3.list" --ignore-missing-args "$1/" "$2/"
+    rm -- "$3.list"
+    transfer --delete "$1/" "$2/"
+  else
+    transfer --delete --ignore-times "$1/" "$2/"
+  fi
+  sync -f -- "$2"
+  mv -- "$3.next" "$3"
+}
+used() { df -B1 --output=used -- "$1" | tail -n 1; }
+report() {
+  before=$(used "$1")
+  while sleep 2; do
+    now=$(used "$1")
+    [ "$now" -le "$before" ] || numfmt --to=iec-i --suffix=B $((now - before))
+  done
+}`;
+
+/** Defines `must_be_quiet DIRECTORY`: what a process writes after the last copy would be lost. */
+const QUIET = String.raw`must_be_quiet() {
+  pid=$(find /proc/[0-9]*/fd -lname "$1/*" ! -lname '* (deleted)' -perm -u+w -xtype f \
+    2> /dev/null | head -n 1 | cut -d/ -f3)
+  if [ -n "$pid" ]; then
+    echo "$(cat "/proc/$pid/comm") (process $pid) still writes to $1; stop it first" >&2
+    exit 1
+  fi
+}`;
+
+/** Takes the device and the number of inodes. Nothing else has used the device yet. */
+export const FORMAT = `if [ ! -b "$1" ] || ! (: 1<> "$1") 2> /dev/null; then
+  echo "$1 is not writable on this host" >&2; exit ${TRY_AGAIN}
+fi
+mkfs.ext4 -q -F -b 4096 -m 0 -N "$2" -E nodiscard "$1"`;
+
+/** Takes `live` or `last`, the root of the disk, and pairs of a directory and its place there. */
+export const COPY_TO_DISK = `${COPY}
+${QUIET}
+when=$1; shift
+${ENTER_DISK}
+[ "$when" = last ] || report . 2> /dev/null &
+mkdir -p .copied
+chmod 700 .
+number=0
+while [ $# -gt 0 ]; do
+  number=$((number + 1))
+  [ "$when" = live ] || must_be_quiet "$1"
+  mkdir -p "./$2"
+  copy "$1" "./$2" "./.copied/$number"
+  shift 2
+done`;
+
+/** Takes pairs of a directory and the name for its original. */
+export const SET_ASIDE = `while [ $# -gt 0 ]; do
+  [ -e "$2" ] || mv -T -- "$1" "$2"
+  sync -f -- "$2"
+  shift 2
+done`;
+
+/** The reverse. Whatever has appeared at the old path in the meantime is kept too. */
+export const PUT_BACK = `while [ $# -gt 0 ]; do
+  if [ -e "$2" ]; then
+    if mountpoint -q -- "$1"; then echo "$1 is still mounted" >&2; exit ${TRY_AGAIN}; fi
+    [ ! -e "$1" ] || rmdir -- "$1" 2> /dev/null || mv -T --backup=numbered -- "$1" "$1.set-aside"
+    mv -T -- "$2" "$1"
+    sync -f -- "$1"
+  fi
+  shift 2
+done`;
+
+/** Takes the name of a removed disk, its volume and its mount point. */
+export const DELETE_VOLUME =
+  `if [ -e "/etc/drbd.d/$1.res" ] || [ -n "$(losetup --associated "$2")" ]
+then echo "the disk $1 is still in use" >&2; exit ${TRY_AGAIN}; fi
+if [ -b "$2" ]; then lvremove --yes -- "$2"; else rm -f -- "$2"; fi
+rmdir -- "$3" 2> /dev/null || :`;
+
+/** The copy of "$1" that `unprotect` prepares next to it. */
+const STAGED = "$1.from-pentad";
+
+/** Takes the same as {@link COPY_TO_DISK}. Before the first pass, it checks the room. */
+export const COPY_FROM_DISK = `${COPY}
+${QUIET}
+when=$1; shift
+${ENTER_DISK}
+while [ $# -gt 0 ]; do
+  if [ ! -e "${STAGED}" ]; then
+    needed=$(du -sx -B1 "./$2" 2> /dev/null | cut -f1)
+    room=$(df -B1 --output=avail -- "\${1%/*}/" | tail -n 1)
+    if [ "$room" -lt "$((needed + needed / 20))" ]; then
+      echo "$1 needs $(numfmt --to=iec-i --suffix=B "$needed") outside the disk; make room" >&2
+      exit 1
+    fi
+    rm -f -- "${STAGED}.stamp"
+    mkdir -m 700 -- "${STAGED}"
+  fi
+  [ "$when" = live ] || must_be_quiet "$PWD/$2"
+  copy "./$2" "${STAGED}" "${STAGED}.stamp"
+  shift 2
+done`;
+
+/** Takes directories, and deletes their prepared copies. */
+export const DROP_STAGED = `while [ $# -gt 0 ]; do
+  rm -rf --one-file-system -- "${STAGED}" "${STAGED}.stamp" "${STAGED}.stamp.next" \\
+    "${STAGED}.stamp.list"
+  shift
+done`;
+
+/** Takes directories, and puts their prepared copies in place. What was under the mount is kept. */
+export const USE_STAGED = `while [ $# -gt 0 ]; do
+  if [ -e "${STAGED}" ]; then
+    [ ! -e "$1" ] || rmdir -- "$1" 2> /dev/null || mv -T --backup=numbered -- "$1" "$1.set-aside"
+    mv -T -- "${STAGED}" "$1"
+  fi
+  rm -f -- "${STAGED}.stamp"
+  sync -f -- "$1"
+  shift
+done`;

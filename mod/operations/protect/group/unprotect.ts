@@ -1,0 +1,121 @@
+/** The tasks that turn a group of resources into a plain service with its present data. Pure. @module */
+import { ProblemError } from "../../../base/problem/problem.ts";
+import { diskIn } from "../../disks/stored.ts";
+import { resourceIn, setResource } from "../../files/definitions.ts";
+import type { Cluster } from "../../operation.ts";
+import { type Plan } from "../plan.ts";
+import { DONE, hostTask, type Task } from "../task.ts";
+import { confineDisk, removeDisk } from "./disk_tasks.ts";
+import {
+  isWanted,
+  type Member,
+  mountsOf,
+  partsOfService,
+  placeOf,
+  rootOf,
+  stopAll,
+  storageOf,
+  untilGone,
+} from "./members.ts";
+import { dropMembers } from "./protect.ts";
+import { COPY_FROM_DISK, DROP_STAGED, USE_STAGED } from "./scripts.ts";
+
+export interface UngroupRecipe {
+  /** As given to `protectAsGroup`. */
+  readonly members: readonly Member[];
+  /** Runs while the service still does. */
+  readonly prepare?: readonly Task[];
+  /** Runs once the members have stopped and the directories are unmounted; the disk is not. */
+  readonly stopped?: readonly Task[];
+  /** Starts the plain service. The resources are gone by then, but the disk is still mounted. */
+  readonly start: readonly Task[];
+}
+
+export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
+  const { members, prepare = [], stopped = [], start } = recipe;
+  const ids = [...mountsOf(plan), ...members].map(({ id }) => id);
+  const [stop, remove] = [stopTask(plan, ids), removeTask(plan, ids)];
+  if (plan.disk === null) return [...prepare, stop, ...stopped, remove, goneTask(ids), ...start];
+  const node = plan.source;
+  const directories = plan.service.directories;
+  const paths = directories.map(({ path }) => path);
+  const copy = (when: string) => ({
+    script: COPY_FROM_DISK,
+    args: [when, rootOf(plan), ...directories.flatMap((each) => [each.path, placeOf(each)])],
+  });
+  const undo = { script: DROP_STAGED, args: paths };
+  const last = hostTask(plan, { name: "copying the last changes", node, run: copy("last") });
+  const use = { script: USE_STAGED, args: paths };
+  return [
+    hostTask(plan, { name: "copying the files", node, run: copy("live"), undo }),
+    ...prepare,
+    hostTask(plan, { name: "copying what has changed", node, run: copy("live") }),
+    stop,
+    ...stopped,
+    last,
+    remove,
+    goneTask(ids),
+    hostTask(plan, { name: "putting the files in place", node, run: use }),
+    ...start,
+    { name: "removing the disk", run: (cluster) => removeDisk(plan, cluster, true) },
+  ];
+}
+
+function stopTask(plan: Plan, ids: readonly string[]): Task {
+  const { disk, source, service, started = [] } = plan;
+  return {
+    name: "stopping the resources",
+    check: (cluster) => mustBeAsMade(plan, ids, cluster),
+    run(cluster) {
+      if (disk !== null && ids.some((id) => isWanted(cluster, id))) {
+        confineDisk(plan, [source], cluster);
+      }
+      return stopAll(cluster, ids);
+    },
+    undo(cluster) {
+      if (disk !== null) confineDisk(plan, diskIn(cluster.files, service.name).nodes, cluster);
+      for (const id of ids.filter((each) => started.includes(each))) {
+        if (resourceIn(cluster, id) !== null) setResource(cluster, id, { state: "started" });
+      }
+      return DONE;
+    },
+  };
+}
+
+function mustBeAsMade(plan: Plan, ids: readonly string[], cluster: Cluster): void {
+  const { resource } = plan.service;
+  const storage = plan.disk === null ? [] : storageOf(plan);
+  const refusal = (why: string) => new ProblemError("ha.cannot-unprotect", why);
+  const added = partsOfService(cluster, resource).filter((id) =>
+    ![...storage, ...ids].includes(id)
+  );
+  if (added.length > 0) {
+    const remedy = `run pentad ha set ${resource} --remove-members ${added.join()}`;
+    throw refusal(`${resource} has members that pentad protect did not add; ${remedy}`);
+  }
+  const down = storage.find((id) =>
+    !cluster.status.resources.some((each) => each.id === id && each.state === "started")
+  );
+  if (down === undefined) return;
+  throw refusal(`${down} is not running, so its files cannot be read; run pentad ha start ${down}`);
+}
+
+/** Refuses if the service has been started again, because the last copy would then be old. */
+function removeTask(plan: Plan, ids: readonly string[]): Task {
+  return {
+    name: "removing the resources",
+    isPointOfNoReturn: true,
+    run(cluster) {
+      const started = ids.find((id) => isWanted(cluster, id));
+      if (started !== undefined) {
+        throw new ProblemError("ha.task-failed", `${started} has been started in the meantime`);
+      }
+      dropMembers(plan, ids, cluster);
+      return DONE;
+    },
+  };
+}
+
+function goneTask(ids: readonly string[]): Task {
+  return { name: "waiting for the manager", run: (cluster) => untilGone(cluster, ids) };
+}

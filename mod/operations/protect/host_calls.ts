@@ -1,0 +1,32 @@
+/** What a step may have done on the host of its node. Pure. @module */
+
+/** A program for `sh -eu`, which runs as root. Users' text belongs in `args`, secrets in `env`. */
+export interface Script {
+  readonly script: string;
+  readonly args: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+export interface ScriptResult {
+  readonly code: number;
+  readonly out: string;
+  readonly err: string;
+}
+
+/** A script that runs in the background. A host runs one at a time. */
+export interface Job extends Script {
+  /** A job with the same name continues the one that runs; any other ends it first. */
+  readonly name: string;
+}
+
+export type JobState =
+  /** `progress` is the last line that the job has printed. */
+  | { readonly progress: string }
+  | Omit<ScriptResult, "out">;
+
+/** Something that keeps a host from running the service. */
+export interface Lack {
+  readonly what: string;
+  /** What to do on that host, beginning with a verb. */
+  readonly remedy: string;
+}

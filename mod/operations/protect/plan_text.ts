@@ -1,0 +1,96 @@
+/** Says what `protect` and `unprotect` are about to do. Pure. @module */
+import * as z from "zod";
+import { encodeText, toHex } from "../../base/codec/bytes.ts";
+import { sha256 } from "../../base/codec/seal.ts";
+import { formatBytes } from "../../base/size.ts";
+import { counted } from "../../base/text/counted.ts";
+import { originalOf, type Plan } from "./plan.ts";
+
+/** For the manager's rounds and the commits between the stop and the start. */
+const BASE_PAUSE_S = 3;
+/** The last copy looks at every file twice. */
+const FILES_PER_S = 20_000;
+
+export function outcomeSchema() {
+  return z.strictObject({
+    name: z.string(),
+    resource: z.string().meta({ description: "The resource or group that stands for the service" }),
+    node: z.string().meta({ description: "The node that runs the service" }),
+    standby: z.string().nullable(),
+    plan: z.array(z.string()).readonly().meta({ description: "What happens, as sentences" }),
+    plan_id: z.string().meta({ description: "The same for two plans that do the same" }),
+    pause_s: z.number().meta({
+      description: "The expected pause, without the service's own stop and start",
+    }),
+  });
+}
+
+export type Outcome = z.infer<ReturnType<typeof outcomeSchema>>;
+
+export function outcomeOf(plan: Plan, lines: readonly string[], standby: string | null): Outcome {
+  const { service, source, address, disk } = plan;
+  const pauseS = BASE_PAUSE_S + plan.service.directories.length +
+    Math.round((disk?.files ?? 0) / FILES_PER_S);
+  const pause = `the service pauses for about ${pauseS} s, plus the time that it needs to stop ` +
+    "and start";
+  const essence = [service.resource, service.units, service.directories, address, source, standby];
+  return {
+    name: service.name,
+    resource: service.resource,
+    node: source,
+    standby,
+    plan: [...lines, pause],
+    plan_id: toHex(sha256(encodeText(JSON.stringify(essence)))).slice(0, 16),
+    pause_s: pauseS,
+  };
+}
+
+/** `own` are the lines of the recipe. */
+export function protectLines(plan: Plan, own: readonly string[]): string[] {
+  const { service, source, standby, address, hosts } = plan;
+  const [withUnits, running] = [false, true].map((mustRun) =>
+    Object.keys(hosts).filter((node) =>
+      hosts[node]?.units.some(({ isActive }) => !mustRun || (isActive && node !== source))
+    ).join(" and ")
+  );
+  return [
+    `${service.name} becomes ${service.resource}: ${source} runs it, and ${standby} takes over`,
+    ...diskLines(plan),
+    ...own,
+    ...(withUnits ? [`systemd no longer starts ${service.units.join(", ")} on ${withUnits}`] : []),
+    ...(running ? [`it also runs on ${running} now, and is stopped there`] : []),
+    address === null
+      ? "no address moves with it, so clients must find the active host themselves (see --address)"
+      : `clients reach it at ${address}`,
+  ];
+}
+
+function diskLines(plan: Plan): string[] {
+  const { disk, hosts, source, standby } = plan;
+  if (disk === null) return [];
+  const places = [source, standby].flatMap((node) =>
+    hosts[node]?.volume ? [`${hosts[node].volume} on ${node}`] : []
+  );
+  return [
+    `${counted(disk.files, "file")} (${formatBytes(disk.bytes)}) are copied to a new replicated ` +
+    `disk of ${formatBytes(disk.size)}: ${places.join(", ")}`,
+    ...plan.service.directories.map(({ path, role }) => {
+      const having = [source, standby].filter((node) => hosts[node]?.directories.includes(path));
+      return role === "data"
+        ? `${path} comes from that disk; the present one is kept as ${originalOf(path)} on ` +
+          having.join(" and ")
+        : `${path} comes from that disk, which covers each host's own while the service runs there`;
+    }),
+  ];
+}
+
+export function unprotectLines(plan: Plan): string[] {
+  const { service, source, address, disk } = plan;
+  const paths = plan.service.directories.map(({ path }) => path).join(", ");
+  return [
+    `${service.resource} is removed; ${source} keeps the service, and starts it at boot`,
+    ...(paths === "" ? [] : [`${source} gets the present content of ${paths}`]),
+    ...(disk === null ? [] : ["the disk is no longer replicated; both hosts keep their volumes"]),
+    ...(address === null ? [] : [`the address ${address} goes away`]),
+  ];
+}

@@ -1,0 +1,207 @@
+/** `protect`: inspects every host, and then takes the tasks of the service's recipe. Pure. @module */
+import * as z from "zod";
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { Asking } from "../calls.ts";
+import { diskName, membersOf, nodeName } from "../disks/stored.ts";
+import {
+  type Advance,
+  type Cluster,
+  type Finish,
+  type FirstStep,
+  operation,
+  type Step,
+  UNDONE,
+  type UndoStep,
+  type Wait,
+  waitOrFail,
+} from "../operation.ts";
+import { firstLook } from "./first_look.ts";
+import { isDefined } from "./group/members.ts";
+import type { Plan, ProtectRequest } from "./plan.ts";
+import { type Outcome, outcomeOf, outcomeSchema, protectLines } from "./plan_text.ts";
+import { cannotProtect } from "./recipe.ts";
+import { recipeOf } from "./recipes.ts";
+import { plansIn, removeRecord, writeRecord } from "./record.ts";
+import { type Needs, survey } from "./survey.ts";
+import type { DONE, Task } from "./task.ts";
+import {
+  checkTasks,
+  handOver,
+  isPastReturn,
+  type Move,
+  moveTo,
+  type Position,
+  runTasks,
+  undoTasks,
+} from "./task_list.ts";
+
+/** A host runs one job at a time, and two plans must not count on the same room. */
+export const PROTECT_LOCK = "protect";
+const PATH_MAX = 1024;
+const LACKS_MAX = 40;
+
+/** The hosts are being inspected; those that are done are in the plan. */
+interface Inspecting {
+  readonly plan: Plan;
+  readonly needs: Needs;
+  readonly lacks: readonly string[];
+  readonly isPlanOnly: boolean;
+  /** The ID of the plan that the user has agreed to; null if there is none. */
+  readonly agreed: string | null;
+}
+
+interface Working {
+  readonly plan: Plan;
+  readonly position: Position;
+}
+
+type State = Inspecting | Working;
+
+export const PROTECT = operation({
+  name: "protect",
+  method: "POST",
+  path: "/v1/protect",
+  summary: "Turns a service that runs on this node's host into one that another node takes over",
+  input: () => {
+    const paths = z.array(z.string().startsWith("/").max(PATH_MAX)).max(64).default([]);
+    return {
+      service: z.string().min(1).max(PATH_MAX).meta({ description: "Such as a systemd unit" }),
+      name: diskName().optional().meta({ description: "Of the group and the disk" }),
+      data: paths.meta({ description: "Directories with the service's data" }),
+      config: paths.meta({ description: "Directories with more of its configuration" }),
+      address: z.string().max(64).optional().meta({ description: "Such as 192.0.2.10/24" }),
+      size: z.string().max(64).optional().meta({ description: "Default: twice the data" }),
+      standby: nodeName().optional().meta({ description: "Needed with more than two nodes" }),
+      plan_only: z.boolean().optional().meta({
+        description: "End with the plan. Unlike dry_run, this inspects the other hosts too",
+      }),
+      plan_id: z.string().max(64).optional().meta({
+        description: "Refuse unless the plan is still the one with this ID",
+      }),
+    };
+  },
+  result: outcomeSchema,
+  problems: [
+    "cli.usage",
+    "ha.cannot-protect",
+    "ha.hosts-unready",
+    "ha.task-failed",
+    "ha.disarmed",
+    "ha.exists",
+    "ha.bad-file",
+    "storage.disk-exists",
+    "storage.no-copy",
+  ],
+  timeoutS: 600,
+  subject: ({ service }) => service,
+  locks: () => [PROTECT_LOCK],
+  *begin(input, cluster): Asking<FirstStep<State, Outcome>> {
+    const { plan_only: isPlanOnly = false, plan_id: agreed = null, ...request } = input;
+    const others = livePlans(cluster);
+    const same = others.find((each) => each.request.service === request.service);
+    if (same !== undefined) return unchanged(same, request, cluster);
+    const found = yield* firstLook(request, others, cluster);
+    const state = yield* inspect({ ...found, lacks: [], isPlanOnly, agreed }, cluster);
+    // A dry run ends here, and must not hide what this host lacks.
+    if (cluster.isDryRun) mustLackNothing(state);
+    return { state, progress: "inspecting the hosts", preview: outcome(state.plan) };
+  },
+  steps: { next, undo },
+});
+
+/** Forgets the services whose resources have been removed by hand. */
+function livePlans(cluster: Cluster): readonly Plan[] {
+  return plansIn(cluster.files).filter(({ service }) => isDefined(cluster, service.resource));
+}
+
+function unchanged(plan: Plan, request: ProtectRequest, { note }: Cluster): Finish<Outcome> {
+  const { name, resource } = plan.service;
+  const essence = ({ data, config, address }: ProtectRequest) =>
+    JSON.stringify([data.toSorted(), config.toSorted(), address]);
+  if (essence(plan.request) !== essence(request) || (request.name ?? name) !== name) {
+    const why = `${request.service} is protected as ${resource}, with other options; to change ` +
+      `them, first run pentad unprotect ${name}`;
+    throw new ProblemError("ha.exists", why);
+  }
+  note(`${request.service} is ${resource} already; nothing changes`);
+  return { result: { ...outcome(plan), plan: [], pause_s: 0 } };
+}
+
+function* next(state: State, cluster: Cluster): Asking<Step<State, Outcome>> {
+  if ("position" in state) {
+    return settle(
+      state.plan,
+      yield* runTasks(tasksOf(state.plan), state.position, cluster),
+      cluster,
+    );
+  }
+  const { hosts, source } = state.plan;
+  const pending = membersOf(cluster).find((node) => !Object.hasOwn(hosts, node));
+  const progress = `inspecting ${pending ?? source}`;
+  // Back on the source at the end, so that its client sees what the tasks there wait for.
+  const away = handOver(pending ?? source, cluster);
+  if (away !== null) {
+    return "node" in away ? { state, progress, ...away } : waitOrFail(cluster, away.wait);
+  }
+  if (pending === undefined) return beginTasks(state, cluster);
+  return { state: yield* inspect(state, cluster), progress };
+}
+
+function* undo(state: State, cluster: Cluster): Asking<UndoStep<State, Outcome>> {
+  if (!("position" in state)) return UNDONE;
+  const step = yield* undoTasks(tasksOf(state.plan), state.position, cluster);
+  return "isUndone" in step ? step : settle(state.plan, step, cluster);
+}
+
+/** Adds this node's host to the plan. */
+function* inspect(state: Inspecting, cluster: Cluster): Asking<Inspecting> {
+  const node = cluster.status.node?.name ?? "";
+  const { facts, lacks } = yield* survey(state.plan, node, state.needs);
+  const plan = { ...state.plan, hosts: { ...state.plan.hosts, [node]: facts } };
+  const isUsed = node === plan.source || node === plan.standby;
+  const more = isUsed ? yield* recipeOf(plan).inspectHost?.(plan, cluster) ?? [] : [];
+  const lines = [...lacks, ...more ?? []].map(({ what, remedy }) =>
+    `${node}: ${what}; on ${node}, ${remedy}`
+  );
+  return { ...state, plan, lacks: [...state.lacks, ...lines].slice(0, LACKS_MAX) };
+}
+
+function mustLackNothing({ lacks }: Inspecting): void {
+  if (lacks.length > 0) throw new ProblemError("ha.hosts-unready", lacks.join("\n"));
+}
+
+function beginTasks(state: Inspecting, cluster: Cluster): FirstStep<State, Outcome> {
+  const { plan, isPlanOnly, agreed } = state;
+  mustLackNothing(state);
+  const [tasks, result] = [tasksOf(plan), outcome(plan)];
+  checkTasks(tasks, cluster);
+  if (isPlanOnly) return { result, did: "planned" };
+  if (agreed === null) result.plan.forEach((line) => cluster.note(line));
+  else if (agreed !== result.plan_id) {
+    throw cannotProtect("the service has changed since the plan was shown");
+  }
+  removeRecord(cluster.files, plan);
+  return { ...advance(plan, moveTo(tasks[0] as Task)), preview: result };
+}
+
+function settle(
+  plan: Plan,
+  step: Move | Wait | typeof DONE,
+  { files }: Cluster,
+): Step<State, Outcome> {
+  if ("wait" in step) return step;
+  if ("isDone" in step || isPastReturn(tasksOf(plan), step.position)) writeRecord(files, plan);
+  return "isDone" in step ? { result: outcome(plan), did: "done" } : advance(plan, step);
+}
+
+function advance(plan: Plan, { position, ...rest }: Move): Advance<State, Outcome> {
+  return { ...rest, state: { plan, position } };
+}
+
+function tasksOf(plan: Plan): readonly Task[] {
+  return recipeOf(plan).protect(plan);
+}
+
+function outcome(plan: Plan): Outcome {
+  return outcomeOf(plan, protectLines(plan, recipeOf(plan).describe?.(plan) ?? []), plan.standby);
+}

@@ -1,0 +1,42 @@
+/** What `protect` must know about one kind of service. Pure. @module */
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { Asking } from "../calls.ts";
+import type { Cluster } from "../operation.ts";
+import type { Lack } from "./host_calls.ts";
+import type { Plan, ProtectRequest, Service } from "./plan.ts";
+import type { Task } from "./task.ts";
+
+const NAME_MAX = 32;
+
+/** `Details` is the recipe's own part of a plan. It is stored as JSON, and must hold no secret. */
+export interface Recipe<Details> {
+  /** Stored, so it never changes. */
+  readonly name: string;
+  recognizes(service: string): boolean;
+  /** Runs on the host of the service, and changes nothing. Throws {@link cannotProtect}. */
+  inspect(request: ProtectRequest, cluster: Cluster): Asking<Service<Details>>;
+  /** Runs on that host and then on the standby, and changes nothing. */
+  inspectHost?(plan: Plan<Details>, cluster: Cluster): Asking<readonly Lack[]>;
+  /** The recipe's own lines of the printed plan. */
+  describe?(plan: Plan<Details>): readonly string[];
+  protect(plan: Plan<Details>): readonly Task[];
+  /** The node that keeps the service, if that is not simply the one that runs it. */
+  keeperOf?(plan: Plan<Details>, cluster: Cluster): string | null;
+  /** In this plan, `source` is the node that keeps the service. */
+  unprotect(plan: Plan<Details>): readonly Task[];
+}
+
+/** Declares a recipe, and erases its type so that all fit in one table. */
+export function recipe<Details>(declared: Recipe<Details>): Recipe<unknown> {
+  return declared as Recipe<unknown>;
+}
+
+export function cannotProtect(why: string): ProblemError {
+  return new ProblemError("ha.cannot-protect", why);
+}
+
+/** The name that the user has chosen, or else one like `usual` that a disk can have. */
+export function nameFor({ name }: ProtectRequest, usual: string): string {
+  const plain = usual.replace(/[^\w-]+/g, "-").replace(/^[^A-Za-z]+/, "").slice(0, NAME_MAX);
+  return name ?? (plain || "service");
+}

@@ -1,0 +1,20 @@
+/** The table of recipes. Pure. @module */
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { Plan } from "./plan.ts";
+import type { Recipe } from "./recipe.ts";
+import { UNIT_RECIPE } from "./units/unit.ts";
+
+/** The first one that recognizes a service is used. Whatever none of them knows is a unit. */
+const RECIPES: readonly Recipe<unknown>[] = [
+  UNIT_RECIPE,
+];
+
+export function recipeFor(service: string): Recipe<unknown> {
+  return RECIPES.find((each) => each.recognizes(service)) ?? UNIT_RECIPE;
+}
+
+export function recipeOf({ recipe }: Plan): Recipe<unknown> {
+  const found = RECIPES.find(({ name }) => name === recipe);
+  if (found !== undefined) return found;
+  throw new ProblemError("operation.old-daemon", `it does not know the recipe "${recipe}"`);
+}

@@ -1,0 +1,58 @@
+/** The plans of the protected services, from which `unprotect` knows the way back. Pure. @module */
+import * as z from "zod";
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { Draft } from "../draft.ts";
+import type { Plan } from "./plan.ts";
+
+export const PROTECTED_FILE = "ha/protected.json";
+
+// Loose, so that fields of a later version survive a write by this one.
+const PLANS = z.lazy(() => {
+  const texts = z.array(z.string());
+  const path = z.string().regex(/^\/./);
+  return z.array(z.looseObject({
+    recipe: z.string(),
+    request: z.looseObject({ service: z.string(), data: texts, config: texts }),
+    service: z.looseObject({
+      name: z.string(),
+      resource: z.string(),
+      units: texts,
+      directories: z.array(z.looseObject({ path, role: z.string() })),
+    }),
+    address: z.string().nullable(),
+    hosts: z.record(z.string(), z.looseObject({})),
+    disk: z.looseObject({}).nullable(),
+  }));
+});
+
+/** Throws if the file is damaged. */
+export function plansIn(files: Draft): readonly Plan[] {
+  const text = files.text(PROTECTED_FILE);
+  try {
+    return text === "" ? [] : PLANS.parse(JSON.parse(text)) as unknown as Plan[];
+  } catch (cause) {
+    const why = `"${PROTECTED_FILE}" is damaged; restore it with pentad config undo`;
+    throw new ProblemError("ha.bad-file", why, { cause });
+  }
+}
+
+export function isRecorded(files: Draft, { service }: Plan): boolean {
+  return plansIn(files).some((each) => each.service.name === service.name);
+}
+
+export function writeRecord(files: Draft, plan: Plan): void {
+  writePlans(files, [...othersThan(plan, files), plan]);
+}
+
+export function removeRecord(files: Draft, plan: Plan): void {
+  if (isRecorded(files, plan)) writePlans(files, othersThan(plan, files));
+}
+
+function othersThan({ service }: Plan, files: Draft): readonly Plan[] {
+  return plansIn(files).filter((each) => each.service.name !== service.name);
+}
+
+function writePlans(files: Draft, plans: readonly Plan[]): void {
+  if (plans.length === 0) files.remove(PROTECTED_FILE);
+  else files.write(PROTECTED_FILE, `${JSON.stringify(plans, null, 1)}\n`);
+}

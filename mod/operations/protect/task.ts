@@ -1,0 +1,81 @@
+/** One step of `protect` or `unprotect`, and how it reaches a host. Pure. @module */
+import { ProblemError } from "../../base/problem/problem.ts";
+import { ask, type Asking } from "../calls.ts";
+import { type Cluster, type Stepping, type Wait, waitOrFail } from "../operation.ts";
+import type { Job, Script, ScriptResult } from "./host_calls.ts";
+import type { Plan } from "./plan.ts";
+
+export const DONE = { isDone: true } as const;
+export type TaskStep = Wait | typeof DONE;
+
+/** The exit status with which a script asks to be run again: EX_TEMPFAIL of sysexits(3). */
+export const TRY_AGAIN = 75;
+const ERROR_LINES = 3;
+const ERROR_CHARACTERS_MAX = 600;
+
+/**
+ * `run` and `undo` may be repeated, also after half of their work, and `undo` may be called although
+ * `run` has not begun. Unlike a step, either may write and then wait: it is called again once that
+ * has been committed.
+ */
+export interface Task {
+  /** Shown as the progress. Stored, and unique in its list. */
+  readonly name: string;
+  /** The node whose daemon takes the task; by default, any. */
+  readonly node?: string;
+  /** Throws if the task would be refused. Called before anything changes; its writes are dropped. */
+  check?(cluster: Cluster): void;
+  run(cluster: Cluster): Stepping<TaskStep>;
+  /** `mayHaveServed` is true if the point of no return had begun. */
+  undo?(cluster: Cluster, undoing: { readonly mayHaveServed: boolean }): Stepping<TaskStep>;
+  /** A cancellation lets this task end. If it fails, all is undone; once it succeeds, nothing is. */
+  readonly isPointOfNoReturn?: true;
+}
+
+/** Runs a script that changes nothing on this node's host, and returns its output. */
+export function* look(script: string, ...args: readonly string[]): Asking<string> {
+  const result = yield* ask("lookAtHost", { script, args });
+  if (result.code === 0) return result.out;
+  throw new ProblemError("ha.task-failed", `inspecting the host: ${errorOf(result)}`);
+}
+
+/** Like {@link look}; returns the lines that are not empty. */
+export function* lookForLines(script: string, ...args: readonly string[]): Asking<string[]> {
+  return (yield* look(script, ...args)).split("\n").filter((line) => line !== "");
+}
+
+/** Starts a job on this node's host, or looks after the one that runs. There is no time limit. */
+export function* runJob({ service }: Plan, job: Job, cluster: Cluster): Asking<TaskStep> {
+  const state = yield* ask("runOnHost", { ...job, name: `${service.name}: ${job.name}` });
+  if ("progress" in state) {
+    return { wait: state.progress === "" ? job.name : `${job.name}: ${state.progress}` };
+  }
+  if (state.code === 0) return DONE;
+  const why = `${job.name}: ${errorOf(state)}`;
+  if (state.code === TRY_AGAIN) return waitOrFail(cluster, why);
+  throw new ProblemError("ha.task-failed", why);
+}
+
+interface HostWork {
+  readonly name: string;
+  readonly node: string;
+  readonly run: Script;
+  readonly undo?: Script;
+}
+
+/** A task that consists of one job. Even without an `undo`, undoing it ends that job. */
+export function hostTask(plan: Plan, { name, node, run, undo }: HostWork): Task {
+  const back = undo ?? { script: ":", args: [] };
+  return {
+    name,
+    node,
+    run: (cluster) => runJob(plan, { ...run, name }, cluster),
+    undo: (cluster) => runJob(plan, { ...back, name: `undoing "${name}"` }, cluster),
+  };
+}
+
+function errorOf({ code, err }: Omit<ScriptResult, "out">): string {
+  const lines = err.split("\n").map((line) => line.trim()).filter((line) => line !== "");
+  const said = lines.slice(-ERROR_LINES).join("; ").slice(0, ERROR_CHARACTERS_MAX);
+  return said === "" ? `a command exited with ${code}` : said;
+}

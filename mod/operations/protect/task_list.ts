@@ -1,0 +1,129 @@
+/** Takes a list of tasks forwards, or backwards to undo them, each on its node. Pure. @module */
+import { ProblemError } from "../../base/problem/problem.ts";
+import { isThere } from "../../node/votes.ts";
+import type { Asking } from "../calls.ts";
+import { Draft } from "../draft.ts";
+import { type Cluster, type Stepping, UNDONE, type Wait, waitOrFail } from "../operation.ts";
+import { DONE, type Task, type TaskStep } from "./task.ts";
+
+/** How far a list has got. */
+export interface Position {
+  readonly task: string;
+  /** Present once the tasks are being undone. */
+  readonly undoing?: { readonly mayHaveServed: boolean };
+}
+
+/** The operation goes on at `position`, on `node` if there is one. */
+export interface Move {
+  readonly position: Position;
+  readonly progress: string;
+  readonly node?: string;
+}
+
+type ListStep = Move | Wait | typeof DONE;
+
+/** Throws if one of the tasks would be refused. */
+export function checkTasks(tasks: readonly Task[], cluster: Cluster): void {
+  const { files } = cluster;
+  const scratch = new Draft({
+    entry: (path) => files.read(path) === null ? null : { version: 1 },
+    read: (path) => files.read(path),
+    list: (folder) => files.list(folder).map(({ path }) => path),
+  });
+  for (const task of tasks) task.check?.({ ...cluster, files: scratch, note: () => {} });
+}
+
+export function moveTo({ name }: Task, undoing?: Position["undoing"]): Move {
+  if (undoing === undefined) return { position: { task: name }, progress: name };
+  return { position: { task: name, undoing }, progress: `undoing "${name}"` };
+}
+
+/** True once nothing is undone any more. */
+export function isPastReturn(tasks: readonly Task[], position: Position): boolean {
+  return tasks.slice(0, indexOf(tasks, position)).some((task) => task.isPointOfNoReturn);
+}
+
+export function* runTasks(
+  tasks: readonly Task[],
+  position: Position,
+  cluster: Cluster,
+): Asking<ListStep> {
+  const at = indexOf(tasks, position);
+  const [task, next] = [tasks[at] as Task, tasks[at + 1]];
+  const away = handOver(task.node, cluster);
+  if (away !== null) {
+    if ("node" in away) return { ...moveTo(task), ...away };
+    return isPastReturn(tasks, position) ? away : waitOrFail(cluster, away.wait);
+  }
+  const step = yield* taken(task.run(cluster));
+  if ("wait" in step) return hasWritten(cluster) ? moveTo(task) : step;
+  return next === undefined ? DONE : moveTo(next);
+}
+
+/** Undoes the current task and those before it, or else completes a list that has gone too far. */
+export function* undoTasks(
+  tasks: readonly Task[],
+  position: Position,
+  cluster: Cluster,
+): Asking<ListStep | typeof UNDONE> {
+  const at = indexOf(tasks, position);
+  const task = tasks[at] as Task;
+  const { undoing } = position;
+  if (undoing === undefined) return yield* turnAround(tasks, position, cluster);
+  if (task.undo !== undefined) {
+    // No time limit: what a host still has to take back stays harmful however long it is away.
+    const away = handOver(task.node, cluster);
+    if (away !== null) return "node" in away ? { ...moveTo(task, undoing), ...away } : away;
+    const step = yield* taken(task.undo(cluster, undoing));
+    if ("wait" in step) return hasWritten(cluster) ? moveTo(task, undoing) : step;
+  }
+  const previous = tasks.slice(0, at).findLast(({ undo }) => undo !== undefined);
+  return previous === undefined ? UNDONE : moveTo(previous, undoing);
+}
+
+function* turnAround(
+  tasks: readonly Task[],
+  position: Position,
+  cluster: Cluster,
+): Asking<ListStep> {
+  const at = indexOf(tasks, position);
+  const task = tasks[at] as Task;
+  const isPast = isPastReturn(tasks, position);
+  if (!isPast && !task.isPointOfNoReturn) return moveTo(task, { mayHaveServed: false });
+  try {
+    return yield* runTasks(tasks, position, cluster);
+  } catch (error) {
+    if (!(error instanceof ProblemError)) throw error;
+    if (!isPast) return moveTo(task, { mayHaveServed: true });
+    const left = tasks.slice(at).map(({ name }) => name).join(", ");
+    const why = `it is too late for that, and ${error.problem.why}; still to do: ${left}`;
+    throw new ProblemError(error.problem.code, why);
+  }
+}
+
+/** Returns the node to hand the operation to, or what to wait for; null if this is that node. */
+export function handOver(
+  node: string | undefined,
+  { status }: Cluster,
+): { readonly node: string } | Wait | null {
+  if (node === undefined || node === status.node?.name) return null;
+  const state = status.nodes.find(({ name }) => name === node)?.state;
+  if (state === undefined) {
+    throw new ProblemError("ha.no-such-node", `${node} has left the cluster`);
+  }
+  return isThere(state) ? { node } : { wait: `waiting for ${node}, which is ${state}` };
+}
+
+function indexOf(tasks: readonly Task[], { task }: Position): number {
+  const at = tasks.findIndex(({ name }) => name === task);
+  if (at >= 0) return at;
+  throw new ProblemError("ha.task-failed", `this version of pentad has no task "${task}"`);
+}
+
+function hasWritten({ files }: Cluster): boolean {
+  return files.changed().length > 0;
+}
+
+function* taken(step: Stepping<TaskStep>): Asking<TaskStep> {
+  return Symbol.iterator in step ? yield* step : step;
+}

@@ -1,0 +1,102 @@
+/** Finds out what a systemd unit consists of on its host. Pure. @module */
+import { shellWord } from "../../../base/text/shell_word.ts";
+import { splitWords } from "../../../base/text/words.ts";
+import type { Asking } from "../../calls.ts";
+import { isWithin } from "../directories.ts";
+import type { Lack } from "../host_calls.ts";
+import { cannotProtect } from "../recipe.ts";
+import { lookForLines } from "../task.ts";
+
+/** The SHA-256 of each file, by path. */
+export type Checksums = Readonly<Record<string, string>>;
+
+/** The values of a unit's properties. */
+export type Shown = (property: string) => readonly string[];
+
+const FILES_MAX = 200;
+const SHOW = `systemctl show -- "$1"`;
+const DIRECTORIES = `for path; do [ ! -d "$path" ] || echo "$path"; done`;
+
+/** Prints a package and a path on each line. Debian lists a file of /usr/lib as one of /lib. */
+const OWNERS = `command -v dpkg-query > /dev/null || exit 0
+for path; do
+  found=$(dpkg-query --search -- "$path" "/usr$path" "\${path#/usr}" 2> /dev/null |
+    grep -v diversion | head -n 1)
+  [ -z "$found" ] || echo "\${found%%[:,]*} $path"
+done`;
+
+/** Prints the files that the links in some directories lead to. */
+const TARGETS = `find "$@" -xdev -type l -xtype f -exec realpath -- {} +`;
+
+const CHECKSUMS = `for path; do
+  [ ! -f "$path" ] || printf '%s %s\\n' "$(sha256sum < "$path" | cut -c -64)" "$path"
+done`;
+
+/** Throws unless the unit is installed on this node's host. */
+export function* showUnit(unit: string): Asking<Shown> {
+  const lines = yield* lookForLines(SHOW, unit);
+  const shown: Shown = (property) =>
+    lines.filter((line) => line.startsWith(`${property}=`) && line !== `${property}=`)
+      .map((line) => line.slice(property.length + 1));
+  const [state = "not-found"] = shown("LoadState");
+  if (state === "loaded") return shown;
+  throw cannotProtect(
+    state === "not-found"
+      ? `this host has no unit ${unit}; run the command on the host of the service`
+      : `systemd reports ${unit} as ${state}; see systemctl status ${shellWord(unit)}`,
+  );
+}
+
+/** The items of a property that is a list. */
+export function listed(shown: Shown, property: string): readonly string[] {
+  return shown(property).flatMap((value) => splitWords(value) ?? []);
+}
+
+/** The unit's own files: its definition, its programs and its environment. */
+export function filesOf(shown: Shown): readonly string[] {
+  const programs = ["ExecStartPre", "ExecStart"].flatMap(shown)
+    .flatMap((command) => /^\{ path=(\/.+?) ; argv/.exec(command)?.[1] ?? []);
+  const environment = shown("EnvironmentFiles").map((file) => file.replace(/ \([^(]*\)$/, ""));
+  const all = [...shown("FragmentPath"), ...listed(shown, "DropInPaths"), ...environment];
+  return [...all, ...programs].filter((path) => !isWithin(path, "/run"));
+}
+
+export function* existingDirectories(paths: readonly string[]): Asking<readonly string[]> {
+  return yield* lookForLines(DIRECTORIES, ...new Set(paths));
+}
+
+export function* linkTargets(directories: readonly string[]): Asking<readonly string[]> {
+  return directories.length === 0 ? [] : yield* lookForLines(TARGETS, ...directories);
+}
+
+/** Returns the package of each file that has one, by path. */
+export function* packagesOf(paths: readonly string[]): Asking<ReadonlyMap<string, string>> {
+  if (paths.length === 0) return new Map();
+  const lines = yield* lookForLines(OWNERS, ...[...new Set(paths)].slice(0, FILES_MAX));
+  return new Map(lines.map(restAndFirst));
+}
+
+export function* checksumsOf(paths: readonly string[]): Asking<Checksums> {
+  if (paths.length === 0) return {};
+  const lines = yield* lookForLines(CHECKSUMS, ...[...new Set(paths)].slice(0, FILES_MAX));
+  return Object.fromEntries(lines.map(restAndFirst));
+}
+
+/** Compares the files of this node's host with those of `source`. */
+export function* differingFiles(wanted: Checksums, source: string): Asking<readonly Lack[]> {
+  const own = yield* checksumsOf(Object.keys(wanted));
+  return Object.keys(wanted).filter((path) => own[path] !== wanted[path]).map((path) => {
+    const reload = path.includes("/systemd/") ? " && systemctl daemon-reload" : "";
+    return {
+      what: `${path} ${
+        Object.hasOwn(own, path) ? `differs from the one on ${source}` : "is missing"
+      }`,
+      remedy: `run rsync -aRL ${shellWord(`${source}:${path}`)} /${reload}`,
+    };
+  });
+}
+
+function restAndFirst(line: string): [string, string] {
+  const at = line.indexOf(" ");
+  return [line.slice(at + 1), line.slice(0, at)];
+}

@@ -1,0 +1,112 @@
+/** `unprotect`: leaves a protected service as a plain one, on the node that runs it. Pure. @module */
+import * as z from "zod";
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { Asking } from "../calls.ts";
+import { mustBeArmed } from "../cluster/ha_mode.ts";
+import { type Cluster, type FirstStep, operation, type Step, type Wait } from "../operation.ts";
+import { isDefined, isWanted, partsOfService } from "./group/members.ts";
+import type { Plan } from "./plan.ts";
+import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_text.ts";
+import { PROTECT_LOCK } from "./protect.ts";
+import { recipeOf } from "./recipes.ts";
+import { plansIn, removeRecord } from "./record.ts";
+import type { DONE, Task } from "./task.ts";
+import {
+  checkTasks,
+  isPastReturn,
+  type Move,
+  moveTo,
+  type Position,
+  runTasks,
+  undoTasks,
+} from "./task_list.ts";
+
+interface State {
+  readonly plan: Plan;
+  readonly position: Position;
+}
+
+export const UNPROTECT = operation({
+  name: "unprotect",
+  method: "POST",
+  path: "/v1/unprotect",
+  summary: "Turns a service that was protected into a plain one, on the node that runs it",
+  input: () => ({
+    service: z.string().min(1).max(1024).meta({ description: "Its name, or as given to protect" }),
+    plan_id: z.string().max(64).optional().meta({
+      description: "Refuse unless the plan is still the one with this ID",
+    }),
+  }),
+  result: outcomeSchema,
+  problems: ["ha.cannot-unprotect", "ha.task-failed", "ha.disarmed", "ha.bad-file"],
+  timeoutS: 600,
+  subject: ({ service }) => service,
+  locks: () => [PROTECT_LOCK],
+  begin({ service, plan_id: agreed }, cluster): FirstStep<State, Outcome> {
+    mustBeArmed(cluster);
+    const plan = planFor(service, cluster);
+    const [tasks, preview] = [tasksOf(plan), outcome(plan)];
+    checkTasks(tasks, cluster);
+    if (agreed === undefined) preview.plan.forEach((line) => cluster.note(line));
+    else if (agreed !== preview.plan_id) throw refusal("it has moved since the plan was shown");
+    const { position, progress } = moveTo(tasks[0] as Task);
+    return { state: { plan, position }, progress, preview };
+  },
+  steps: {
+    *next({ plan, position }, cluster): Asking<Step<State, Outcome>> {
+      return settle(plan, yield* runTasks(tasksOf(plan), position, cluster), cluster);
+    },
+    *undo({ plan, position }, cluster) {
+      const step = yield* undoTasks(tasksOf(plan), position, cluster);
+      return "isUndone" in step ? step : settle(plan, step, cluster);
+    },
+  },
+});
+
+function planFor(given: string, cluster: Cluster): Plan {
+  const plans = plansIn(cluster.files).filter(({ service }) =>
+    isDefined(cluster, service.resource)
+  );
+  const plan = plans.find(({ service }) => [service.name, service.resource].includes(given)) ??
+    plans.find(({ request, service }) => [request.service, service.units[0]].includes(given));
+  if (plan === undefined) {
+    const names = plans.map(({ service }) => service.name).join(", ") || "none";
+    throw refusal(`"${given}" is not among the services that pentad protect has set up: ${names}`);
+  }
+  const { resource } = plan.service;
+  const parts = partsOfService(cluster, resource);
+  const source = recipeOf(plan).keeperOf?.(plan, cluster) ??
+    cluster.status.resources.find(({ id, state }) => parts.includes(id) && state === "started")
+      ?.node ??
+    null;
+  if (source === null) {
+    throw refusal(`no part of ${resource} is running; run pentad ha start ${resource}`);
+  }
+  const standby = source === plan.standby ? plan.source : plan.standby;
+  return { ...plan, source, standby, started: parts.filter((id) => isWanted(cluster, id)) };
+}
+
+/** The record goes as soon as there is no way back: a second run would bring back old data. */
+function settle(
+  plan: Plan,
+  step: Move | Wait | typeof DONE,
+  { files }: Cluster,
+): Step<State, Outcome> {
+  if ("wait" in step) return step;
+  if ("isDone" in step || isPastReturn(tasksOf(plan), step.position)) removeRecord(files, plan);
+  if ("isDone" in step) return { result: outcome(plan), did: "done" };
+  const { position, ...rest } = step;
+  return { ...rest, state: { plan, position } };
+}
+
+function tasksOf(plan: Plan): readonly Task[] {
+  return recipeOf(plan).unprotect(plan);
+}
+
+function outcome(plan: Plan): Outcome {
+  return outcomeOf(plan, unprotectLines(plan), null);
+}
+
+function refusal(why: string): ProblemError {
+  return new ProblemError("ha.cannot-unprotect", why);
+}

@@ -1,0 +1,51 @@
+/** The jobs of `protect` report their progress and their end, and never outlive their turn. */
+import assert from "node:assert/strict";
+import { HostJobs, lookAtHost } from "../../../mod/daemon/protect/host_jobs.ts";
+import type { Job, JobState } from "../../../mod/operations/protect/host_calls.ts";
+import { until } from "../../../scripts/lab/shell.ts";
+
+const MODULE = new URL("../../../mod/daemon/protect/host_jobs.ts", import.meta.url).href;
+/** Prints the ID of a process below the script's shell. */
+const ENDLESS = { name: "endless", script: "sleep 100000 & echo $!; wait", args: [] };
+const UNSANITIZED = { sanitizeOps: false, sanitizeResources: false };
+
+async function stateOnce(jobs: HostJobs, job: Job, isWanted: (state: JobState) => boolean) {
+  for (;;) {
+    const state = await jobs.run(job);
+    if (isWanted(state)) return state;
+  }
+}
+
+function untilDead(pid: string): Promise<void> {
+  return until("the job's process is dead", 60, async () => {
+    return !/\) [^Z]/.test(await Deno.readTextFile(`/proc/${pid}/stat`).catch(() => ""));
+  });
+}
+
+Deno.test("arguments and secrets reach a script as text", async () => {
+  const text = `it's "$(a path)" ; *`;
+  const script = { script: 'printf "%s|%s" "$1" "$SECRET"', args: [text], env: { SECRET: text } };
+  assert.deepEqual(await lookAtHost(script), { code: 0, out: `${text}|${text}`, err: "" });
+});
+
+Deno.test("another job ends the running one with all its processes", UNSANITIZED, async () => {
+  const jobs = new HostJobs();
+  const running = await stateOnce(jobs, ENDLESS, (now) => "progress" in now && now.progress !== "");
+  assert.ok("progress" in running);
+  assert.deepEqual(await jobs.run(ENDLESS), running, "asking again starts nothing");
+  const next = { name: "next", script: 'echo "$1" >&2; false; echo more >&2', args: ["why"] };
+  assert.deepEqual(await stateOnce(jobs, next, (now) => "code" in now), { code: 1, err: "why\n" });
+  await untilDead(running.progress);
+});
+
+Deno.test("a job dies with its daemon", async () => {
+  const program = `const jobs = new (await import("${MODULE}")).HostJobs();
+    let state;
+    do state = await jobs.run(${JSON.stringify(ENDLESS)}); while (state.progress === "");
+    console.log(state.progress);
+    Deno.kill(Deno.pid, "SIGKILL");`;
+  const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["eval", program] }).output();
+  const pid = new TextDecoder().decode(stdout).trim();
+  assert.match(pid, /^\d+$/);
+  await untilDead(pid);
+});

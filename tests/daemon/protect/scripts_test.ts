@@ -1,0 +1,225 @@
+/** The scripts that inspect and move directories, with real rsync and ext4 in a mount namespace. */
+import assert from "node:assert/strict";
+import { ProblemError } from "../../../mod/base/problem/problem.ts";
+import type { Asking } from "../../../mod/operations/calls.ts";
+import {
+  inspectDirectory,
+  measure,
+  resolveDirectories,
+} from "../../../mod/operations/protect/directories.ts";
+import * as SCRIPTS from "../../../mod/operations/protect/group/scripts.ts";
+import type { Script } from "../../../mod/operations/protect/host_calls.ts";
+import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
+import { type Ran, ran } from "../../../scripts/lab/shell.ts";
+import { isSkipped, programsMissing } from "../../support/skip.ts";
+
+const missing = Deno.uid() === 0
+  ? programsMissing("rsync", "mkfs.ext4", "setfacl", "setfattr", "python3")
+  : "not root";
+
+const DATA = "/mnt/host/my site";
+const DISK = "/mnt/disk";
+const COPY = `${DISK}/site`;
+/** Two small file systems. The namespace and its loop devices go when the input is closed. */
+const HOST = `mount -t tmpfs tmpfs /mnt; cd /mnt
+for each in host disk; do
+  truncate -s 32M $each.img; mkfs.ext4 -q $each.img; mkdir $each; mount -o loop $each.img $each
+done
+mkdir "${DATA}"; echo ready; exec cat`;
+
+const FILL = `cd "${DATA}"; mkdir -m 2750 sub; echo one > 'a file'; ln 'a file' sub/same
+ln -s '../a file' sub/link; ln -s /nowhere broken; mkfifo pipe; echo x > '-n
+line'
+truncate -s 40M sparse; echo end >> sparse; chown 12345:54321 'a file' sub; chmod 4711 'a file'
+setfacl -m u:777:r,d:g:888:rx sub; setfattr -n user.colour -v red 'a file'
+setfattr -n trusted.mark -v 1 .`;
+
+/** Everything that a copy must keep. */
+const PICTURE = `cd "$1"; find . -printf '%p %y %m %U:%G %n %l %T@\\n' | sort
+find . -type f -size -2M -exec sha256sum {} + | sort
+find . -print0 | sort -z | xargs -0 getfattr -hdm- -e hex`;
+
+class Host {
+  readonly #pid: number;
+
+  constructor(pid: number) {
+    this.#pid = pid;
+  }
+
+  /** As under the daemon, what a script leaves in the background ends with it. */
+  run(script: string, ...args: readonly string[]): Promise<Ran> {
+    const group = 'setsid sh -euc "$@" & wait $!; code=$?; kill -KILL -$! 2> /dev/null; exit $code';
+    return ran([
+      "nsenter",
+      "-m",
+      "-t",
+      String(this.#pid),
+      "sh",
+      "-c",
+      group,
+      "sh",
+      script,
+      "sh",
+      ...args,
+    ]);
+  }
+
+  async must(script: string, ...args: readonly string[]): Promise<string> {
+    const { code, out, err } = await this.run(script, ...args);
+    assert.equal(code, 0, err);
+    return out;
+  }
+
+  toDisk(when: string): Promise<Ran> {
+    return this.run(SCRIPTS.COPY_TO_DISK, when, DISK, DATA, "site");
+  }
+
+  async answer<Result>(asking: Asking<Result>): Promise<Result> {
+    let next = asking.next();
+    while (!next.done) {
+      const { script, args } = next.value?.args[0] as Script;
+      next = asking.next(await this.run(script, ...args));
+    }
+    return next.value;
+  }
+}
+
+function test(name: string, body: (host: Host) => Promise<void>): void {
+  Deno.test({ name, ignore: isSkipped(name, missing) }, async () => {
+    const args = ["--mount", "--propagation", "private", "sh", "-euc", HOST];
+    const holder = new Deno.Command("unshare", { args, stdin: "piped", stdout: "piped" }).spawn();
+    const reader = holder.stdout.getReader();
+    try {
+      assert.ok((await reader.read()).value, "the file systems are mounted");
+      await body(new Host(holder.pid));
+    } finally {
+      await holder.stdin.close();
+      await reader.cancel();
+      await holder.status;
+    }
+  });
+}
+
+test("files reach the disk and come back with all their attributes", async (host) => {
+  await host.must(FILL);
+  assert.equal((await host.toDisk("live")).code, 0);
+  await host.must(
+    `cd "${DATA}"; echo two >> 'a file'; rm broken pipe; mkdir pipe; echo new > pipe/new`,
+  );
+  const original = await host.must(PICTURE, DATA);
+  for (const _ of ["once", "again"]) await host.must(SCRIPTS.SET_ASIDE, DATA, `${DATA}.old`);
+  await host.must(SCRIPTS.COPY_TO_DISK, "last", DISK, `${DATA}.old`, "site");
+  assert.equal(await host.must(PICTURE, COPY), original);
+  assert.equal(await host.must(`tail -c 4 ${COPY}/sparse`), "end\n");
+  await host.must(`mkdir "${DATA}"; echo stray > "${DATA}/stray"`);
+  for (const when of ["live", "last"]) {
+    await host.must(SCRIPTS.COPY_FROM_DISK, when, DISK, DATA, "site");
+  }
+  for (const _ of ["once", "again"]) await host.must(SCRIPTS.USE_STAGED, DATA);
+  assert.equal(await host.must(PICTURE, DATA), original);
+  assert.equal(await host.must(PICTURE, `${DATA}.old`), original);
+  assert.equal(await host.must(`cat "${DATA}.set-aside/stray"`), "stray\n");
+});
+
+test("the last copy finds changes that keep a file's size and time", async (host) => {
+  // The mapping is written before the first copy, so its page is dirty already.
+  const mapped = `import mmap, os, subprocess, sys
+with open("${DATA}/mapped", "r+b") as file, mmap.mmap(file.fileno(), 0) as page:
+    page[:3] = b"mid"
+    subprocess.run(["sh", "-euc", sys.argv[1], "sh", "live", "${DISK}", "${DATA}", "site"], check=True)
+    page[:3] = b"new"`;
+  await host.must(`cd "${DATA}"; echo old > mapped; echo old > dated; touch -d @1000 dated`);
+  await host.must('python3 -c "$1" "$2"', mapped, SCRIPTS.COPY_TO_DISK);
+  await host.must(`cd "${DATA}"; echo new > dated; touch -d @1000 dated`);
+  assert.equal((await host.toDisk("last")).code, 0);
+  assert.equal(await host.must(`cat ${COPY}/mapped ${COPY}/dated`), "new\nnew\n");
+});
+
+test("no file of an interrupted copy is trusted", async (host) => {
+  await host.must(`echo good > "${DATA}/file"`);
+  await host.toDisk("live");
+  await host.must(`cd ${DISK}; echo torn > site/file; touch -r "${DATA}/file" site/file
+    touch -d '1 hour' .copied/1; touch .copied/1.next`);
+  assert.equal((await host.toDisk("last")).code, 0);
+  assert.equal(await host.must(`cat ${COPY}/file`), "good\n");
+});
+
+test("a copy fails without room, next to a writer, and without the disk", async (host) => {
+  await host.must(`head -c 8M /dev/urandom > "${DATA}/large"`);
+  const original = await host.must(PICTURE, DATA);
+  const writing = await host.run(
+    `exec 7>> "${DATA}/large"; ${SCRIPTS.COPY_TO_DISK}`,
+    "last",
+    DISK,
+    DATA,
+    "site",
+  );
+  assert.match(writing.err, /\(process \d+\) still writes to \/mnt\/host\/my site/);
+  await host.must(`fallocate -l 20M ${DISK}/ballast`);
+  const full = await host.toDisk("live");
+  assert.deepEqual([full.code, /No space left/.test(full.err)], [1, true], full.err);
+  await host.must(`mv ${DISK}/ballast ${COPY}/`);
+  const back = await host.run(SCRIPTS.COPY_FROM_DISK, "live", DISK, DATA, "site");
+  assert.match(back.err, /my site needs 2\dMiB outside the disk/);
+  await host.must(`umount --lazy ${DISK}`);
+  assert.equal((await host.toDisk("live")).code, TRY_AGAIN);
+  assert.equal(await host.must(`ls -A ${DISK}`), "");
+  assert.equal(await host.must(PICTURE, DATA), original);
+});
+
+test("an original is put back, whether or not it was set aside", async (host) => {
+  await host.must(`echo mine > "${DATA}/file"`);
+  const args = [DATA, `${DATA}.old`];
+  await host.must(SCRIPTS.PUT_BACK, ...args);
+  await host.must(SCRIPTS.SET_ASIDE, ...args);
+  await host.must(`mkdir "${DATA}"; mount --bind ${DISK} "${DATA}"`);
+  assert.equal((await host.run(SCRIPTS.PUT_BACK, ...args)).code, TRY_AGAIN);
+  await host.must(`umount "${DATA}"`);
+  for (const _ of ["once", "again"]) await host.must(SCRIPTS.PUT_BACK, ...args);
+  assert.equal(await host.must(`cd /mnt/host; ls; cat */file`), "lost+found\nmy site\nmine\n");
+});
+
+test("directories are resolved, measured, and refused if they cannot move", async (host) => {
+  await host.must(`${FILL}; ln -s "${DATA}" /mnt/link; ln -s / /mnt/root; mkdir '/mnt/50%'`);
+  const resolved = (...paths: string[]) =>
+    host.answer(resolveDirectories(paths.map((path) => ({ path, role: "data" }))));
+  const directories = await resolved("/mnt/link/sub", "/mnt/link/", DATA);
+  assert.deepEqual(directories, [{ path: DATA, role: "data" }]);
+  const refusals = [
+    ["/", /each host needs its own/],
+    ["/mnt/root", /"\/" cannot move/],
+    ["/etc", /its own \/etc\//],
+    ["/var/lib", /its own \/var\/lib\//],
+    ["/mnt/50%", /cannot be a mount point/],
+    [`${DATA}/a file`, /not a directory/],
+    ["/mnt/none", /not a directory/],
+  ] as const;
+  for (const [path, why] of refusals) {
+    await assert.rejects(
+      resolved(path),
+      (error) => error instanceof ProblemError && why.test(error.problem.why),
+      path,
+    );
+  }
+  const service = {
+    name: "site",
+    resource: "",
+    units: [],
+    packages: [],
+    users: [],
+    directories,
+    details: null,
+  };
+  const { disk, owners } = await host.answer(measure(service, undefined));
+  assert.deepEqual([disk?.files, disk?.size], [9, 1024 ** 3]);
+  assert.deepEqual(owners.toSorted(), ["group 0", "group 54321", "user 0", "user 12345"]);
+  await host.must(`mount -t tmpfs tmpfs "${DATA}/sub"; mkdir "${DATA}.before-pentad"`);
+  const found = async (path: string) =>
+    (await host.answer(inspectDirectory({ path, role: "data" }))).lacks.map(({ what }) => what);
+  assert.deepEqual(await found(DATA), [
+    `${DATA}.before-pentad is left from an earlier time`,
+    `another file system is mounted at ${DATA}/sub, inside ${DATA}`,
+  ]);
+  assert.deepEqual(await found(DISK), [`${DISK} is a mount point`]);
+  assert.deepEqual(await found("/mnt/link"), ["/mnt/link is a file, or leads through a link"]);
+});

@@ -1,0 +1,83 @@
+/** A pair with real systemd and a witness, on which a service is protected as the manual says. @module */
+import type { StatusDocument } from "../../../mod/node/view.ts";
+import { Lab } from "../../../scripts/lab/lab.ts";
+import { type Ran, until } from "../../../scripts/lab/shell.ts";
+import { setUp } from "../../support/set_up.ts";
+import { BEGIN_SECONDS, formPair, isWhole, serveWitness, useWitness } from "../forming.ts";
+import { LabNode } from "../lab_node.ts";
+
+/** Room for the daemon, systemd, a service and a command. */
+const MEMORY = "768M";
+const DISK_BYTES = 4 * 1024 ** 3;
+const PREAMBLE = `set -e; cd /
+pentad() { /lab/pentad.sh --wait ${BEGIN_SECONDS} "$@"; }`;
+
+export class Site {
+  readonly lab: Lab;
+  readonly nodes: readonly [LabNode, LabNode];
+
+  private constructor(lab: Lab) {
+    this.lab = lab;
+    this.nodes = [new LabNode(lab, 1), new LabNode(lab, 2)];
+  }
+
+  static async make(): Promise<Site> {
+    const lab = await Lab.make({
+      hosts: 3,
+      memory: MEMORY,
+      diskBytes: DISK_BYTES,
+      systemd: [1, 2],
+    });
+    const site = new Site(lab);
+    try {
+      await setUp(() => site.#form());
+      return site;
+    } catch (error) {
+      await site.close();
+      throw error;
+    }
+  }
+
+  async #form(): Promise<void> {
+    const [first] = this.nodes;
+    await serveWitness(this.lab);
+    await formPair(this.nodes, { profile: "standard", local: true });
+    for (const node of this.nodes) await node.until("the pair is whole", isWhole, BEGIN_SECONDS);
+    await useWitness(this.lab, first);
+    await first.ask("PUT", "/v1/heartbeat/padding", { padding: false }, BEGIN_SECONDS);
+    await this.whole();
+  }
+
+  /** Boots a host that is off, and waits until both nodes and the witness vote. */
+  async whole(): Promise<void> {
+    for (const node of this.nodes) if (node.host.pid() === null) await node.boot();
+    for (const node of this.nodes) {
+      await node.until("the pair is whole", isWhole, BEGIN_SECONDS);
+      await until("the witness counts", BEGIN_SECONDS, async () => {
+        return (await node.ask("GET", "/v1/storage/witness")).votes === true;
+      });
+    }
+  }
+
+  /** Runs a script on a host, until one of its commands fails. */
+  try({ host }: LabNode, script: string): Promise<Ran> {
+    return host.run(`${PREAMBLE}\n${script}`);
+  }
+
+  async run(node: LabNode, script: string): Promise<Ran> {
+    const result = await this.try(node, script);
+    if (result.code === 0) return result;
+    throw new Error(`${node.name}: ${script}: exit ${result.code}: ${result.err}${result.out}`);
+  }
+
+  /** Waits until `node` says that there is a service, and that it survives the loss of any host. */
+  async untilProtected(node: LabNode): Promise<void> {
+    const isProtected = ({ protection }: StatusDocument) => protection?.protected === true;
+    await node.until("the service is protected", isProtected, BEGIN_SECONDS);
+  }
+
+  async close(): Promise<void> {
+    for (const node of this.nodes) node.hangUp();
+    await this.lab.close();
+  }
+}

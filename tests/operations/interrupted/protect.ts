@@ -1,0 +1,63 @@
+/** The rows of `protect` and `unprotect`. */
+import assert from "node:assert/strict";
+import { PROTECTED_FILE } from "../../../mod/operations/protect/record.ts";
+import type { FakeNode } from "../../api/fakes/fake_node.ts";
+import { manage, REQUEST, withHosts, type World, worldOf } from "../protect/world.ts";
+import { openOperations } from "../../../mod/operations/journal.ts";
+import { Pair } from "./pair.ts";
+import type { Row } from "./row.ts";
+
+const PROTECT = ["POST", "/v1/protect", REQUEST] as const;
+const UNPROTECT = ["POST", "/v1/unprotect", { service: "nginx" }] as const;
+
+/** The tree and the hosts after an undisturbed `protect`. */
+const PROTECTED = await (async () => {
+  using pair = new Pair();
+  const world = withHosts(pair.node);
+  pair.react = manage;
+  await pair.nodeA.request(...PROTECT);
+  await pair.until(() => openOperations(pair.node).length === 0);
+  assert.ok(pair.node.read(PROTECTED_FILE), "nginx is protected");
+  return { tree: [...pair.node.tree].filter(([path]) => !path.startsWith("ha/operations")), world };
+})();
+
+/** nginx is protected, and its site has changed since. */
+export function withProtected(node: FakeNode): World {
+  const world = withHosts(node);
+  for (const [path, entry] of PROTECTED.tree) node.tree.set(path, entry);
+  for (const [name, host] of Object.entries(world.hosts)) {
+    Object.assign(host, structuredClone(PROTECTED.world.hosts[name]));
+  }
+  world.disk = { ...PROTECTED.world.disk, "var/www": "newer site" };
+  manage(node);
+  return world;
+}
+
+function observe(node: FakeNode): unknown {
+  const { hosts, disk, wrongs } = worldOf(node);
+  assert.deepEqual(wrongs, []);
+  return structuredClone({ hosts, disk });
+}
+
+const COMMON = { react: manage, observe, needsBothNodes: true } as const;
+
+export const PROTECT_ROWS: readonly Row[] = [
+  { ...COMMON, kind: "protect", request: PROTECT, prepare: withHosts },
+  {
+    ...COMMON,
+    kind: "protect",
+    variant: "the disk fills up in the last copy",
+    request: PROTECT,
+    prepare: (node) => withHosts(node).failing = "copying the last changes",
+    refusal: "ha.task-failed",
+  },
+  { ...COMMON, kind: "unprotect", request: UNPROTECT, prepare: withProtected },
+  {
+    ...COMMON,
+    kind: "unprotect",
+    variant: "the host fills up in the last copy",
+    request: UNPROTECT,
+    prepare: (node) => withProtected(node).failing = "copying the last changes",
+    refusal: "ha.task-failed",
+  },
+];

@@ -1,0 +1,203 @@
+/** What `protect` and `unprotect` refuse, plan and define, on hosts that are played. */
+import assert from "node:assert/strict";
+import { openOperations, readOperation } from "../../../mod/operations/journal.ts";
+import { isOperationPath } from "../../../mod/base/tree_paths.ts";
+import type { FakeNode } from "../../api/fakes/fake_node.ts";
+import { Pair, setNode } from "../interrupted/pair.ts";
+import { withProtected } from "../interrupted/protect.ts";
+import { manage, REQUEST, withHosts, type World } from "./world.ts";
+
+interface Ended {
+  readonly code: string | undefined;
+  readonly why: string;
+  readonly notes: readonly string[];
+  readonly result: { readonly plan: readonly string[]; readonly plan_id: string };
+}
+
+async function ended(pair: Pair, path: string, body: object): Promise<Ended> {
+  pair.react = manage;
+  const first = await (await pair.nodeA.request("POST", path, body)).json();
+  await pair.until(() => openOperations(pair.node).length === 0);
+  const last = typeof first.id === "string" ? readOperation(pair.node, first.id) : first;
+  const { code, why = first.why ?? first.detail ?? "" } = last.problem ?? first;
+  return { code, why, notes: last.notes ?? [], result: last.result };
+}
+
+function pictureOf(node: FakeNode, { hosts, disk }: World): unknown {
+  const files = [...node.tree.keys()].filter((path) => !isOperationPath(path))
+    .map((path) => [path, node.text(path).trim()]).filter(([, text]) => text !== "");
+  return structuredClone({ files, hosts, disk });
+}
+
+type Refusal = readonly [
+  what: string,
+  code: string,
+  why: RegExp,
+  prepare: (world: World, node: FakeNode) => unknown,
+  input?: object,
+];
+
+const UNREADY = "ha.hosts-unready";
+
+function onStandby(script: string, output: string): (world: World) => unknown {
+  return ({ hosts }) => Object.assign(hosts.nodeB?.outputs ?? {}, { [script]: output });
+}
+
+const REFUSALS: readonly Refusal[] = [
+  [
+    "a missing package",
+    UNREADY,
+    /^nodeB: nginx is not installed; on nodeB, run apt-get install nginx$/,
+    onStandby("dpkg-query --show", ""),
+  ],
+  [
+    "a missing tool",
+    UNREADY,
+    /on nodeB, run apt-get install drbd-utils$/,
+    onStandby('command -v "$program"', "drbdadm\n"),
+  ],
+  [
+    "another version",
+    UNREADY,
+    /1\.26 instead of 1\.22\.1-9; .* install nginx=1\.22\.1-9/,
+    onStandby("dpkg-query --show", "nginx 1.26\n"),
+  ],
+  ["a missing user", UNREADY, /run useradd --uid 33 www-data$/, onStandby("getent", "")],
+  [
+    "a user ID of another user",
+    UNREADY,
+    /usermod --uid NUMBER bob, then run usermod --uid 33 www-data$/,
+    onStandby("getent", "user www-data 34\nuser bob 33\n"),
+  ],
+  [
+    "a nested mount on the standby",
+    UNREADY,
+    /on nodeB, run umount '\/var\/www\/a b'/,
+    onStandby("findmnt", "mount /var/www/a b\n"),
+  ],
+  [
+    "an address in use",
+    UNREADY,
+    /^nodeA: it is taken; on nodeA, choose\nnodeB: it is/,
+    (_, node) =>
+      node.checkAddress = () => Promise.resolve({ what: "it is taken", remedy: "choose" }),
+  ],
+  ["an invalid address", "cli.usage", /not a valid address/, () => {}, {
+    address: "192.0.2.10/33",
+  }],
+  ["a disk that is too small", "ha.cannot-protect", /do not fit on a disk of 4 MiB/, () => {}, {
+    size: "4M",
+  }],
+  [
+    "a service that is stopped here",
+    "ha.cannot-protect",
+    /is not running on this host/,
+    ({ hosts }) => Object.assign(hosts.nodeA ?? {}, { isActive: false }),
+  ],
+  [
+    "a node that is down",
+    "ha.cannot-protect",
+    /nodeB is down/,
+    (_, node) => setNode(node, "nodeB", { state: "down" }),
+  ],
+  [
+    "a released daemon",
+    "ha.cannot-protect",
+    /nodeB runs an older version/,
+    (_, node) => setNode(node, "nodeB", { version: "0.1.0+1da4955c" }),
+  ],
+  [
+    "a resource of the same name",
+    "ha.exists",
+    /ip:nginx/,
+    (_, node) => node.put("ha/resources.cfg", "ip: nginx\n\taddress 192.0.2.99\n"),
+  ],
+  ["a plan that has changed", "ha.cannot-protect", /since the plan was shown/, () => {}, {
+    plan_id: "0",
+  }],
+];
+
+for (const [what, code, why, prepare, input] of REFUSALS) {
+  Deno.test(`protect refuses ${what}, and changes nothing`, async () => {
+    using pair = new Pair();
+    const world = withHosts(pair.node);
+    prepare(world, pair.node);
+    const before = pictureOf(pair.node, world);
+    const refused = await ended(pair, "/v1/protect", { ...REQUEST, ...input });
+    assert.equal(refused.code, code, refused.why);
+    assert.match(refused.why, why);
+    assert.deepEqual(pictureOf(pair.node, world), before);
+  });
+}
+
+Deno.test("protect does what it has planned, and the same request again changes nothing", async () => {
+  using pair = new Pair();
+  const { node } = pair;
+  const world = withHosts(node);
+  const before = pictureOf(node, world);
+  const { result } = await ended(pair, "/v1/protect", { ...REQUEST, plan_only: true });
+  assert.deepEqual(pictureOf(node, world), before);
+  assert.match(result.plan.join("\n"), /kept as \/var\/www.before-pentad on nodeA and nodeB/);
+  const done = await ended(pair, "/v1/protect", { ...REQUEST, plan_id: result.plan_id });
+  assert.deepEqual([done.code, done.result], [undefined, result]);
+  const members =
+    "disk:nginx,ocf:nginx-files,ocf:nginx-etc-nginx,ocf:nginx-var-www,ip:nginx,systemd:nginx";
+  assert.ok(node.text("ha/rules.cfg").includes(members), node.text("ha/rules.cfg"));
+  assert.match(node.text("ha/rules.cfg"), /nodes nodeA,nodeB\n/);
+  assert.deepEqual(world.disk, { "etc/nginx": "settings of nodeA", "var/www": "site of nodeA" });
+  assert.equal(world.hosts.nodeB?.directories["/var/www.before-pentad"], "site of nodeB");
+  const after = pictureOf(node, world);
+  assert.match((await ended(pair, "/v1/protect", REQUEST)).notes.join(), /nothing changes/);
+  assert.equal((await ended(pair, "/v1/protect", { ...REQUEST, data: [] })).code, "ha.exists");
+  assert.deepEqual(pictureOf(node, world), after);
+});
+
+Deno.test("a service that does not start on the disk runs as before, and the volumes stay", async () => {
+  using pair = new Pair();
+  const world = withHosts(pair.node);
+  world.failing = "systemd:nginx";
+  const before = structuredClone(world.hosts);
+  const { code, why, notes } = await ended(pair, "/v1/protect", REQUEST);
+  assert.equal(code, "ha.task-failed");
+  assert.match(why, /systemd:nginx does not start/);
+  assert.match(notes.join("\n"), /nodeA keeps its copy of the disk/);
+  for (const host of Object.values(before)) host.hasVolume = true;
+  assert.deepEqual([world.hosts, world.wrongs, pair.node.document.resources], [before, [], []]);
+});
+
+Deno.test("unprotect leaves the present data, without the other node, and only once", async () => {
+  using pair = new Pair();
+  const world = withProtected(pair.node);
+  pair.kill("nodeB");
+  assert.equal((await ended(pair, "/v1/unprotect", { service: "nginx.service" })).code, undefined);
+  const { isActive, isEnabled, directories } = world.hosts.nodeA ?? assert.fail();
+  assert.deepEqual([isActive, isEnabled, directories["/var/www"]], [true, true, "newer site"]);
+  assert.deepEqual([world.wrongs, pair.node.document.resources], [[], []]);
+  assert.equal(
+    (await ended(pair, "/v1/unprotect", { service: "nginx" })).code,
+    "ha.cannot-unprotect",
+  );
+});
+
+Deno.test("unprotect refuses a group with members that somebody has added", async () => {
+  using pair = new Pair();
+  withProtected(pair.node);
+  await pair.nodeA.request("POST", "/v1/ha/resources", { id: "systemd:php" });
+  await pair.nodeA.request("PATCH", "/v1/ha/groups/nginx", { add_members: ["systemd:php"] });
+  const { why } = await ended(pair, "/v1/unprotect", { service: "nginx" });
+  assert.match(why, /--remove-members systemd:php$/);
+});
+
+Deno.test("protect that is cancelled while the group starts keeps the group", async () => {
+  using pair = new Pair();
+  const { node } = pair;
+  withHosts(node);
+  const { id } = await (await pair.nodeA.request("POST", "/v1/protect", REQUEST)).json();
+  const isStarting = () => node.text("ha/resources.cfg").includes("systemd: nginx");
+  pair.react = () => isStarting() || manage(node);
+  await pair.until(isStarting);
+  await pair.nodeB.request("DELETE", `/v1/operations/${id}`);
+  pair.react = manage;
+  await pair.until(() => openOperations(node).length === 0);
+  assert.equal(readOperation(node, id)?.status, "done");
+});

@@ -1,0 +1,200 @@
+/**
+ * Two hosts that run nginx, as far as `protect` can tell, and a manager that does what is defined.
+ * They refuse what would lose data or run the service twice. `tests/daemon/protect` runs the real
+ * scripts, and `tests/lab/protect` the real everything.
+ */
+import { diskPath } from "../../../mod/base/cluster/replicated_disk.ts";
+import { parseSections, propertiesOf, RESOURCES_FILE } from "../../../mod/ha/mod.ts";
+import { idOf } from "../../../mod/operations/files/resource_edits.ts";
+import { openOperations } from "../../../mod/operations/journal.ts";
+import * as SCRIPTS from "../../../mod/operations/protect/group/scripts.ts";
+import type { Job, Script } from "../../../mod/operations/protect/host_calls.ts";
+import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
+import type { FakeNode } from "../../api/fakes/fake_node.ts";
+import { diskOn, putDisk } from "../disks/world.ts";
+
+export const REQUEST = { service: "nginx", data: ["/var/www"], address: "192.0.2.10/24" } as const;
+
+export interface FakeHost {
+  isEnabled: boolean;
+  isActive: boolean;
+  hasVolume: boolean;
+  /** The content of each directory, by path. */
+  directories: Record<string, string>;
+  /** Replaces the output of each script that contains the key. */
+  outputs: Record<string, string>;
+}
+
+export interface World {
+  readonly hosts: Readonly<Record<string, FakeHost>>;
+  /** The content of each directory on the replicated disk; null before it has a file system. */
+  disk: Record<string, string> | null;
+  /** A resource that fails everywhere, and a job whose name contains this, which fails. */
+  failing: string | null;
+  /** What must never happen. */
+  readonly wrongs: string[];
+}
+
+const WORLDS = new WeakMap<FakeNode, World>();
+const PROTECTED = {
+  code: "ha.protected",
+  cause: "",
+  reason: "nodeB is ready",
+  remedy: "",
+  service: "group:nginx",
+  takeover_node: "nodeB",
+  outage_s: 60,
+} as const;
+const UNIT = `Id=nginx.service
+LoadState=loaded
+FragmentPath=/lib/systemd/system/nginx.service
+ExecStart={ path=/usr/sbin/nginx ; argv[]=/usr/sbin/nginx ; ignore_errors=no }
+`;
+
+export function worldOf(node: FakeNode): World {
+  const world = WORLDS.get(node);
+  if (world === undefined) throw new Error("This node has no hosts");
+  return world;
+}
+
+export function withHosts(node: FakeNode): World {
+  const host = (name: string): FakeHost => ({
+    isEnabled: true,
+    isActive: true,
+    hasVolume: false,
+    directories: { "/etc/nginx": `settings of ${name}`, "/var/www": `site of ${name}` },
+    outputs: {},
+  });
+  const hosts = { nodeA: host("nodeA"), nodeB: host("nodeB") };
+  const world: World = { hosts, disk: null, failing: null, wrongs: [] };
+  WORLDS.set(node, world);
+  const hostOf = ({ env }: Script) =>
+    (env?.HOSTNAME ?? node.stamp().node) === "nodeB" ? hosts.nodeB : hosts.nodeA;
+  node.lookAtHost = (script) =>
+    Promise.resolve({ code: 0, out: answer(hostOf(script), script), err: "" });
+  node.runOnHost = (job) => {
+    const isFailing = world.failing !== null && job.name === `nginx: ${world.failing}`;
+    const code = isFailing ? 1 : run(node, hostOf(job), job);
+    return Promise.resolve({ code, err: code === 0 ? "" : "No space left on device" });
+  };
+  const nodes = node.document.nodes.map((each) => ({ ...each, version: "0.2.0" }));
+  node.document = { ...node.document, nodes, resources: [] };
+  return world;
+}
+
+/** The same for a single fake daemon, which becomes each node that an operation is handed to. */
+export function withHostsInTurn(node: FakeNode): void {
+  withHosts(node);
+  const change = node.change.bind(node);
+  node.change = async (ask) => {
+    const outcome = await change(ask);
+    const [open] = openOperations(node);
+    const owner = open && { name: open.node, id: 0, boot: open.boot };
+    node.document = { ...node.document, node: owner ?? node.document.node };
+    return outcome;
+  };
+}
+
+function answer(host: FakeHost, { script, args }: Script): string {
+  const given = Object.keys(host.outputs).find((key) => script.includes(key));
+  if (given !== undefined) return host.outputs[given] ?? "";
+  const active = `ActiveState=${host.isActive ? "active" : "inactive"}`;
+  const lines = (line: (arg: string) => string) => args.map((arg) => `${line(arg)}\n`).join("");
+  const file = `UnitFileState=${host.isEnabled ? "enabled" : "disabled"}`;
+  if (script.startsWith("systemctl show")) return UNIT + active;
+  if (script.includes("UnitFileState")) {
+    return lines((unit) => `${unit} LoadState=loaded ${file} ${active}`);
+  }
+  if (script.includes("findmnt")) return args[0] as string in host.directories ? "exists\n" : "";
+  if (script.includes('[ ! -d "$')) return lines((path) => path in host.directories ? path : "");
+  if (script.includes("dpkg-query --search")) return lines((path) => `nginx ${path}`);
+  if (script.includes("dpkg-query --show")) return "nginx 1.22.1-9\n";
+  if (script.includes("getent")) return "user www-data 33\n";
+  return script.includes("bytes +=") ? "4096000 100\nuser 33\n" : "";
+}
+
+/** Returns the exit status. */
+function run(node: FakeNode, host: FakeHost, { script, args }: Job): number {
+  const world = worldOf(node);
+  const { directories } = host;
+  const move = (from: string, to: string) => {
+    directories[to] = directories[from] ?? "";
+    delete directories[from];
+  };
+  if (script === SCRIPTS.COPY_TO_DISK || script === SCRIPTS.COPY_FROM_DISK) {
+    if (!runs(node, "ocf:nginx-files") || host !== world.hosts.nodeA) return TRY_AGAIN;
+    copy(node, host, { script, args });
+  } else if (script === SCRIPTS.FORMAT) {
+    if (!runs(node, "disk:nginx")) return TRY_AGAIN;
+    if (Object.keys(world.disk ?? {}).length > 0) world.wrongs.push("files were formatted");
+    world.disk = {};
+  } else if (script === SCRIPTS.SET_ASIDE) {
+    if (host.isActive) world.wrongs.push("a running service lost its directory");
+    for (const [path, original] of pairs(args)) {
+      if (!(original in directories)) move(path, original);
+    }
+  } else if (script === SCRIPTS.PUT_BACK) {
+    for (const [path, original] of pairs(args)) if (original in directories) move(original, path);
+  } else if (script === SCRIPTS.DROP_STAGED) {
+    for (const path of args) delete directories[`${path}.from-pentad`];
+  } else if (script === SCRIPTS.USE_STAGED) {
+    for (const path of args.filter((each) => `${each}.from-pentad` in directories)) {
+      move(`${path}.from-pentad`, path);
+    }
+  } else if (script === SCRIPTS.DELETE_VOLUME) {
+    host.hasVolume = false;
+    if (Object.values(world.hosts).every(({ hasVolume }) => !hasVolume)) world.disk = null;
+  } else if (script.includes("systemctl")) switchUnit(node, host, { script, args });
+  return 0;
+}
+
+/** A copy of a service that runs is torn. */
+function copy(node: FakeNode, host: FakeHost, { script, args: [, , ...places] }: Script): void {
+  const disk = worldOf(node).disk ?? {};
+  const state = host.isActive || runs(node, "systemd:nginx") ? " (torn)" : "";
+  for (const [path, place] of pairs(places)) {
+    if (script === SCRIPTS.COPY_TO_DISK) disk[place] = host.directories[path] + state;
+    else host.directories[`${path}.from-pentad`] = disk[place] + state;
+  }
+}
+
+function switchUnit(node: FakeNode, host: FakeHost, { script, args }: Script): void {
+  const isLeaving = script.includes("disable");
+  if (isLeaving || args.includes("enable")) host.isEnabled = !isLeaving;
+  if (isLeaving || args.includes("start")) host.isActive = !isLeaving;
+  if (isLeaving) return;
+  const { wrongs } = worldOf(node);
+  if (node.document.resources.some(({ id }) => id === "systemd:nginx")) {
+    wrongs.push("the unit was started next to its resource");
+  }
+  if (!("/var/www" in host.directories)) wrongs.push("the unit was started without its data");
+}
+
+function pairs(words: readonly string[]): (readonly [string, string])[] {
+  return words.flatMap((word, at) => at % 2 === 0 ? [[word, words[at + 1] ?? ""] as const] : []);
+}
+
+function runs(node: FakeNode, id: string): boolean {
+  return node.document.resources.some((each) => each.id === id && each.state === "started");
+}
+
+/** Sets up the copies of a new disk, and puts each resource into its wanted state on nodeA. */
+export function manage(node: FakeNode): void {
+  const world = worldOf(node);
+  const hosts = Object.values(world.hosts);
+  if (node.read(diskPath("nginx")) !== null && diskOn(node, "nginx")?.isNew) {
+    putDisk(node, { isNew: false, current: ["nodeA", "nodeB"], at: 1 }, "nginx");
+    for (const host of hosts) host.hasVolume = true;
+  }
+  const resources = parseSections(node.text(RESOURCES_FILE)).sections.map((section) => {
+    const [id, wanted] = [idOf(section), propertiesOf(section).get("state") ?? "started"];
+    const state = wanted === "started" && id === world.failing ? "error" : wanted;
+    return { id, state, wanted, node: "nodeA", reason: "", detail: "", protection: PROTECTED };
+  });
+  node.document = { ...node.document, resources };
+  if (!runs(node, "systemd:nginx")) return;
+  if (hosts.some(({ isActive, isEnabled }) => isActive || isEnabled)) {
+    world.wrongs.push("systemd can start the unit next to its resource");
+  }
+  if (world.disk?.["var/www"]?.includes("torn") !== false) world.wrongs.push("the data is torn");
+}
