@@ -118,7 +118,7 @@ serve_console() {
 become_systemd() {
   local units=/etc/systemd/system each
   if [ ! -e $units/lab-boot.service ]; then
-    rm -rf ${units:?}/* /var/log/journal /etc/rc?.d/S*
+    rm -rf ${units:?}/* /var/log/journal
     mkdir -p $units/{sysinit,sockets,timers,multi-user}.target.wants /etc/systemd/system-generators
     for each in /lib/systemd/system/{sysinit,sockets,timers,multi-user}.target.wants/*; do
       [[ $each == *journald.s* ]] || ln -s /dev/null "$units/${each#/lib/systemd/system/}"

@@ -15,6 +15,8 @@ export interface Case {
   readonly heading: string;
   /** Replaces the address in that block; no two cases share one. */
   readonly address: string;
+  /** Is added to that command, such as a size that the lab can synchronize quickly. */
+  readonly options?: string;
   /** Why this machine cannot run the case; null if it can. */
   readonly missing: string | null;
   /** The unit that runs, and starts at boot, after `unprotect`. */

@@ -5,7 +5,7 @@ import { programsMissing } from "../../support/skip.ts";
 import type { Case } from "./case.ts";
 import type { Site } from "./site.ts";
 
-const SITE = `mkdir /var/www/orders
+export const SITE = `mkdir /var/www/orders
 chown www-data: /var/www/orders
 cat > /etc/nginx/sites-available/shop <<'END'
 server {
@@ -26,6 +26,7 @@ export const NGINX: Case = {
   name: "nginx",
   heading: "A systemd service",
   address: "10.77.1.100",
+  options: "--size 16M",
   missing: programsMissing("nginx", "curl"),
   unit: "nginx",
   writesDuringProtect: true,

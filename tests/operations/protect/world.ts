@@ -107,7 +107,7 @@ function answer(host: FakeHost, { script, args }: Script): string {
   }
   if (script.includes("findmnt")) return args[0] as string in host.directories ? "exists\n" : "";
   if (script.includes('[ ! -d "$')) return lines((path) => path in host.directories ? path : "");
-  if (script.includes("dpkg-query --search")) return lines((path) => `nginx ${path}`);
+  if (script.includes("dpkg-query --search")) return lines((path) => `nginx: ${path}`);
   if (script.includes("dpkg-query --show")) return "nginx 1.22.1-9\n";
   if (script.includes("getent")) return "user www-data 33\n";
   return script.includes("bytes +=") ? "4096000 100\nuser 33\n" : "";

@@ -20,6 +20,7 @@ import {
   partsOf,
   readDisk,
   statusOfDisk,
+  writeDisk,
 } from "../../disks/stored.ts";
 import {
   defineResource,
@@ -108,7 +109,10 @@ function* createDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): Asking<T
   if (!hasOwnDisk(plan, cluster)) {
     const definition = { name, nodes: [source, standby], size: String(size), resource: false };
     yield* beginDisk(definition, { ...cluster, note: () => {} });
-    defineStorage(plan, deviceOf(diskIn(cluster.files, name)), cluster);
+    // Only the copy that the other one is filled from can be used at once.
+    const disk = { ...diskIn(cluster.files, name), current: [source] };
+    writeDisk(cluster.files, name, disk);
+    defineStorage(plan, deviceOf(disk), cluster);
     return { wait: waiting };
   }
   const disk = diskIn(cluster.files, name);

@@ -92,7 +92,9 @@ function startTask(plan: Plan, members: readonly Member[]): Task {
 
 function defineMembers(plan: Plan, members: readonly Member[], cluster: Cluster): void {
   const { disk, source, standby, service: { name } } = plan;
-  for (const { id, properties } of members) defineResource(cluster, id, properties);
+  for (const { id, properties } of members) {
+    defineResource(cluster, id, { ...properties, state: "started" });
+  }
   const ids = members.map(({ id }) => id);
   if (disk !== null) {
     editGroup(cluster, { edit: "set", name, members: [...storageOf(plan), ...ids] });

@@ -18,6 +18,7 @@ import {
   filesOf,
   linkTargets,
   listed,
+  mustRun,
   packagesOf,
   type Shown,
   showUnit,
@@ -105,12 +106,7 @@ function unitOf(service: string): string {
 /** Throws unless the unit runs, and pentad can become the only one to start it. */
 function* mustBeFree(unit: string, shown: Shown): Asking<void> {
   if (HOST_OWN.test(unit)) throw cannotProtect(`each host needs its own ${unit}`);
-  if (!shown("ActiveState").includes("active")) {
-    throw cannotProtect(
-      `${unit} is not running on this host; run the command on the host with the data, or ` +
-        `first run systemctl start ${unit}`,
-    );
-  }
+  mustRun(unit, shown);
   if (shown("DynamicUser").includes("yes") && shown("StateDirectory").length > 0) {
     throw cannotProtect(`${unit} keeps data as a dynamic user; give it a fixed one with User=`);
   }

@@ -17,13 +17,8 @@ const FILES_MAX = 200;
 const SHOW = `systemctl show -- "$1"`;
 const DIRECTORIES = `for path; do [ ! -d "$path" ] || echo "$path"; done`;
 
-/** Prints a package and a path on each line. Debian lists a file of /usr/lib as one of /lib. */
-const OWNERS = `command -v dpkg-query > /dev/null || exit 0
-for path; do
-  found=$(dpkg-query --search -- "$path" "/usr$path" "\${path#/usr}" 2> /dev/null |
-    grep -v diversion | head -n 1)
-  [ -z "$found" ] || echo "\${found%%[:,]*} $path"
-done`;
+/** Prints lines such as `nginx: /usr/sbin/nginx`, and fails for the paths without a package. */
+const OWNERS = `dpkg-query --search -- "$@" 2> /dev/null || :`;
 
 /** Prints the files that the links in some directories lead to. */
 const TARGETS = `find "$@" -xdev -type l -xtype f -exec realpath -- {} +`;
@@ -45,6 +40,15 @@ export function* showUnit(unit: string): Asking<Shown> {
       ? `this host has no unit ${unit}; run the command on the host of the service`
       : `systemd reports ${unit} as ${state}; see systemctl status ${shellWord(unit)}`,
   );
+}
+
+export function mustRun(unit: string, shown: Shown): void {
+  if (!shown("ActiveState").includes("active")) {
+    throw cannotProtect(
+      `${unit} is not running on this host; run the command on the host with the data, or ` +
+        `first run systemctl start ${unit}`,
+    );
+  }
 }
 
 /** The items of a property that is a list. */
@@ -72,8 +76,19 @@ export function* linkTargets(directories: readonly string[]): Asking<readonly st
 /** Returns the package of each file that has one, by path. */
 export function* packagesOf(paths: readonly string[]): Asking<ReadonlyMap<string, string>> {
   if (paths.length === 0) return new Map();
-  const lines = yield* lookForLines(OWNERS, ...[...new Set(paths)].slice(0, FILES_MAX));
-  return new Map(lines.map(restAndFirst));
+  const asked = [...new Set(paths)].slice(0, FILES_MAX);
+  // Debian may list a file of /usr/lib as one of /lib, or the reverse.
+  const spellings = (
+    path: string,
+  ) => [path, isWithin(path, "/usr") ? path.slice(4) : `/usr${path}`];
+  const owners = new Map((yield* lookForLines(OWNERS, ...asked.flatMap(spellings))).map((line) => {
+    const [, name, path] = /^([a-z0-9][a-z0-9+.-]*)(?:[:,].*)?: (\/.*)$/.exec(line) ?? [];
+    return [path, name];
+  }));
+  return new Map(asked.flatMap((path) => {
+    const name = spellings(path).map((each) => owners.get(each)).find((each) => each);
+    return name === undefined ? [] : [[path, name]];
+  }));
 }
 
 export function* checksumsOf(paths: readonly string[]): Asking<Checksums> {
