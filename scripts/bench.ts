@@ -1,7 +1,7 @@
 /**
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
  * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage |
- * soak [minutes]]`:
+ * protect | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
@@ -15,6 +15,7 @@
  * scripts/lab/README.md); `apply`: cluster files with 500 and with 5,000 resources; `keepalived`:
  * a pair of load balancers beside keepalived (further arguments select cases, as in `keepalived cable 3`);
  * `rest`: the processor time of idle clusters with 50 and with 500 resources.
+ * `protect`: the copies of `pentad protect`, beside rsync; it needs root.
  *
  * `outage`: the outage that a client sees, beside keepalived, Patroni and Pacemaker; it needs root.
  * Further arguments select cells, as in `outage postgresql-move pair standard 3 log`:
@@ -55,6 +56,7 @@ import { benchConfig } from "./bench/config.ts";
 import { benchGrowth } from "./bench/growth.ts";
 import { benchMount } from "./bench/mount.ts";
 import { benchPowerCuts } from "./bench/power_cuts/mod.ts";
+import { benchProtect } from "./bench/protect.ts";
 import { benchRest } from "./bench/rest.ts";
 import { benchSoak } from "./bench/soak/mod.ts";
 import { benchTakeover } from "./bench/takeover.ts";
@@ -94,6 +96,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   rest: () => benchRest(words.slice(1)),
   disks: () => benchDisks({ lab: words[1] === "lab" }),
   witness: benchWitness,
+  protect: benchProtect,
   takeover: () => benchTakeover(words.slice(1)),
   keepalived: () => benchKeepalived(words.slice(1)),
   "power-cuts": () => benchPowerCuts(words.slice(1)),
