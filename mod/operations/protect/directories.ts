@@ -52,7 +52,8 @@ export function isWithin(path: string, folder: string): boolean {
 export function* resolveDirectories(given: readonly Directory[]): Asking<readonly Directory[]> {
   const all: Directory[] = [];
   for (const directory of given) {
-    const path = (yield* look(RESOLVE, directory.path)).replace(/\n$/, "");
+    const real = (yield* look(RESOLVE, directory.path)).replace(/\n$/, "");
+    const path = real === "" && directory.mayBeMissing ? directory.path : real;
     if (path === "") throw cannotProtect(`"${directory.path}" is not a directory on this host`);
     mustBeMountable(path);
     all.push({ ...directory, path });

@@ -21,6 +21,8 @@ export interface Directory {
   readonly role: "data" | "configuration";
   /** True if the owners of its files are not this host's users, as in a container's volume. */
   readonly hasForeignOwners?: true;
+  /** True if the recipe creates it before the first copy. */
+  readonly mayBeMissing?: true;
 }
 
 export interface Service<Details = unknown> {

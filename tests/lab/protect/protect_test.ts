@@ -9,10 +9,11 @@ import { shellBlocks } from "../../support/manual.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
 import { type Case, Client } from "./case.ts";
+import { NFS } from "./nfs.ts";
 import { NGINX } from "./nginx.ts";
 import { Site } from "./site.ts";
 
-const CASES: readonly Case[] = [NGINX];
+const CASES: readonly Case[] = [NGINX, NFS];
 
 const missing = labMissing() ?? programsMissing("drbdadm", "systemctl");
 
@@ -52,7 +53,7 @@ async function play(site: Site, served: Case): Promise<void> {
     await client.goOn(firstAddress);
   });
   await step("it is protected", async () => {
-    const work = site.run(first, commandIn(served.heading, served));
+    const work = site.run(first, `${commandIn(served.heading, served)} ${served.options ?? ""}`);
     const { out, err } =
       await (served.writesDuringProtect ? client.writeDuring(firstAddress, work) : work);
     console.log(err + out);

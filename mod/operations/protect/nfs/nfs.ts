@@ -1,0 +1,205 @@
+/** The recipe for the kernel's NFS server. Pure. @module */
+import { groupId } from "../../../ha/mod.ts";
+import type { Asking } from "../../calls.ts";
+import { enterBoot, leaveBoot, leaveBootElsewhere } from "../boot.ts";
+import { isWithin, resolveDirectories } from "../directories.ts";
+import { addressOf, type Member } from "../group/members.ts";
+import { protectAsGroup } from "../group/protect.ts";
+import { PUT_BACK, SET_ASIDE } from "../group/scripts.ts";
+import { unprotectGroup } from "../group/unprotect.ts";
+import type { Lack } from "../host_calls.ts";
+import {
+  type Directory,
+  originalOf,
+  type Plan,
+  type ProtectRequest,
+  type Service,
+} from "../plan.ts";
+import { cannotProtect, nameFor, recipe } from "../recipe.ts";
+import { hostTask, lookForLines, type Task } from "../task.ts";
+import {
+  type Checksums,
+  checksumsOf,
+  differingFiles,
+  filesOf,
+  mustRun,
+  packagesOf,
+  showUnit,
+} from "../units/unit_facts.ts";
+import { parseExports, printExports } from "./exports.ts";
+
+interface Details {
+  /** The new table of exports. */
+  readonly exports: string;
+  /** The source's files that define exports now. */
+  readonly tables: readonly string[];
+  readonly files: Checksums;
+}
+
+const SERVER = "nfs-server.service";
+/** Records the clients that may reclaim their open files and locks after a restart. */
+const TRACKER = "nfsdcld.service";
+const [EXPORTS, SETTINGS] = ["/etc/exports.d", "/etc/nfs.conf.d"];
+const OWN_DIRECTORIES: readonly Directory[] = [
+  { path: EXPORTS, role: "configuration", mayBeMissing: true },
+  { path: SETTINGS, role: "configuration", mayBeMissing: true },
+  { path: "/var/lib/nfs/nfsdcld", role: "data" },
+];
+
+const TABLES =
+  `for file in /etc/exports ${EXPORTS}/*.exports; do [ ! -f "$file" ] || echo "$file"; done`;
+const PRESENT = `for file; do [ ! -e "$file" ] || echo "$file"; done`;
+const OWN_EXPORTS = `grep -sE '^[[:space:]]*[^#[:space:]]' /etc/exports || :`;
+
+/** Takes the service's name and its exports. */
+const WRITE = `printf '%s' "$2" > "${EXPORTS}/$1.exports"
+echo "# This host's own. The exports that move with the service are in ${EXPORTS}." > /etc/exports
+sync -f /etc/exports`;
+const UNWRITE = `rm -f -- "${EXPORTS}/$1.exports" /etc/exports`;
+
+const DROP_IN = `/etc/systemd/system/${SERVER}.d/pentad.conf`;
+const WRITE_DROP_IN = `mkdir -p "\${1%/*}"; printf '%s' "$2" > "$1"; sync -f "$1"
+systemctl daemon-reload`;
+const REMOVE_DROP_IN = `rm -f -- "$1"; systemctl daemon-reload`;
+
+export const NFS_RECIPE = recipe<Details>({
+  name: "nfs",
+  recognizes: (service) => /^nfs(-kernel)?-server(\.service)?$/.test(service),
+  inspect,
+  inspectHost: (plan, { status }) =>
+    status.node?.name === plan.source ? inspectSource(plan) : inspectStandby(plan),
+  describe: ({ service: { name, details } }) => [
+    `the exports move from ${
+      details.tables.join(", ")
+    } to ${EXPORTS}/${name}.exports, with a fixed fsid`,
+    "clients must mount again, from the new address",
+  ],
+  protect: (plan) => [
+    hostTask(plan, {
+      name: "creating the directories",
+      node: plan.source,
+      run: { script: 'mkdir -p -- "$@"', args: [EXPORTS, SETTINGS] },
+    }),
+    ...protectAsGroup(plan, {
+      prepare: [
+        ...leaveBootElsewhere(plan),
+        ...[plan.standby, plan.source].map((node) => nameServer(plan, node)),
+      ],
+      stop: [leaveBoot(plan, plan.source), ...moveExports(plan)],
+      members: membersOf(plan),
+    }),
+  ],
+  unprotect: (plan) =>
+    unprotectGroup(plan, {
+      members: membersOf(plan),
+      start: [
+        hostTask(plan, {
+          name: "restoring the server's name",
+          node: plan.source,
+          run: { script: REMOVE_DROP_IN, args: [DROP_IN] },
+        }),
+        enterBoot(plan),
+      ],
+    }),
+});
+
+/** The address comes last and goes first: a server without its exports calls every handle stale. */
+function membersOf(plan: Plan): readonly Member[] {
+  const { name } = plan.service;
+  return [
+    { id: `systemd:${name}-clients`, properties: { unit: TRACKER } },
+    { id: `systemd:${name}`, properties: { unit: SERVER } },
+    ...addressOf(plan),
+  ];
+}
+
+/**
+ * A client reclaims its locks only from a server with the same scope, which the kernel takes from
+ * the host name of the process that starts it.
+ */
+function nameServer(plan: Plan, node: string): Task {
+  const start = `unshare --uts sh -c 'hostname ${plan.service.name} && exec /usr/sbin/rpc.nfsd'`;
+  const text = "# Written by pentad protect: NFS clients see the same server on both hosts.\n" +
+    `[Service]\nExecStart=\nExecStart=/usr/bin/${start}\n`;
+  return hostTask(plan, {
+    name: `naming the server on ${node}`,
+    node,
+    run: { script: WRITE_DROP_IN, args: [DROP_IN, text] },
+    undo: { script: REMOVE_DROP_IN, args: [DROP_IN] },
+  });
+}
+
+function moveExports(plan: Plan<Details>): readonly Task[] {
+  const { source: node, service: { name, details } } = plan;
+  const args = details.tables.flatMap((path) => [path, originalOf(path)]);
+  return [
+    hostTask(plan, {
+      name: "setting the exports aside",
+      node,
+      run: { script: SET_ASIDE, args },
+      undo: { script: PUT_BACK, args },
+    }),
+    hostTask(plan, {
+      name: "writing the exports",
+      node,
+      run: { script: WRITE, args: [name, details.exports] },
+      undo: { script: UNWRITE, args: [name] },
+    }),
+  ];
+}
+
+function* inspect(request: ProtectRequest): Asking<Service<Details>> {
+  if (request.address === undefined) {
+    throw cannotProtect("NFS clients only return to the same address, so specify --address");
+  }
+  const shown = yield* showUnit(SERVER);
+  mustRun(SERVER, shown);
+  const tracker = yield* showUnit(TRACKER);
+  mustRun(TRACKER, tracker);
+  const data = yield* resolveDirectories(request.data.map((path) => ({ path, role: "data" })));
+  const exports = parseExports(yield* lookForLines("exportfs -s"));
+  if (exports.length === 0) throw cannotProtect("this host exports nothing; see exportfs -v");
+  const stray = exports.find(({ path }) => !data.some((each) => isWithin(path, each.path)));
+  if (stray !== undefined) {
+    throw cannotProtect(`"${stray.path}" is exported, but would not move; name it with --data too`);
+  }
+  const name = nameFor(request, "nfs-server");
+  const packages = yield* packagesOf([...filesOf(shown), ...filesOf(tracker)]);
+  return {
+    name,
+    resource: groupId(name),
+    units: [SERVER, "nfs-mountd.service", TRACKER],
+    packages: [...new Set(packages.values())].filter((each) => each.startsWith("nfs")).toSorted(),
+    users: [],
+    directories: [
+      ...OWN_DIRECTORIES,
+      ...request.config.map((path) => ({ path, role: "configuration" } as const)),
+      // The files of a share belong to the clients' users, which the server need not know.
+      ...data.map((each) => ({ ...each, hasForeignOwners: true } as const)),
+    ],
+    details: {
+      exports: printExports(exports, name),
+      tables: yield* lookForLines(TABLES),
+      files: yield* checksumsOf(["/etc/nfs.conf", "/etc/idmapd.conf"]),
+    },
+  };
+}
+
+function* inspectSource({ service }: Plan<Details>): Asking<readonly Lack[]> {
+  const left = yield* lookForLines(PRESENT, ...service.details.tables.map(originalOf));
+  return left.map((path) => ({
+    what: `${path} is left from an earlier time`,
+    remedy: "delete or rename it",
+  }));
+}
+
+function* inspectStandby({ service, source, standby, hosts }: Plan<Details>): Asking<Lack[]> {
+  // A missing package is reported already.
+  if (!hosts[standby]?.units.some(({ name }) => name === SERVER)) return [];
+  const own = yield* lookForLines(OWN_EXPORTS);
+  const remedy = "remove them: the server will only run here after a takeover";
+  return [
+    ...own.length === 0 ? [] : [{ what: "/etc/exports has exports of its own", remedy }],
+    ...yield* differingFiles(service.details.files, source),
+  ];
+}
