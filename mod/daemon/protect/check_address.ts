@@ -1,5 +1,5 @@
 /** Checks whether this host could take an address for a service. @module */
-import type { AddressPort, ProbeResult } from "../../host/address_port.ts";
+import type { AddressPort, ProbeResult } from "../../host/ports.ts";
 import { formatIp, parseIp } from "../../base/ip.ts";
 import type { Lack } from "../../operations/protect/host_calls.ts";
 
