@@ -11,6 +11,7 @@ import type { Millis } from "../base/time.ts";
 import type { OperationResult, ProcessPort } from "../host/ports.ts";
 import {
   type ContainerAction,
+  isStored,
   pinnedName,
   readContainer,
   RESTARTS,
@@ -45,6 +46,8 @@ export async function prepareContainer(
   if (image !== undefined) given.set("image", provisionalImage(image));
   const action = readContainer(name, given);
   if (typeof action === "string") return { fault: action };
+  // Its store is on a disk that another node may have mounted.
+  if (isStored(action.runs)) return { image: null };
   const look = new Look(processes, name);
   if (!isChange) {
     const why = await placeFault(look, action);
@@ -117,7 +120,7 @@ async function composeFault(look: Look, file: string): Promise<string | null> {
   return policy === undefined
     ? null
     : `"${file}" sets the restart policy "${policy}", so ${RESTARTS}; remove it, because pentad ` +
-      "itself restarts the containers";
+      "itself restarts the containers, or use pentad protect, which takes the file as it is";
 }
 
 /** Returns why the data of a compose project would not follow it to another node. */

@@ -236,6 +236,12 @@ export const FEATURES: readonly Feature[] = [
     uses: sectionsIn(RESOURCES_FILE, (section) => (wordOf(section, "instances") ?? "1") !== "1"),
   },
   {
+    name: "protected-compose-projects",
+    what: "compose projects that pentad protect has set up",
+    remedy: "pentad unprotect NAME",
+    uses: sectionsIn(RESOURCES_FILE, ({ properties }) => properties.has("store")),
+  },
+  {
     name: "followers",
     what: "rules with follows",
     remedy: "pentad ha rules remove",

@@ -107,6 +107,7 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
   "operations": [{ files: { "ha/operations/index": '{"open": ["a1"], "ended": ["b2"]}' } }, "a1"],
   "hooks": [resources("ip: 10.0.0.5\n\ton_stop tell\n"), "ip:10.0.0.5"],
   "instances": [resources("systemd: a\n\tinstances all\nsystemd: b\n\tinstances 1\n"), "systemd:a"],
+  "protected-compose-projects": [resources("container: a\n\tstore /a\n"), "container:a"],
   "followers": [
     { files: { "ha/rules.cfg": "resource-affinity: f\n\tresources ip:a\n\tfollows exec:b\n" } },
     "resource-affinity:f",

@@ -11,7 +11,7 @@ export interface ContainerAction {
   readonly kind: "container";
   /** Name of the container, or of the compose project. */
   readonly name: string;
-  readonly runs: SingleContainer | ComposeProject;
+  readonly runs: SingleContainer | ComposeProject | StoredProject;
   /**
    * A command that exits with 0 if the resource is healthy; if null, it is healthy while its
    * containers run and their own health checks succeed.
@@ -41,8 +41,35 @@ export interface ComposeProject {
   readonly compose: string;
 }
 
+/** A compose project that runs from a store, as `pentad protect` defines it; see `store.ts`. */
+export interface StoredProject extends ComposeProject {
+  readonly store: string;
+  readonly engine: EngineName;
+  /** Images that the other nodes pull in advance, each as `REPOSITORY@DIGEST`. */
+  readonly images: readonly string[];
+  /** What its containers mount from each host, such as a socket. */
+  readonly hostFiles: readonly string[];
+}
+
+export const ENGINES = ["docker", "podman"] as const;
+export type EngineName = (typeof ENGINES)[number];
+
+export function isStored(runs: ContainerAction["runs"]): runs is StoredProject {
+  return "store" in runs;
+}
+
 /** Maximum number of ports in one published port range. */
 const RANGE_MAX = 100;
+const LISTS = [
+  "volumes",
+  "publish",
+  "env",
+  "options",
+  "command",
+  "monitor",
+  "images",
+  "host_files",
+];
 const NAME = /^[A-Za-z0-9][\w.-]+$/;
 const PROJECT = /^[a-z0-9][a-z0-9_-]*$/;
 const REPOSITORY = /^[A-Za-z0-9][\w.:/-]*$/;
@@ -70,7 +97,7 @@ export function readContainer(
   properties: ReadonlyMap<string, string>,
 ): ContainerAction | string {
   const lists = new Map<string, readonly string[]>();
-  for (const key of ["volumes", "publish", "env", "options", "command", "monitor"]) {
+  for (const key of LISTS) {
     const words = splitWords(properties.get(key) ?? "");
     if (words === null) return `a quote in "${key}" is not closed`;
     lists.set(key, words);
@@ -79,10 +106,30 @@ export function readContainer(
   const monitor = properties.has("monitor") ? list("monitor") : null;
   if (monitor?.length === 0) return 'the property "monitor" is empty';
   const compose = properties.get("compose");
-  const runs = compose === undefined
+  const runs = properties.has("store")
+    ? readStored(name, properties, list)
+    : compose === undefined
     ? readSingle(name, properties.get("image") ?? "", list)
     : readCompose(name, compose, properties);
   return typeof runs === "string" ? runs : { kind: "container", name, runs, monitor };
+}
+
+function readStored(
+  name: string,
+  properties: ReadonlyMap<string, string>,
+  list: (key: string) => readonly string[],
+): StoredProject | string {
+  const store = properties.get("store") ?? "";
+  if (properties.has("compose")) return '"compose" and "store" exclude each other';
+  if (!store.startsWith("/")) return `the path of the store, "${store}", must begin with /`;
+  const engine = ENGINES.find((each) => each === properties.get("engine"));
+  if (engine === undefined) return 'the property "engine" must be docker or podman';
+  const images = list("images");
+  const fault = images.map((image) => imageFault(name, image)).find((each) => each !== null);
+  if (fault !== undefined) return fault;
+  const project = readCompose(name, `${store}/current/compose.json`, properties);
+  if (typeof project === "string") return project;
+  return { ...project, store, engine, images, hostFiles: list("host_files") };
 }
 
 function readCompose(

@@ -22,11 +22,18 @@ import {
   takeOver,
   unchecked,
 } from "../agent_driver.ts";
-import type { ContainerAction, SingleContainer } from "./container.ts";
+import {
+  type ContainerAction,
+  isStored,
+  type SingleContainer,
+  type StoredProject,
+} from "./container.ts";
 import { type Container, Engine, engineFailure, filterOf, healthOf } from "./engine.ts";
 import { readContainers, restartFault } from "./engine.ts";
 import { Images } from "./images.ts";
 import { haveAnonymousVolumes, inheritedVolumes, LocalVolumes } from "./local_volumes.ts";
+import { storeCall } from "./store.ts";
+import { Supervisor } from "./supervisor.ts";
 
 /** The stop timeout matches the default grace period of docker and podman, 10 s. */
 export const CONTAINER_TIMEOUTS = { start: 60_000, stop: 10_000, monitor: 20_000 } as const;
@@ -42,23 +49,29 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
   readonly #engine: Engine;
   readonly #images: Images;
   readonly #volumes: LocalVolumes;
+  readonly #supervisor: Supervisor;
 
   constructor(processes: ProcessPort) {
     this.#processes = processes;
     this.#engine = new Engine(processes);
     this.#images = new Images(this.#engine);
     this.#volumes = new LocalVolumes(this.#engine);
+    this.#supervisor = new Supervisor(processes, this.#engine);
   }
 
   start(spec: Starting<ContainerAction>, done: Done): void {
     this.#list(spec, (containers) => {
       if ("why" in containers) return done(containers);
+      const { runs } = spec.action;
+      const isRunning = containers.some(({ running }) => running);
+      if (isStored(runs) && !isRunning) {
+        return this.#hold(spec, () => this.#startStored(spec, runs, done), done);
+      }
       const why = restartFault(containers);
       if (why !== null) return done({ why, scope: "node" });
-      if (containers.some(({ running }) => running)) {
+      if (isRunning) {
         return done(once(`a container named "${spec.action.name}" is already running here`));
       }
-      const { runs } = spec.action;
       if ("compose" in runs) {
         return this.#images.checkProject(spec, runs.compose, (failure) => {
           if (failure !== null) return done(failure);
@@ -129,6 +142,23 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
     this.#change(spec, ["clear", filterOf(spec.action)], then(create));
   }
 
+  #startStored(spec: Spec, runs: StoredProject, done: Done): void {
+    const { id, action: { name }, timeoutMs } = spec;
+    const call = {
+      ...storeCall("start", { name, runs }),
+      id,
+      timeoutMs: timeoutMs ?? CONTAINER_TIMEOUTS.start,
+      role: "start",
+      output: "all",
+    } as const;
+    this.#engine.run(call, (result) => {
+      if (result.status !== 0) return done(engineFailure("start", result));
+      this.#list(spec, (containers) => {
+        done("why" in containers ? containers : this.#supervisor.begin(id, containers));
+      });
+    });
+  }
+
   /**
    * Checks that the containers are really running, because some versions of podman-compose report
    * success even when they fail.
@@ -153,6 +183,7 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
       }
       const why = restartFault(containers);
       if (why !== null) return done({ why, scope: "node" });
+      if (isStored(spec.action.runs)) this.#supervisor.adopt(spec.id);
       takeOver(
         this.#processes,
         { spec, undo: [this.#engine.killing(spec.action, GRACE_MS)] },
@@ -167,23 +198,39 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
     const grace = String(Math.ceil(limitMs / 1000));
     const timeoutMs = limitMs + MARGIN_MS;
     this.#volumes.forget(id);
-    const end = () => {
-      const words = ["end", filterOf(action), grace];
+    const end = (verb: "end" | "purge") => {
+      const words = [verb, filterOf(action), grace];
       this.#engine.run({ id, words, timeoutMs, role: "undo", output: "all" }, (result) => {
         if (result.status !== 0) return done(engineFailure("stop", result));
         endHeld(this.#processes, id, done);
       });
     };
-    if (!("compose" in action.runs)) return end();
+    const { name, runs } = action;
+    if (!("compose" in runs)) return end("end");
+    if (isStored(runs)) {
+      const call = { ...storeCall("stop", { name, runs }, [grace]), id, timeoutMs };
+      return this.#supervisor.end(id, (isSettled) => {
+        const next = () => end(isSettled ? "end" : "purge");
+        this.#engine.run({ ...call, role: "undo", output: "all" }, next);
+      });
+    }
     // The compose file defines the order in which its containers stop. Any containers that remain
     // are then found by their label and stopped.
     const words = [...projectWords(action, "stop"), "-t", grace];
-    this.#engine.run({ id, words, timeoutMs, role: "undo", output: "all" }, end);
+    this.#engine.run({ id, words, timeoutMs, role: "undo", output: "all" }, () => end("end"));
   }
 
   monitor(spec: MonitorSpec<ContainerAction>, done: (health: ProcessHealth) => void): void {
+    const { runs } = spec.action;
+    const watch = isStored(runs) ? this.#supervisor.watch(spec, runs) : null;
     this.#list(spec, (containers) => {
       if ("why" in containers) return done(unchecked(`has no result: ${containers.why}`));
+      if (watch !== null) {
+        return watch(containers, (health) => {
+          if (health.state !== "running" || health.why !== undefined) done(health);
+          else this.#check(spec, done);
+        });
+      }
       const health = healthOf(containers);
       if (health.state !== "running") return done(health);
       this.#check(spec, (result) => {
@@ -195,6 +242,10 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
         );
       });
     });
+  }
+
+  onKilled(): void {
+    this.#supervisor.endAll();
   }
 
   /** Runs the monitor command, if the administrator has configured one. */

@@ -8,7 +8,7 @@ import type { ResourceId } from "../../../base/id.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { OperationResult, ProcessHealth, ProcessPort, Undo } from "../../../host/ports.ts";
 import type { Failure } from "../ocf/ocf.ts";
-import { type ContainerAction, RESTARTS } from "./container.ts";
+import { type ContainerAction, isStored, RESTARTS } from "./container.ts";
 
 /**
  * The `$0` of the shell script that calls the container engine. Simulated hosts recognize the
@@ -16,11 +16,21 @@ import { type ContainerAction, RESTARTS } from "./container.ts";
  */
 export const ENGINE_SCRIPT = "pentad-container";
 /** Exit statuses of the shell script that calls the container engine. */
-const STATUS = {
+export const STATUS = {
   /** A file or directory that the container uses is missing on this host, or a port is in use. */
   unfit: 4,
   /** Neither docker nor podman is installed. */
   absent: 5,
+} as const;
+
+/** The labels by which the containers of a project with a store describe themselves. */
+export const LABELS = {
+  /** The restart policy that the compose file asks for: `no`, `on-failure` or `always`. */
+  restart: "pentad.restart",
+  /** How many containers the project has. */
+  count: "pentad.containers",
+  /** Set by the compose program for `compose run`. */
+  oneOff: "com.docker.compose.oneoff",
 } as const;
 
 /** Python programs that print a compose project as JSON, where the compose program cannot. */
@@ -29,8 +39,54 @@ const PRINT_PROJECT = {
   /** podman-compose 1.0.3, as in Debian 12, has no command `config`, so its parser is called. */
   parsed: "import json; from podman_compose import podman_compose as it; " +
     "it._parse_args(); it._parse_compose_file(); " +
-    "print(json.dumps(dict(services=it.services, volumes=it.vols), default=str))",
+    "print(json.dumps(dict(services=it.services, volumes=it.vols, networks=it.networks, " +
+    "secrets=it.declared_secrets), default=str))",
 } as const;
+
+/**
+ * Shell functions for the engine in `$engine`. `need` fails unless each line of its argument exists,
+ * `compose` runs the engine's compose program, and `project` prints its `config` as JSON.
+ */
+export const COMPOSE_FUNCTIONS = `
+need() {
+  printf '%s\\n' "$1" | while read -r path; do
+    [ -z "$path" ] || [ -e "$path" ] || { echo "\\"$path\\" does not exist here"; exit ${STATUS.unfit}; }
+  done
+}
+compose() {
+  if "$engine" compose version >/dev/null 2>&1; then "$engine" compose "$@"
+  elif [ -x "$engine-compose" ]; then "$engine-compose" "$@"
+  else "\${engine##*/}-compose" "$@"; fi
+}
+project() {
+  compose "$@" config --format json 2>/dev/null && return
+  python=$(for each in "$engine-compose" podman-compose; do
+    head -c 200 "$(command -v "$each")" 2>/dev/null | sed -n '1s/^#!\\(.*python\\)/\\1/p'
+  done | head -n 1)
+  if text=$(compose "$@" config 2>/dev/null); then
+    printf '%s\\n' "$text" | \${python:-python3} -c '${PRINT_PROJECT.fromYaml}' 2>&1
+    return
+  fi
+  text=$(compose "$@" config 2>&1) || :
+  case $text in
+  *"invalid choice"*) \${python:-python3} -c '${PRINT_PROJECT.parsed}' "$@" up 2>&1 ;;
+  *) printf '%s\\n' "$text"; return 1 ;;
+  esac
+}`;
+
+/**
+ * The part of `container inspect` that {@link readContainers} needs. All of it would exceed the limit
+ * on an operation's output at some twenty containers.
+ */
+const BRIEF = '[{"Name":{{json .Name}},"Image":{{json .Image}},"State":{' +
+  '"Running":{{json .State.Running}},"ExitCode":{{json .State.ExitCode}}' +
+  '{{if .State.Health}},"Health":{"Status":{{json .State.Health.Status}}}{{end}} },' +
+  '"HostConfig":{"RestartPolicy":{{json .HostConfig.RestartPolicy}} },"Config":{"Labels":{' +
+  '{{range $key, $value := .Config.Labels}}{{if eq $key "pentad" ' +
+  Object.values(LABELS).map((label) => `"${label}"`).join(" ") +
+  '}}{{json $key}}:{{json $value}},{{end}}{{end}}"":""} },"Mounts":[{{range .Mounts}}' +
+  '{{if .Name}}{"Type":{{json .Type}},"Name":{{json .Name}},' +
+  '"Destination":{{json .Destination}} },{{end}}{{end}}{}]}]';
 
 /**
  * The shell script that calls the container engine; its first argument selects the operation. On a
@@ -45,6 +101,9 @@ const PRINT_PROJECT = {
  *
  * `rerun` is `run` for a container that inherits the volumes of the old one. Only the old container
  * records which volumes those are, so it stays until the new one runs.
+ *
+ * `purge` also removes the containers that have exited, so that a request to start one of them
+ * again, which the engine may still be working on, fails.
  */
 const SCRIPT = `
 engines=$(command -v dockerd >/dev/null && command -v docker; command -v podman)
@@ -65,41 +124,26 @@ end() {
   done
   return 1
 }
-need() {
-  printf '%s\\n' "$1" | while read -r path; do
-    [ -z "$path" ] || [ -e "$path" ] || { echo "\\"$path\\" does not exist here"; exit ${STATUS.unfit}; }
+${COMPOSE_FUNCTIONS}
+purge() {
+  for try in 1 2 3; do
+    all=$("$engine" ps --all --quiet --filter "$1") || { idle; return; }
+    [ -n "$all" ] || return 0
+    [ $try = 3 ] || "$engine" rm --force $all
   done
-}
-compose() {
-  if "$engine" compose version >/dev/null 2>&1; then "$engine" compose "$@"
-  else "$engine-compose" "$@"; fi
+  return 1
 }
 launch() {
   list=$PENTAD_CONTAINER_ENV; unset PENTAD_CONTAINER_ENV
   printf '%s\\n' "$list" | "$engine" run --env PENTAD_RESOURCE "$@"
 }
-project() {
-  compose "$@" config --format json 2>/dev/null && return
-  python=$(for each in "$engine-compose" podman-compose; do
-    head -c 200 "$(command -v "$each")" 2>/dev/null | sed -n '1s/^#!\\(.*python\\)/\\1/p'
-  done | head -n 1)
-  if text=$(compose "$@" config 2>/dev/null); then
-    printf '%s\\n' "$text" | \${python:-python3} -c '${PRINT_PROJECT.fromYaml}' 2>&1
-    return
-  fi
-  text=$(compose "$@" config 2>&1)
-  case $text in
-  *"invalid choice"*) \${python:-python3} -c '${PRINT_PROJECT.parsed}' "$@" up 2>&1 ;;
-  *) printf '%s\\n' "$text"; return 1 ;;
-  esac
-}
 verb=$1; shift
 case $verb in
-end)
+end|purge)
   engine=
   [ -n "$engines" ] || { idle; exit; }
   left=0
-  for engine in $engines; do end "$@" || left=1; done
+  for engine in $engines; do $verb "$@" || left=1; done
   exit $left ;;
 sum) cksum <"$1"; exit ;;
 text) need "$1" && cat "$1"; exit ;;
@@ -117,7 +161,10 @@ if [ "$verb" = list ]; then
   for engine in $engines; do
     all=$(ids "$1") || { idle || exit 1; }
     all=$(printf '%s\\n' "$all" | cut -d' ' -f1)
-    [ -z "$all" ] || "$engine" container inspect $all || exit
+    [ -n "$all" ] || continue
+    text=$("$engine" container inspect --format '${BRIEF}' $all) ||
+      text=$("$engine" container inspect $all) || exit
+    printf '%s\\n' "$text"
   done
   exit
 fi
@@ -173,6 +220,8 @@ export interface EngineCall {
   readonly output?: "all" | "stdout";
   /** `NAME=VALUE` lines that `run` gives to the engine on its standard input. */
   readonly variables?: readonly string[];
+  /** Replaces the usual script. */
+  readonly script?: string;
 }
 
 export class Engine {
@@ -183,19 +232,20 @@ export class Engine {
   }
 
   run(
-    { words, output = "stdout", variables = [], ...call }: EngineCall,
+    { words, output = "stdout", variables = [], script, ...call }: EngineCall,
     done: (seen: OperationResult) => void,
   ) {
     const environment = this.#environment;
     if (variables.length > 0) environment.PENTAD_CONTAINER_ENV = variables.join("\n");
-    this.#processes.operate({ ...call, command: commandOf(words), environment, output }, done);
+    const command = commandOf(words, script);
+    this.#processes.operate({ ...call, command, environment, output }, done);
   }
 
   /**
    * Returns the cleanup step that kills a resource's containers, whichever process started them.
    */
   killing(action: ContainerAction, timeoutMs: Millis): Undo {
-    const command = commandOf(["end", filterOf(action), "0"]);
+    const command = commandOf([isStored(action.runs) ? "purge" : "end", filterOf(action), "0"]);
     return { undo: "command", command, environment: this.#environment, timeoutMs };
   }
 
@@ -204,8 +254,8 @@ export class Engine {
   }
 }
 
-function commandOf(words: readonly string[]): readonly string[] {
-  return ["/bin/sh", "-c", SCRIPT, ENGINE_SCRIPT, ...words];
+function commandOf(words: readonly string[], script = SCRIPT): readonly string[] {
+  return ["/bin/sh", "-c", script, ENGINE_SCRIPT, ...words];
 }
 
 /** Returns the docker or podman `--filter` value that selects a resource's containers. */
@@ -228,6 +278,8 @@ export interface Container {
   readonly image: string;
   /** True if pentad created it. */
   readonly isOwn: boolean;
+  /** Its labels; at least those of {@link LABELS}. */
+  readonly labels: Readonly<Record<string, string>>;
   /** The engine's volumes that it mounts. */
   readonly volumes: readonly { readonly name: string; readonly target: string }[];
 }
@@ -244,8 +296,8 @@ export function readContainers(
   }
   if (output.trim() === "") return [];
   try {
-    // If both docker and podman are installed, each has printed its own JSON array, so merge them.
-    const all = output.trim().replace(/^\]\n\[$/gm, ",");
+    // Each engine has printed its own JSON array, or one for each container, so merge them.
+    const all = output.trim().replaceAll("]\n[", ",");
     return (JSON.parse(all) as Inspected[]).map((each) => ({
       name: (each.Name ?? "").replace(/^\//, ""),
       running: each.State?.Running === true,
@@ -254,6 +306,7 @@ export function readContainers(
       restart: each.HostConfig?.RestartPolicy?.Name ?? "",
       image: each.Image ?? "",
       isOwn: each.Config?.Labels?.pentad !== undefined,
+      labels: each.Config?.Labels ?? {},
       volumes: (each.Mounts ?? []).filter(({ Type }) => Type === "volume")
         .map(({ Name = "", Destination = "" }) => ({ name: Name, target: Destination })),
     }));

@@ -8,10 +8,17 @@ import { type ResourceId, resourceId } from "../../../base/id.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { OperationResult } from "../../../host/ports.ts";
 import { type Done, DOUBTFUL, type StartSpec, UNABLE } from "../agent_driver.ts";
-import { type ContainerAction, pinnedName, repositoryOf } from "./container.ts";
-import type { Engine } from "./engine.ts";
+import {
+  type ContainerAction,
+  isStored,
+  pinnedName,
+  repositoryOf,
+  type StoredProject,
+} from "./container.ts";
+import type { Engine, EngineCall } from "./engine.ts";
 import { engineFailure } from "./engine.ts";
 import { readProject } from "./mounts.ts";
+import { storeCall } from "./store.ts";
 
 const LOOK_MS: Millis = 20_000;
 /** Time limit for reading a compose file, which may take several runs of the compose program. */
@@ -66,6 +73,7 @@ export class Images {
    */
   lacking(spec: StartSpec<ContainerAction>, done: (why: string | null) => void): void {
     const { id, action: { name, runs } } = spec;
+    if (isStored(runs)) return this.#lackingForStore(spec, runs, done);
     if (!("compose" in runs)) {
       return this.find(id, runs.image, (found) => {
         if (found === null) return done(this.#fetchImage(id, runs.image));
@@ -84,6 +92,21 @@ export class Images {
         if (paths !== null) this.#paths.set(id, { key: output, paths });
         this.#missingPath(id, paths ?? [], done);
       });
+    });
+  }
+
+  /** The store has every image, so a download only saves time, and its failure is no obstacle. */
+  #lackingForStore(
+    { id, action: { name } }: StartSpec<ContainerAction>,
+    runs: StoredProject,
+    done: (why: string | null) => void,
+  ): void {
+    const call = { ...storeCall("check", { name, runs }), id, timeoutMs: LOOK_MS };
+    this.#engine.run({ ...call, role: "look" }, (result) => {
+      if (result.status !== 0) return done(`${UNABLE}${engineFailure("compose", result).why}`);
+      const pull = storeCall("pull", { name, runs }, runs.images.map(pinnedName));
+      if (runs.images.length > 0) this.#fetch(id, { ...pull, key: runs.images.join(" ") });
+      this.#missingPath(id, runs.hostFiles, done);
     });
   }
 
@@ -133,7 +156,7 @@ export class Images {
 
   #fetch(
     id: ResourceId,
-    { key, words }: { readonly key: string; readonly words: readonly string[] },
+    { key, ...what }: { readonly key: string } & Pick<EngineCall, "words" | "script">,
   ): string | null {
     const known = this.#fetches.get(id);
     if (known?.key === key) {
@@ -147,7 +170,7 @@ export class Images {
     // Run the image download under a made-up resource ID. Under the container's own ID, the
     // container's next check would cancel the download.
     const own = resourceId(`image:${id.slice(id.indexOf(":") + 1)}`);
-    const call = { id: own, words, timeoutMs: FETCH_MS, role: "look", output: "all" } as const;
+    const call = { ...what, id: own, timeoutMs: FETCH_MS, role: "look", output: "all" } as const;
     this.#engine.run(call, (result) => {
       next.state = result.status === 0
         ? "here"

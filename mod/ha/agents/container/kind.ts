@@ -1,7 +1,7 @@
 /** The kind `container`: a container or a compose project, on podman or docker. @module */
 import { COMMAND, INSTANCES, MONITOR } from "../property.ts";
 import type { ResourceKind } from "../resource_kind.ts";
-import { type ContainerAction, readContainer } from "./container.ts";
+import { type ContainerAction, ENGINES, isStored, readContainer } from "./container.ts";
 import { CONTAINER_TIMEOUTS, ContainerDriver } from "./container_driver.ts";
 import { inspectContainer } from "./readiness.ts";
 
@@ -63,6 +63,26 @@ export const containerKind: ResourceKind<ContainerAction> = {
       },
       appliesAtStart: true,
     },
+    store: {
+      type: "text",
+      description: "container: the directory in which pentad protect keeps a compose project's " +
+        "definition, images and volumes",
+      appliesAtStart: true,
+    },
+    engine: {
+      type: "choice",
+      choices: ENGINES,
+      description: "container with a store: the engine that runs it",
+      appliesAtStart: true,
+    },
+    images: {
+      type: "words",
+      description: "container with a store: images, with digests, that all nodes pull in advance",
+    },
+    host_files: {
+      type: "words",
+      description: "container with a store: paths that must exist on each node, such as sockets",
+    },
     command: COMMAND,
     monitor: MONITOR,
     instances: INSTANCES,
@@ -72,7 +92,7 @@ export const containerKind: ResourceKind<ContainerAction> = {
   read: readContainer,
   startSettings: ({ runs }) =>
     "compose" in runs ? [runs.compose] : [runs.image, runs.options, runs.command],
-  identity: ({ runs }) => [runs],
+  identity: ({ runs }) => [isStored(runs) ? runs.store : runs],
   inspect: inspectContainer,
   driver: (ports) => new ContainerDriver(ports.process),
   hasSlowChecks: true,

@@ -29,13 +29,13 @@ export interface Volume {
 }
 
 /** One entry of `volumes` in a compose file, or the value of `--volume` or `--mount`. */
-interface Mount {
+export interface Mount {
   readonly type: string;
   readonly source: string;
   readonly target: string;
 }
 
-type Fields = Readonly<Record<string, unknown>>;
+export type Fields = Readonly<Record<string, unknown>>;
 
 /** Both engines name an anonymous volume with 64 hexadecimal digits. */
 const ANONYMOUS = /^[0-9a-f]{64}$/;
@@ -117,17 +117,17 @@ export function readOptions(options: readonly string[], image: string): Mounts {
 }
 
 /** Reads `[SOURCE:]TARGET[:OPTIONS]`. */
-function readShort(text: string): Mount {
+export function readShort(text: string): Mount {
   const [first = "", second = ""] = text.split(":");
   if (!second.startsWith("/")) return { type: "volume", source: "", target: plain(first) };
   return { type: HOST_PATH.test(first) ? "bind" : "volume", source: first, target: plain(second) };
 }
 
-function readLong({ type, source, target }: Fields): Mount {
+export function readLong({ type, source, target }: Fields): Mount {
   return { type: textOf(type) || "volume", source: textOf(source), target: plain(textOf(target)) };
 }
 
-function readTmpfs(text: string): Mount {
+export function readTmpfs(text: string): Mount {
   return { type: "tmpfs", source: "", target: plain(text.split(":")[0] ?? "") };
 }
 
@@ -164,11 +164,11 @@ function isLocal(driver: unknown, options: unknown): boolean {
   return ["", "local"].includes(textOf(driver)) && fieldsOf(options).device === undefined;
 }
 
-function plain(path: string): string {
+export function plain(path: string): string {
   return path.replace(/(.)\/+$/, "$1");
 }
 
-function parsed(text: string): unknown {
+export function parsed(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -176,14 +176,14 @@ function parsed(text: string): unknown {
   }
 }
 
-function fieldsOf(value: unknown): Fields {
+export function fieldsOf(value: unknown): Fields {
   return typeof value === "object" && value !== null ? value as Fields : {};
 }
 
-function listOf(value: unknown): readonly unknown[] {
+export function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : value === undefined || value === null ? [] : [value];
 }
 
-function textOf(value: unknown): string {
+export function textOf(value: unknown): string {
   return typeof value === "string" ? value : "";
 }

@@ -6,13 +6,17 @@
  */
 import { missingFile, needFile, stampOf } from "../../readiness/files.ts";
 import type { Inspection } from "../../readiness/inspection.ts";
-import type { ContainerAction } from "./container.ts";
+import { type ContainerAction, isStored } from "./container.ts";
 import { Engine } from "./engine.ts";
 import { CONFIG_MS } from "./images.ts";
 import { readProject } from "./mounts.ts";
 
 export function inspectContainer({ name, runs }: ContainerAction, host: Inspection): void {
-  const paths = "compose" in runs ? pathsOfProject(host, name, runs.compose) : runs.paths;
+  const paths = isStored(runs)
+    ? runs.hostFiles
+    : "compose" in runs
+    ? pathsOfProject(host, name, runs.compose)
+    : runs.paths;
   for (const path of paths) needFile(host, path, missingFile(path));
 }
 
