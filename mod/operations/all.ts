@@ -6,6 +6,7 @@ import { DATABASE_OPERATIONS } from "./databases/operations.ts";
 import { DISK_OPERATIONS } from "./disks/operations.ts";
 import { DRILL_OPERATIONS } from "./drills/operations.ts";
 import type { AnyOperation } from "./operation.ts";
+import { UPDATE } from "./protect/compose/update.ts";
 import { PROTECT } from "./protect/protect.ts";
 import { UNPROTECT } from "./protect/unprotect.ts";
 
@@ -18,4 +19,5 @@ export const OPERATIONS: readonly AnyOperation[] = [
   ...DISK_OPERATIONS,
   PROTECT,
   UNPROTECT,
+  UPDATE,
 ];

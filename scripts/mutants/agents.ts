@@ -31,6 +31,22 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "a check restarts a container of a project that is being stopped",
+    file: "ha/agents/container/supervisor.ts",
+    find: "!run.isEnding && ",
+    put: "",
+    shape: "tests/ha/agents/container_supervisor_test.ts",
+    seeds: 1,
+  },
+  {
+    name: "a compose project is protected although a container writes to a mount that is unknown",
+    file: "operations/protect/compose/refusals.ts",
+    find: "return !inherited.includes(target);",
+    put: "return false;",
+    shape: "tests/operations/protect/compose_test.ts",
+    seeds: 1,
+  },
+  {
     name: "maintenance shuts down a guest that Proxmox VE lets no other node start",
     file: "ha/manager/placement.ts",
     find: "if (pinned(member.id) !== null) return false;",

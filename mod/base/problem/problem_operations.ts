@@ -33,6 +33,12 @@ export const OPERATION_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.cannot-update": {
+    title: "Cannot update the project",
+    remedy: "remove the cause, and run pentad ha update again",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.hosts-unready": {
     title: "Cannot protect the service: the hosts are not ready",
     remedy: "do what each line says, and run the command again; nothing was changed",

@@ -10,6 +10,10 @@ export const OPERATIONS: Explanations = {
     "nothing was changed, and the service is as protected as it was",
     "pentad protect did not set it up, its disk is not mounted, or its group has new members",
   ],
+  "ha.cannot-update": [
+    "the project runs as before, unless the message says that the new version does not start",
+    "it is not a protected compose project, its files mount data outside its disk, or it fails",
+  ],
   "ha.hosts-unready": [
     "pentad protect has looked at all hosts, and changed nothing",
     "a host lacks a package, a user, a file or room, has another version, or the address is in use",

@@ -1,5 +1,6 @@
 /** The table of recipes. Pure. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
+import { COMPOSE_RECIPE } from "./compose/recipe.ts";
 import { NFS_RECIPE } from "./nfs/nfs.ts";
 import type { Plan } from "./plan.ts";
 import type { Recipe } from "./recipe.ts";
@@ -7,6 +8,7 @@ import { UNIT_RECIPE } from "./units/unit.ts";
 
 /** The first one that recognizes a service is used. Whatever none of them knows is a unit. */
 const RECIPES: readonly Recipe<unknown>[] = [
+  COMPOSE_RECIPE,
   NFS_RECIPE,
   UNIT_RECIPE,
 ];

@@ -183,6 +183,7 @@ export const CHANGES: readonly Change[] = [
   use("ha relocate", "exec:web nodeB", WEB),
   use("ha migrate", "exec:web nodeB", WEB),
   operation("ha switchover", "ocf:shop"),
+  operation("ha update", "shop"),
   use("ha disarm"),
   use("ha arm", "", { prepare: (node) => setMode(node, "disarmed") }),
   use("ha rules add", RULE.replace("ha rules add ", ""), WEB),

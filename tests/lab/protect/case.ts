@@ -39,11 +39,11 @@ export interface Case {
 
 export class Client {
   readonly #site: Site;
-  readonly #case: Case;
+  readonly #case: Pick<Case, "write" | "read">;
   readonly #confirmed: number[] = [];
   #next = 1;
 
-  constructor(site: Site, served: Case) {
+  constructor(site: Site, served: Pick<Case, "write" | "read">) {
     this.#site = site;
     this.#case = served;
   }

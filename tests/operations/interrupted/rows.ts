@@ -2,6 +2,7 @@
 import { CHECK_ROWS } from "./checks.ts";
 import { CLUSTER_ROWS } from "./cluster.ts";
 import { APPLY_ROWS } from "./cluster_file.ts";
+import { COMPOSE_ROWS } from "./compose.ts";
 import { DATABASE_ROWS } from "./databases.ts";
 import { DISK_ROWS } from "./disks.ts";
 import { DRILL_ROWS } from "./drills.ts";
@@ -16,4 +17,5 @@ export const ROWS: readonly Row[] = [
   ...DRILL_ROWS,
   ...DISK_ROWS,
   ...PROTECT_ROWS,
+  ...COMPOSE_ROWS,
 ];

@@ -44,6 +44,7 @@ import {
 import { bodyOf, ID_HELP, textOf, withProperties } from "./properties.ts";
 import { haRulesCommand } from "./rules.ts";
 import { switchoverCommand } from "./switchover.ts";
+import { updateCommand } from "./update.ts";
 import { dryRun } from "../simulate.ts";
 import { nodesOf, printInstances, RESOURCE_HEAD, resourceRows } from "../../output/resources.ts";
 
@@ -86,6 +87,7 @@ export function haCommand(cli: Cli): CommandUnknownOpts {
     .addCommand(wantCommand(cli, "stopped"))
     .addCommand(moveCommand(cli, "relocate"))
     .addCommand(moveCommand(cli, "migrate"))
+    .addCommand(updateCommand(cli))
     .addCommand(switchoverCommand(cli))
     .addCommand(modeCommand(cli, "disarm"))
     .addCommand(modeCommand(cli, "arm"))

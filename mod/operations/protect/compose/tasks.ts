@@ -1,0 +1,191 @@
+/** The tasks that `protect`, `unprotect` and `ha update` take for a compose project. Pure. @module */
+import { ProblemError } from "../../../base/problem/problem.ts";
+import { shellWord } from "../../../base/text/shell_word.ts";
+import type { Asking } from "../../calls.ts";
+import { type Member, rootOf } from "../group/members.ts";
+import type { Script } from "../host_calls.ts";
+import type { Plan } from "../plan.ts";
+import { hostTask, runJob, type Task } from "../task.ts";
+import { type Details, type Survey, surveyProject } from "./details.ts";
+import { composeWords, projectWords } from "./location.ts";
+import { factOf } from "./mounts.ts";
+import type { Layout } from "./plan.ts";
+import { renderProject } from "./render.ts";
+import * as scripts from "./scripts.ts";
+
+type ComposePlan = Plan<Details>;
+
+/** A start may have to load images, and waits for the services that others depend on. */
+const START_TIMEOUT_S = 900;
+/** The kernel limits one variable to 128 KiB, and a character takes at most four bytes. */
+const PART = /[^]{1,30000}/gu;
+
+export function storeOf(name: string): string {
+  return `${rootOf({ service: { name } })}/${scripts.STORE}`;
+}
+
+export function containerOf({ service: { name, details } }: ComposePlan): Member {
+  const { location, layout } = details;
+  const words = (all: readonly string[]) => [...new Set(all)].map(shellWord).join(" ") || null;
+  return {
+    id: `container:${location.name}`,
+    properties: {
+      store: storeOf(name),
+      engine: location.engine,
+      images: words(layout.images.flatMap(({ digest }) => digest ?? [])),
+      host_files: words(layout.hostFiles),
+      start_timeout: START_TIMEOUT_S,
+      stop_timeout: layout.graceS,
+      failure_threshold: 2,
+    },
+  };
+}
+
+function lines(all: readonly (readonly string[])[]): string {
+  return all.map((words) => `${words.join(" ")}\n`).join("");
+}
+
+function listsOf({ images, volumes }: Layout): Readonly<Record<string, string>> {
+  return {
+    IMAGES: lines(images.map(({ tag, id, name }) => [tag, id, name])),
+    VOLUMES: lines(
+      volumes.map((
+        { name, key, anonymous: at },
+      ) => [name, key, ...at ? [at.service, at.target] : []]),
+    ),
+    SOURCES: lines(pairsOf(volumes)),
+  };
+}
+
+function pairsOf(volumes: Layout["volumes"]): readonly (readonly string[])[] {
+  return volumes.flatMap(({ name, source }) => source === null ? [] : [[name, source]]);
+}
+
+/** A script that works in the store. */
+function inStore(plan: ComposePlan, script: string, args: readonly string[]): Script {
+  return { script, args: [...projectWords(plan.service.details.location), rootOf(plan), ...args] };
+}
+
+/** A script that calls the compose program with the user's own files. */
+export function withFiles(details: Details, script: string, args: readonly string[] = []): Script {
+  const { location, layout, services, chosen } = details;
+  return {
+    script,
+    args: [...projectWords(location), ...args, ...composeWords(location)],
+    // Naming a service enables its profile.
+    env: { ...listsOf(layout), SERVICES: chosen.length === 0 ? "" : services.join(" ") },
+  };
+}
+
+function onSource(plan: ComposePlan, name: string, run: Script, undo?: Script): Task {
+  return hostTask(plan, { name, node: plan.source, run, ...(undo && { undo }) });
+}
+
+export function archiveTask(plan: ComposePlan): Task {
+  const args = plan.service.details.layout.images
+    .flatMap(({ tag, id, bytes }) => [tag, id, String(bytes)]);
+  return onSource(plan, "saving the images", inStore(plan, scripts.ARCHIVE, args));
+}
+
+/**
+ * The rendered file may hold secrets, so the plan does not have it, and this task reads the project
+ * again. `again` must plan it in the same way as before.
+ */
+export function revisionTask(plan: ComposePlan, again: () => Asking<Survey>): Task {
+  const name = "writing the project's definition";
+  const essence = ({ directories, volumes, images, hostFiles }: Layout) =>
+    JSON.stringify([directories, volumes, images.map(({ tag }) => tag), hostFiles]);
+  return {
+    name,
+    node: plan.source,
+    *run(cluster) {
+      const survey = yield* again();
+      if (essence(survey.plan.layout) !== essence(plan.service.details.layout)) {
+        throw new ProblemError("ha.task-failed", "the project has changed meanwhile; try again");
+      }
+      return yield* runJob(plan, { ...revisionOf(plan, survey), name }, cluster);
+    },
+    undo: (cluster) => runJob(plan, { name: `undoing "${name}"`, script: ":", args: [] }, cluster),
+  };
+}
+
+function revisionOf(plan: ComposePlan, survey: Survey): Script {
+  const { location: { folder, envFiles }, layout } = plan.service.details;
+  const parts = (renderProject(survey).match(PART) ?? []).map((text, at) => [`PART_${at}`, text]);
+  const data = survey.plan.mounts.flatMap(({ place, path }) =>
+    place === "directory" ? path ?? [] : []
+  );
+  const missing = [...survey.facts.paths.values()]
+    .filter(({ real, type }) => type === "missing" && data.includes(real)).map(({ real }) => real);
+  const optional = survey.plan.mounts.filter(({ target }) => target === "env_file")
+    .flatMap(({ path }) =>
+      path !== null && factOf(path, survey.facts).type === "missing" ? path : []
+    );
+  const list = (paths: readonly string[]) =>
+    lines([...new Set(paths)].filter((path) => !optional.includes(path)).map((path) => [path]));
+  // Old versions of podman-compose have no command that only checks a file.
+  const isChecked = survey.project.program === "podman-compose" ? "no" : "yes";
+  const script = scripts.revisionScript(parts.map(([name]) => `$${name}`).join(""));
+  return {
+    ...inStore(plan, script, [isChecked, ...envFiles.length > 0 ? envFiles : [`${folder}/.env`]]),
+    env: {
+      ...Object.fromEntries(parts),
+      ...listsOf(layout),
+      PATHS: list([...data, ...layout.hostFiles]),
+      MISSING: list(missing),
+      EXTERNAL: lines(layout.external.map(({ type, name }) => [type, name])),
+    },
+  };
+}
+
+export function adoptTask(plan: ComposePlan): Task {
+  const names = pairsOf(plan.service.details.layout.volumes).map(([name = ""]) => name);
+  return onSource(plan, "copying new volumes", inStore(plan, scripts.ADOPT_VOLUMES, names));
+}
+
+/** What `protect` does while the project runs, and what it does to stop it. */
+export function protectTasks(
+  plan: ComposePlan,
+): { readonly prepare: readonly Task[]; readonly stop: readonly Task[] } {
+  const { request, service: { name, details } } = plan;
+  const { originals, location, layout } = details;
+  const copy = (task: string, when: "live" | "last") => {
+    const args = [when, originals, ...pairsOf(layout.volumes).flat()];
+    return onSource(plan, task, inStore(plan, scripts.COPY_VOLUMES, args));
+  };
+  const wishes = { store: storeOf(name), address: plan.address, data: request.data };
+  const [stop, undo] = [scripts.STOP, scripts.UNDO_STOP]
+    .map((script) => withFiles(details, script, [originals])) as [Script, Script];
+  return {
+    prepare: [
+      revisionTask(plan, () => surveyProject(location, wishes)),
+      archiveTask(plan),
+      copy("copying the volumes", "live"),
+      copy("copying what has changed in the volumes", "live"),
+    ],
+    stop: [
+      onSource(plan, "stopping the project", stop, undo),
+      copy("copying the last changes in the volumes", "last"),
+    ],
+  };
+}
+
+export function unprotectTasks(
+  plan: ComposePlan,
+): Readonly<Record<"prepare" | "stopped" | "start", readonly Task[]>> {
+  const { details } = plan.service;
+  const stage = (when: "live" | "last") => inStore(plan, scripts.STAGE, [when]);
+  const drop = { script: scripts.DROP_STAGED, args: projectWords(details.location) };
+  return {
+    prepare: [
+      onSource(plan, "checking the compose file", withFiles(details, scripts.CHECK)),
+      onSource(plan, "copying the volumes", stage("live"), drop),
+      onSource(plan, "copying what has changed in the volumes", stage("live")),
+    ],
+    stopped: [onSource(plan, "copying the last changes in the volumes", stage("last"))],
+    start: [
+      onSource(plan, "putting the volumes in place", withFiles(details, scripts.USE_STAGED)),
+      onSource(plan, "starting the project", withFiles(details, scripts.START)),
+    ],
+  };
+}
