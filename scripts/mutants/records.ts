@@ -125,7 +125,7 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a database with tables counts as an empty one",
-    file: "cli/join/database_scripts.ts",
+    file: "base/shell/database_functions.ts",
     find: "$1 + 0 >= 16384 || ",
     put: "",
     shape: "tests/cli/join/host_checks_test.ts",

@@ -68,6 +68,11 @@ export function databasePath(name: string): string {
   return `${DATABASES_FOLDER}/${name}`;
 }
 
+/** Returns the file that holds the configuration which the nodes of a database share. */
+export function sharedConfigPath(name: string): string {
+  return `priv/database-${name}.json`;
+}
+
 /** Returns the resource ID of a database. */
 export function databaseResource(name: string): ResourceId {
   return `ocf:${name}` as ResourceId;

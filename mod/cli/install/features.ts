@@ -204,6 +204,13 @@ export const FEATURES: readonly Feature[] = [
     uses: (cluster) => recordsIn(cluster, DATABASES_FOLDER, hasUnconfirmedInstance),
   },
   {
+    // An older daemon would let the nodes' settings drift apart, and finds no password for MariaDB.
+    name: "shared-database-config",
+    what: "databases that share their configuration",
+    remedy: "pentad unprotect NAME",
+    uses: sectionsIn(RESOURCES_FILE, sharesConfig),
+  },
+  {
     name: "health-checks",
     what: "health checks",
     remedy: "pentad ha check remove",
@@ -325,6 +332,10 @@ function fieldsOf(text: string): Readonly<Record<string, unknown>> {
 
 function usesPafAgent(section: ConfigSection): boolean {
   return wordOf(section, "agent")?.endsWith("heartbeat:pgsqlms") === true;
+}
+
+function sharesConfig({ properties }: ConfigSection): boolean {
+  return /\b(shared_config|credentials_file)=/.test(String(properties.get("params")));
 }
 
 function hasUnconfirmedInstance({ basis, instances }: Readonly<Record<string, unknown>>): boolean {

@@ -5,13 +5,13 @@
  * @module
  */
 import type { DatabaseNeed } from "../../api/node/membership_node.ts";
+import { END_SERVER, HAS_DATA, MOVE_DATA } from "../../base/shell/database_functions.ts";
 import { script } from "./host_script.ts";
 
 export interface DatabaseScripts {
   /** For the new host: refuses if the server is missing, or has data. */
   readonly check: string;
-  /** Absent if the administrator has to set the instance up. */
-  readonly setUp?: {
+  readonly setUp: {
     /** For the survivor: prints the configuration as a tar archive. */
     readonly pack: string;
     /** For the new host: stops the server, and reads that archive. */
@@ -25,17 +25,11 @@ for each; do shift; [ ! -e "$each" ] || set -- "$@" "$each"; done
 exec tar -cPh -f - "$@"`;
 const UNPACK = "exec tar -xPp --backup=numbered -f -";
 
-/**
- * What initdb creates has numbers below 16384, so any higher one belongs to a user's table or
- * database. Large objects are in the table 2613.
- */
-const POSTGRESQL_CHECK = `
+const POSTGRESQL_CHECK = `${HAS_DATA.postgresql}
 [ -x "$bin/pg_basebackup" ] ||
   refuse "there is no \\"$bin/pg_basebackup\\": install the package postgresql, in the same version"
 id "$user" >/dev/null 2>&1 || refuse "create the user $user"
-found=$(find "$data/base" "$data/pg_tblspc" -mindepth 1 -printf '%f %s\\n' 2>/dev/null |
-  awk '$1 + 0 >= 16384 || ($1 == 2613 && $2 > 0)' | head -n 1)
-[ -z "$found" ] ||
+! has_data "$data" ||
   refuse "\\"$data\\" holds a database with data: stop its server, and delete or rename that directory"`;
 
 /** Only a directory of PostgreSQL's own has neighbours that belong to the configuration. */
@@ -62,14 +56,12 @@ install -d -o "$user" -g "$(id -g "$user")" -m 700 "$data"`;
 const AGENT = `
 [ -e "/usr/lib/ocf/resource.d/heartbeat/$engine" ] || refuse "install the package resource-agents"`;
 
-const REDIS_CHECK = `
+const REDIS_CHECK = `${HAS_DATA.redis}
 [ -x "$bin" ] || refuse "there is no \\"$bin\\": install the package redis-server"
 folder=$(sed -n 's/^dir  *//p' "$config" 2>/dev/null | tail -n 1 | tr -d '"')
 folder=\${folder:-/var/lib/redis}
 has_keys() {
-  "$client" -p "$port" info keyspace 2>/dev/null | grep -q '^db' && return
-  [ -z "$(find "$folder" -name '*.aof' -size +0 2>/dev/null)" ] || return 0
-  find "$folder" -name '*.rdb' -exec redis-check-rdb {} ';' 2>/dev/null | grep -q '] [1-9][0-9]* keys read'
+  "$client" -p "$port" info keyspace 2>/dev/null | grep -q '^db' || has_data "$folder"
 }
 ! has_keys || refuse "its Redis has data: stop the server, and move the files in \\"$folder\\" away"`;
 
@@ -77,11 +69,26 @@ const REDIS_STOP = `
 [ "$config" != /etc/redis/redis.conf ] || [ ! -d /run/systemd/system ] ||
   systemctl disable --now redis-server >&2`;
 
-/** pentad cannot copy MariaDB's data itself. mariadb-backup leaves one of these files in a copy. */
-const MARIADB_CHECK = `
-command -v mariadbd >/dev/null || refuse "install the packages mariadb-server, mariadb-backup and bc"
-[ -e "$data/mariadb_backup_binlog_info" ] || [ -e "$data/xtrabackup_binlog_info" ] ||
-  refuse "set MariaDB up there like the second node of a new database, with a copy from mariadb-backup"`;
+/** A copy that the administrator has made may stay. mariadb-backup leaves one of these files in it. */
+const MARIADB_CHECK = `${HAS_DATA.mariadb}
+command -v mariadbd >/dev/null && command -v mbstream >/dev/null && command -v bc >/dev/null ||
+  refuse "install the packages mariadb-server, mariadb-backup and bc"
+is_copy() { [ -e "$data/mariadb_backup_binlog_info" ] || [ -e "$data/xtrabackup_binlog_info" ]; }
+is_copy || ! has_data "$data" ||
+  refuse "\\"$data\\" holds a database with data: stop its server, and move its files away"`;
+
+const MARIADB_FILES = `
+set -- "$config"
+[ "$config" != /etc/mysql/my.cnf ] || set -- /etc/mysql/conf.d /etc/mysql/mariadb.conf.d`;
+
+const MARIADB_STOP = `${END_SERVER}
+! is_copy || { cat >/dev/null; exit 0; }
+[ "$config" != /etc/mysql/my.cnf ] || [ ! -d /run/systemd/system ] ||
+  systemctl disable --now mariadb >&2
+end_server "$pid" mariadbd TERM`;
+
+const MARIADB_CLEAR = `${MOVE_DATA}
+move_data "$data" "\${data%/}.before-pentad.$(date +%Y%m%d-%H%M%S)"`;
 
 export function databaseScripts({ engine, parameters }: DatabaseNeed): DatabaseScripts {
   switch (engine) {
@@ -89,11 +96,22 @@ export function databaseScripts({ engine, parameters }: DatabaseNeed): DatabaseS
       return postgresqlScripts(parameters);
     case "redis":
       return redisScripts(parameters);
-    case "mariadb": {
-      const data = parameters.datadir ?? "/var/lib/mysql";
-      return { check: script({ engine, data }, AGENT, MARIADB_CHECK) };
-    }
+    case "mariadb":
+      return mariadbScripts(parameters);
   }
+}
+
+function mariadbScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
+  const { datadir: data = "/var/lib/mysql", config = "/etc/mysql/my.cnf" } = parameters;
+  const { pid = "/var/run/mysqld/mysqld.pid" } = parameters;
+  const values = { engine: "mariadb", data, config, pid };
+  return {
+    check: script(values, AGENT, MARIADB_CHECK),
+    setUp: {
+      pack: script(values, MARIADB_FILES, PACK),
+      unpack: script(values, MARIADB_CHECK, MARIADB_STOP, MARIADB_CHECK, MARIADB_CLEAR, UNPACK),
+    },
+  };
 }
 
 function postgresqlScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {

@@ -103,7 +103,6 @@ export class Replacement {
     for (const need of this.#needs.filter((each) => each.kind === "database")) {
       const { setUp } = databaseScripts(need);
       const archive = await this.#configurationOf(need, here.node);
-      if (setUp === undefined || archive === null) continue;
       const refusal = await this.#runThere(need, setUp.unpack, archive);
       if (refusal !== null) throw new ProblemError("join.unfit-host", refusal);
       done.push(need.name);
@@ -112,10 +111,9 @@ export class Replacement {
     return `the host has the configuration of ${done.join(", ")} from "${here.node}"`;
   }
 
-  /** Returns this host's configuration of a database as an archive; null if none is copied. */
-  async #configurationOf(need: DatabaseNeed, self: string): Promise<Uint8Array | null> {
+  /** Returns this host's configuration of a database as an archive. */
+  async #configurationOf(need: DatabaseNeed, self: string): Promise<Uint8Array> {
     const { setUp } = databaseScripts(need);
-    if (setUp === undefined) return null;
     this.#cli.mustBeHere();
     if (!need.nodes.includes(self)) {
       const where = need.nodes.join(" or ");

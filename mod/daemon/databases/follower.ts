@@ -96,7 +96,7 @@ export class FollowerWork {
     { role }: Instance,
     local: LocalDatabase,
   ): Promise<boolean> {
-    const { self, addressOf, isLeftAlone, barrier, read } = this.#parts;
+    const { self, addressOf, isLeftAlone, barrier, read, say } = this.#parts;
     const { generation, writer, lineage } = database;
     const { isDiscarded = false, isPartial = false } = notesOf(database, self);
     if (role === "down" && isLeftAlone()) {
@@ -119,6 +119,7 @@ export class FollowerWork {
       isDiscarded,
       isPartial,
       willOverwrite: () => this.#willOverwrite(generation),
+      onKept: (folder) => say(`${self} gets a new copy; its old data is in "${folder}"`, null),
     });
     return isNew && (await local.server.look()).isFollowing;
   }

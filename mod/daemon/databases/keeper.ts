@@ -163,6 +163,8 @@ export class DatabaseKeeper {
   }
 
   async #claim(local: LocalDatabase): Promise<boolean> {
+    const { database } = this.#parts.read();
+    if (database !== null) await this.#configure(database, local, "never");
     this.#isInCharge = await claimWriter(this.#parts, local);
     // A granted claim has raised the record's version, which cancels every change in flight.
     if (this.#isInCharge) this.#isUncertain = false;
@@ -194,7 +196,7 @@ export class DatabaseKeeper {
   /**
    * Makes this node's instance a follower so that another instance can take over without data loss.
    */
-  async #handOver({ server }: LocalDatabase): Promise<void> {
+  async #handOver({ server, config }: LocalDatabase): Promise<void> {
     const { self } = this.#parts;
     this.#isInCharge = false;
     const { role, position, isMarkDue } = await server.look();
@@ -210,6 +212,25 @@ export class DatabaseKeeper {
     await server.demote();
     if ((await server.look()).role === "writer") throw new Error("The server still accepts writes");
     this.#isDemoted = true;
+    const { database } = this.#parts.read();
+    // The move may be meant to put an edit into effect.
+    if (database !== null) await config?.keep(database, "now");
+  }
+
+  /** Returns false while a new instance has to wait for the writer's configuration. */
+  async #configure(
+    database: ReplicatedDatabase,
+    { server, config }: LocalDatabase,
+    look: "regularly" | "never",
+  ): Promise<boolean> {
+    if (config === undefined) return true;
+    const { self, isLeftAlone } = this.#parts;
+    const { isNew = false } = notesOf(database, self);
+    // A new host may have a server of its own, whose configuration must stay.
+    if (isNew && !await server.isEmpty?.()) return true;
+    const isFirst = isNew || database.generation === 0;
+    if (isFirst || database.writer === self || !isLeftAlone()) await config.keep(database, look);
+    return !isFirst || config.hasArrived;
   }
 
   /** Runs the next step; returns false if there is nothing more to do now. */
@@ -219,6 +240,10 @@ export class DatabaseKeeper {
     const check = database?.checks[self];
     if (database === null || check === undefined) return false;
     try {
+      if (!await this.#configure(database, local, "regularly")) {
+        if (local.config?.warning) await this.#check(local.config.warning);
+        return false;
+      }
       if (notesOf(database, self).isNew) return await this.#admit({ database, version }, local);
       // Check the instance's initial setup once. Repeat a failed check only until the database has
       // its first writer: from then on the instances can swap roles, so the check no longer
@@ -242,7 +267,8 @@ export class DatabaseKeeper {
         ? await this.#write({ database, version }, instance, local)
         : await this.#follower.next({ database, version }, instance, local);
       this.#failures = 0;
-      if (!goesOn) await this.#check(instance.warning ?? await lackOfRoom(instance.folder) ?? "");
+      const warning = instance.warning ?? local.config?.warning;
+      if (!goesOn) await this.#check(warning ?? await lackOfRoom(instance.folder) ?? "");
       return goesOn;
     } catch (error) {
       if (error instanceof ProblemError) throw error;
@@ -283,6 +309,9 @@ export class DatabaseKeeper {
     instance: Instance,
     local: LocalDatabase,
   ): Promise<boolean> {
+    const partial = Object.keys(known.database.checks)
+      .filter((node) => notesOf(known.database, node).isPartial && this.#parts.isAlive(node));
+    if (instance.position !== null) local.server.offerCopies?.(partial, instance.position.epoch);
     const step = this.#nextOfWriter(known.database, instance);
     if (step === null) return false;
     if (step.step === "mark" && known.database.claim === undefined) {

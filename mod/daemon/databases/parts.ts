@@ -3,6 +3,7 @@ import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.
 import type { DatabaseEvent } from "../../ha/mod.ts";
 import type { DatabaseAgent } from "./agent.ts";
 import type { DatabaseServer } from "./server.ts";
+import type { SharedConfig } from "./shared_config.ts";
 
 /**
  * Maximum number of attempts to update a database's record in the configuration tree when other
@@ -55,6 +56,8 @@ export interface DatabaseParts {
 export interface LocalDatabase {
   readonly server: DatabaseServer;
   readonly agent: DatabaseAgent;
+  /** Absent if the administrator keeps the nodes' configurations the same. */
+  readonly config?: SharedConfig | undefined;
 }
 
 /**

@@ -43,6 +43,15 @@ export interface Following {
   readonly isPartial: boolean;
   /** Records that the data is unusable until the instance follows. Must precede any such change. */
   readonly willOverwrite: () => Promise<void>;
+  /** Reports the directory that holds the data which a new copy has replaced. */
+  readonly onKept?: (folder: string) => void;
+}
+
+/** Why an instance cannot follow with the data that it has. */
+export interface Obstacle {
+  readonly why: string;
+  /** True if the data is sound, and only the log that would bring it up to date is gone. */
+  readonly isOutdated: boolean;
 }
 
 /**
@@ -83,6 +92,17 @@ export interface DatabaseServer {
    */
   follow(writer: string, how: Following): Promise<void>;
   /**
+   * Begins to send a new copy to those of these nodes that wait for one, and does not wait for that.
+   * Only a server whose followers cannot fetch a copy by themselves has this method.
+   */
+  offerCopies?(nodes: readonly string[], epoch: number): void;
+  /** Returns the user's settings that the server keeps with its data, and does not replicate. */
+  storedSettings?(): Promise<string>;
+  /** Replaces the {@link storedSettings}. */
+  storeSettings?(settings: string): Promise<void>;
+  /** Makes the server read its configuration again; returns false if it needs a restart for that. */
+  reload?(): Promise<boolean>;
+  /**
    * Makes the server confirm a transaction only once all followers in `nodes` have it. On a
    * follower, this takes effect at its promotion.
    */
@@ -121,6 +141,30 @@ export const UNMARKED: Position = { id: "", epoch: 0, origin: 0, index: 0 };
 
 /** How long a follower may fail to connect before that counts as a fault. */
 export const PATIENCE_MS: Millis = 20_000;
+
+/** After a copy has failed, the next one waits this many times as long as that one took. */
+const COPY_PAUSE = 10;
+
+/** Spares the writer a series of copies that all fail. */
+export class CopyAttempts {
+  #failed: { readonly error: unknown; readonly until: number } | null = null;
+
+  /** Throws the last error again while it is too early for another attempt. */
+  mustBeDue(): void {
+    if (performance.now() < (this.#failed?.until ?? 0)) throw this.#failed?.error;
+  }
+
+  async run(copy: () => Promise<void>): Promise<void> {
+    const began = performance.now();
+    try {
+      await copy();
+    } catch (error) {
+      const now = performance.now();
+      this.#failed = { error, until: now + COPY_PAUSE * (now - began) };
+      throw error;
+    }
+  }
+}
 
 /** Returns the position that a marker names once it is written at `index`. */
 export function markedAt(marker: Marker, index: number): Position {

@@ -16,6 +16,7 @@ import {
   parseDatabase,
   printDatabase,
   type ReplicatedDatabase,
+  sharedConfigPath,
 } from "../../base/cluster/replicated_database.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Settings } from "../../base/settings.ts";
@@ -46,6 +47,7 @@ import { PostgreSql } from "./postgresql/server.ts";
 import { Questions } from "./questions.ts";
 import { Redis } from "./redis/server.ts";
 import type { DatabaseServer } from "./server.ts";
+import { SharedConfig } from "./shared_config.ts";
 import { databaseStatus } from "./status.ts";
 
 /** How often a keeper gets the chance to work when no query or change of its record wakes it. */
@@ -167,9 +169,33 @@ export class ReplicatedDatabases {
       ...{ id: databaseResource(name), action, engine, node: this.#self },
       ...{ places: this.#parts.places, log: `${this.#folder}/${name}.log` },
     });
-    const database = { server: this.#serverOf(name, agent), agent };
+    const server = this.#serverOf(name, agent);
+    const database = { server, agent, config: this.#configOf(name, { server, agent }) };
     kept.local = { text, database };
     return database;
+  }
+
+  #configOf(name: string, { server, agent }: LocalDatabase): SharedConfig | undefined {
+    const { shared_config: folder } = agent.parts.action.parameters;
+    if (!folder) return undefined;
+    const { runtime, member } = this.#parts;
+    const path = sharedConfigPath(name);
+    const reason = `database ${name}: "${folder}" as it is on ${this.#self}`;
+    return new SharedConfig({
+      name,
+      folder,
+      server,
+      agent,
+      version: () => member.entry(path)?.version ?? 0,
+      read: () => runtime.node.config.read(path),
+      write: (bytes, version) => replaceFile(this.#parts, path, { bytes, version, reason }),
+      say: (text, code) => this.#say(name, text, code),
+    });
+  }
+
+  #say(name: string, text: string, code: string | null): void {
+    const { recorder } = this.#parts;
+    recorder.write({ stream: "storage", text: `database ${name}: ${text}`, routine: false, code });
   }
 
   #serverOf(name: string, agent: DatabaseAgent): DatabaseServer {
@@ -218,7 +244,7 @@ export class ReplicatedDatabases {
   }
 
   #partsOf(name: string, questions: Questions): DatabaseParts {
-    const { member, recorder } = this.#parts;
+    const { member } = this.#parts;
     return {
       self: this.#self,
       read: () => {
@@ -235,13 +261,7 @@ export class ReplicatedDatabases {
       isLeftAlone: () => this.#isLeftAlone(),
       questions: () => questions.open,
       answer: (question, status) => questions.answer(question, status),
-      say: (text, code) =>
-        recorder.write({
-          stream: "storage",
-          text: `database ${name}: ${text}`,
-          routine: false,
-          code,
-        }),
+      say: (text, code) => this.#say(name, text, code),
     };
   }
 

@@ -63,7 +63,7 @@ export async function replaceFile(
     readonly reason: string;
   },
 ): Promise<boolean> {
-  const operations = writeWhole(path, bytes, true);
+  const operations = writeWhole(path, bytes, version > 0);
   const expect = [{ path, version }];
   const outcome = await member.change({ expect, operations, author: "root", reason });
   if (outcome.ok) return true;

@@ -1,6 +1,10 @@
 /** What an administrator decides about a database, and the resources and rules for it. Pure. @module */
 import * as z from "zod";
-import { databasePath, INSTANCES_MAX } from "../../base/cluster/replicated_database.ts";
+import {
+  databasePath,
+  INSTANCES_MAX,
+  sharedConfigPath,
+} from "../../base/cluster/replicated_database.ts";
 import { isResourceId } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import {
@@ -103,6 +107,7 @@ export function dropDatabase(cluster: Ground, name: string, hasAddress: boolean)
   if (hasAddress) dropResource(cluster, address);
   dropResource(cluster, writer);
   cluster.files.remove(databasePath(name));
+  cluster.files.remove(sharedConfigPath(name));
 }
 
 /** Throws unless a database can have its instances on these nodes. */

@@ -100,6 +100,10 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
     "a",
     "c",
   ],
+  "shared-database-config": [
+    resources("ocf: shop\n\tagent heartbeat:redis\n\tparams port=1 shared_config=/etc/redis\n"),
+    "ocf:shop",
+  ],
   "health-checks": [
     { files: { "ha/checks.cfg": "link: cable\n\tinterface eth0\n" } },
     "link:cable",

@@ -5,6 +5,7 @@ import { databaseScripts } from "../../../mod/cli/join/database_scripts.ts";
 import { checkScript } from "../../../mod/cli/join/host_checks.ts";
 import { REFUSED } from "../../../mod/cli/join/host_script.ts";
 import { must, ran, until } from "../../../scripts/lab/shell.ts";
+import { mariadbMissing } from "../../daemon/databases/mariadb_world.ts";
 import { BIN, postgresqlMissing } from "../../daemon/databases/postgresql_world.ts";
 import { redisMissing } from "../../daemon/databases/redis_world.ts";
 import { isSkipped } from "../../support/skip.ts";
@@ -124,3 +125,34 @@ Deno.test(REDIS, { ignore: isSkipped(REDIS, redisMissing()) }, () =>
       await server.status;
     }
   }));
+
+const MARIADB = "MariaDB's empty data is set aside; a database, or a copy made by hand, stays";
+
+Deno.test(
+  MARIADB,
+  { ignore: isSkipped(MARIADB, mariadbMissing()) },
+  () =>
+    inFolder(async (folder) => {
+      const [datadir, config] = [`${folder}/data`, `${folder}/my.cnf`];
+      const { check, setUp } = databaseScripts({
+        kind: "database",
+        name: "shop",
+        engine: "mariadb",
+        nodes: [],
+        parameters: { datadir, config, pid: `${folder}/pid` },
+      });
+      const sh = (script: string) => must("sh", "-ec", `cd ${folder}\n${script}`);
+      await sh("mkdir -p data/mysql data/shop; touch my.cnf data/ibdata1 data/mysql/db.frm");
+      await sh(`touch data/debian-10.11.flag data/shop/db.opt; exec >sent\n${setUp.pack}`);
+      const unpack = `exec <${folder}/sent\n${setUp.unpack}`;
+      for (const script of [check, unpack]) assert.match(await refusalOf(script), /with data/);
+      await sh("touch data/xtrabackup_binlog_info");
+      assert.equal(await refusalOf(unpack), "");
+      await sh("rm -r data/xtrabackup_binlog_info data/shop");
+      assert.equal(await refusalOf(unpack), "");
+      assert.equal(
+        await sh("ls data; ls data.before-pentad.*"),
+        "debian-10.11.flag\nibdata1\nmysql\n",
+      );
+    }),
+);

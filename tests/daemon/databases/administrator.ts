@@ -12,7 +12,7 @@ import type { StatusDocument } from "../../../mod/node/view.ts";
 import { pause } from "../../support/local_cluster.ts";
 import { promised } from "../../support/promised.ts";
 import type { ClusteredDatabase } from "./clustered.ts";
-import { databases, LIMIT_MS, nameOf, type Shop } from "./shop.ts";
+import { databases, LIMIT_MS, type Shop } from "./shop.ts";
 
 const LOOK_MS = 250;
 const WRITES_MIN = 3;
@@ -121,7 +121,7 @@ export class Administrator {
     this.#protectedAt = isProtected ? this.#protectedAt ?? written : null;
     if (this.#protectedAt !== null) return written >= this.#protectedAt + WRITES_MIN;
     if (isStopped) await this.#restart(warnings);
-    else if (writer !== null) await this.#getFollowerBack(writer, warnings);
+    else if (writer !== null) await this.#getFollowerBack(warnings);
     return false;
   }
 
@@ -141,28 +141,15 @@ export class Administrator {
     await this.shop.third.cli(...start.split(" "), ...WAIT);
   }
 
-  async #getFollowerBack(writer: string, warnings: readonly Warning[]): Promise<void> {
-    const { name } = this.database;
-    const overwrite = commandIn(warnings, "overwrite");
-    const needsCopy = warnings.some(({ what }) => what.includes("with mariadb-backup"));
-    const copy = `a new copy of ${name}`;
-    const remedy = [overwrite, needsCopy ? copy : null]
-      .find((each) => each !== null && !this.remedies.includes(each)) ?? null;
-    if (remedy === copy && !await this.#areOthersProtected()) return;
-    const lost = remedy === null ? null : await this.#lost();
-    if (remedy === null || lost === null) return;
+  async #getFollowerBack(warnings: readonly Warning[]): Promise<void> {
+    const remedy = commandIn(warnings, "overwrite");
+    if (remedy === null || this.remedies.includes(remedy)) return;
+    const lost = await this.#lost();
+    if (lost === null) return;
     if (lost.length > 0) return await this.#useIntact(warnings, `it lacks ${lost}`);
     printWarnings(warnings);
-    if (remedy === copy) await this.#copyMariaDb(writer === nameOf(0) ? 0 : 1);
-    else await this.shop.third.run(...remedy.split(" "));
+    await this.shop.third.run(...remedy.split(" "));
     this.remedies.push(remedy);
-  }
-
-  /** Maintenance moves the other databases too, so each needs a follower that can take over. */
-  async #areOthersProtected(): Promise<boolean> {
-    const others = databases.filter((each) => each !== this.database);
-    const situations = await Promise.all(others.map((each) => situationOf(this.shop, each)));
-    return situations.every((each) => each?.isProtected);
   }
 
   /** pentad has stopped, or the writer lacks records. Either needs a reason, and a named copy. */
@@ -191,29 +178,6 @@ export class Administrator {
       this.#hasAcceptedLoss = false;
     }
     return lost.filter((number) => !this.#givenUp.has(number));
-  }
-
-  /** Follows the manual's section "A new copy". */
-  async #copyMariaDb(from: number): Promise<void> {
-    const { shop } = this;
-    const to = 1 - from;
-    const stream = `${shop.cluster.folder}/mariadb.xbstream`;
-    await shop.third.run("node", "maintenance", nameOf(to), "on", ...WAIT);
-    await shop.on(
-      from,
-      `cd /run/mariadb; mariadb-backup --defaults-file=$PWD/my.cnf -S $PWD/socket --backup \\
-        --stream=xbstream >${stream}`,
-    );
-    await shop.on(
-      to,
-      `set -e; cd /run/mariadb
-      if mariadb-admin -S $PWD/socket shutdown; then while [ -e pid ]; do sleep 0.1; done; fi
-      find data -mindepth 1 -delete
-      mbstream -x -C data <${stream}
-      mariadb-backup --no-defaults --prepare --target-dir=$PWD/data
-      chown -R mysql: data`,
-    );
-    await shop.third.run("node", "maintenance", nameOf(to), "off", "--stay", ...WAIT);
   }
 }
 

@@ -149,6 +149,12 @@ export class DatabaseHosts {
     return `${this.folder}/${this.host(at).name}/data`;
   }
 
+  /** The directory to which the last new copy has moved the old data. */
+  keptData(): string {
+    const found = this.said.map((text) => /its old data is in "(.*)"/.exec(text)?.[1]);
+    return found.findLast((folder) => folder !== undefined) ?? assert.fail("No data was kept");
+  }
+
   revive(at: number): void {
     this.alive.add(this.host(at).name);
   }

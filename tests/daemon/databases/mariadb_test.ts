@@ -1,6 +1,6 @@
 /** Real instances of MariaDB under load, whose writer dies repeatedly. */
 import assert from "node:assert/strict";
-import { withLoss } from "../../../mod/base/cluster/replicated_database.ts";
+import { withDiscarded, withLoss } from "../../../mod/base/cluster/replicated_database.ts";
 import { DatabaseAgent } from "../../../mod/daemon/databases/agent.ts";
 import { MariaDb } from "../../../mod/daemon/databases/mariadb/server.ts";
 import { DatabaseHosts } from "./database_hosts.ts";
@@ -148,11 +148,34 @@ Deno.test(
         await hosts.untilAllCurrent();
       });
 
+      await test.step("a follower whose log is gone gets a new copy, and its old data is kept", async () => {
+        await hosts.kill(0);
+        const isAlone = async () => await sql(1, "select @@rpl_semi_sync_master_enabled") === "0";
+        await hosts.until("nodeB goes on alone", isAlone);
+        await sql(1, "insert into shop.numbers values (-1); flush local binary logs");
+        await hosts.until("only the newest log is left", async () => {
+          const logs = "purge binary logs before now() + interval 1 day; show binary logs";
+          return !(await sql(1, logs)).includes("\n");
+        });
+        hosts.revive(0);
+        await hosts.untilAllCurrent();
+        assert.ok((await numbersOn(0)).has(-1));
+        await Deno.stat(`${hosts.keptData()}/shop/numbers.ibd`);
+      });
+
       await test.step("a follower that runs a statement of its own never takes over", async () => {
         await sql(0, "flush privileges");
         await hosts.until("it is set aside", () => hosts.record.rejected.includes("nodeA"));
         await hosts.kill(1);
         assert.match(await hosts.start(0) ?? "", /old/);
+      });
+
+      await test.step("it gets a new copy once its data has been given up", async () => {
+        hosts.revive(1);
+        assert.equal(await hosts.start(1), null);
+        hosts.store(withDiscarded(hosts.record, "nodeA"));
+        await hosts.untilAllCurrent();
+        assert.ok((await numbersOn(0)).has(-1));
       });
     }),
 );

@@ -1,10 +1,6 @@
 /** Real instances of PostgreSQL under load, whose writer dies repeatedly. */
 import assert from "node:assert/strict";
-import {
-  newDatabase,
-  withDiscarded,
-  withLoss,
-} from "../../../mod/base/cluster/replicated_database.ts";
+import { newDatabase, withLoss } from "../../../mod/base/cluster/replicated_database.ts";
 import { DATABASE_KIND } from "../../../mod/operations/databases/kind.ts";
 import { addressOf, DatabaseHosts, must } from "./database_hosts.ts";
 import { until } from "../../../scripts/lab/shell.ts";
@@ -229,7 +225,7 @@ Deno.test(
         assert.equal((await hosts.host(1).local.server.look()).role, "down");
       });
 
-      await test.step("a follower whose log is gone says so, and gets a new copy on request", async () => {
+      await test.step("a follower whose log is gone gets a new copy, and its old data is kept", async () => {
         await hosts.until(
           "nodeA goes on alone",
           async () => await sql(0, "show synchronous_standby_names") === "",
@@ -241,10 +237,14 @@ Deno.test(
         for (const { name } of await Array.fromAsync(Deno.readDir(log))) {
           if (name.length === newest.length && name < newest) await Deno.remove(`${log}/${name}`);
         }
+        // Data behind a link would be left out, so nothing happens while there is one.
+        await Deno.symlink("/nowhere", `${hosts.dataOf(1)}/elsewhere`);
         hosts.leftAlone.clear();
         await hosts.until("it is reported", () => /needs a new copy$/.test(faultOf("nodeB")));
-        hosts.store(withDiscarded(hosts.record, "nodeB"));
+        await Deno.remove(`${hosts.dataOf(1)}/elsewhere`);
         await hosts.untilAllCurrent();
+        assert.deepEqual(await numbersOn(1), new Set([1]));
+        assert.match(await must(`${BIN}/pg_controldata`, hosts.keptData()), /cluster state/);
       });
 
       await test.step("if a promotion fails, the former writer takes the role back", async () => {

@@ -1,17 +1,25 @@
 /** Runs the programs with which the daemon talks to MariaDB. @module */
 import type { Millis } from "../../../base/time.ts";
+import { readSmallText } from "../../../host/linux/fs/off_thread.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import type { DatabaseAgent } from "../agent.ts";
 
 const ASK_MS: Millis = 10_000;
 /** A generous limit for operations in which a server may have a lot of data to recover or apply. */
 export const LONG_MS: Millis = 300_000;
+export const CONFIG = "/etc/mysql/my.cnf";
+export const SOCKET = "/var/run/mysqld/mysqld.sock";
 const BYTES_MAX = 1024 ** 2;
 /** The error for a table that does not exist. */
 const NO_TABLE = /^ERROR 1146 /;
 
 /** The columns of queries that return one row each. */
 export type Fields = ReadonlyMap<string, string>;
+
+export interface Account {
+  readonly user: string;
+  readonly password: string;
+}
 
 export class Client {
   readonly #agent: DatabaseAgent;
@@ -37,14 +45,40 @@ export class Client {
 
   /** Like {@link ask}, for the server on another host. */
   async askAt(address: string, queries: string): Promise<Fields> {
+    const { client_binary: client = "mariadb", credentials_file: file } =
+      this.#agent.parts.action.parameters;
+    const { user, password } = await this.replicationAccount();
+    // Root's own password in ~/.my.cnf would take precedence.
+    const options = file === undefined ? [] : ["--no-defaults"];
+    const at = [...options, "-h", address, "-P", this.port, "-u", user, "--connect-timeout=2"];
+    return fieldsOf(await this.#must([client, ...at, "-B", "-E", "-e", queries], { password }));
+  }
+
+  get port(): string {
+    return this.#agent.parts.action.parameters.replication_port ?? "3306";
+  }
+
+  /** The account with which the nodes log in to each other. */
+  async replicationAccount(): Promise<Account> {
     const {
-      client_binary: client = "mariadb",
       replication_user: user = "root",
       replication_passwd: password = "",
-      replication_port: port = "3306",
+      credentials_file: file,
     } = this.#agent.parts.action.parameters;
-    const at = ["-h", address, "-P", port, "-u", user, "--connect-timeout=2"];
-    return fieldsOf(await this.#must([client, ...at, "-B", "-E", "-e", queries], { password }));
+    if (file === undefined) return { user, password };
+    const found = /^(\w+):(\w+)\s*$/.exec(await readSmallText(file) ?? "");
+    if (found === null) throw new Error(`There is no line USER:PASSWORD in "${file}"`);
+    return { user: found[1] ?? "", password: found[2] ?? "" };
+  }
+
+  /** Does what the agent does for a new follower, but keeps the password out of any command line. */
+  async replicateFrom(address: string): Promise<void> {
+    const { user, password } = await this.replicationAccount();
+    const statements = `set sql_log_off = on; change master to master_host = '${address}',
+      master_port = ${Number(this.port)}, master_user = '${user}', master_password = '${password}',
+      master_use_gtid = current_pos; start slave`;
+    const script = 'printf %s "$PENTAD_STATEMENTS" | "$@"';
+    await this.#must(["sh", "-c", script, "sh", ...this.#local], { statements });
   }
 
   /** Runs a shell script, in which `client` sends its input to this host's server. */
@@ -64,7 +98,7 @@ export class Client {
   get #local(): readonly string[] {
     const {
       client_binary: client = "mariadb",
-      socket = "/var/run/mysqld/mysqld.sock",
+      socket = SOCKET,
       test_user: user = "root",
     } = this.#agent.parts.action.parameters;
     return [client, "-S", socket, "-u", user];
@@ -72,10 +106,15 @@ export class Client {
 
   async #must(
     command: readonly string[],
-    how: { readonly limitMs?: Millis; readonly password?: string; readonly harmless?: RegExp } = {},
+    how: {
+      readonly limitMs?: Millis;
+      readonly password?: string;
+      readonly harmless?: RegExp;
+      readonly statements?: string;
+    } = {},
   ): Promise<string> {
     const { limitMs = ASK_MS, password = this.#agent.parts.action.parameters.test_passwd } = how;
-    const env = { LC_ALL: "C", MYSQL_PWD: password ?? "" };
+    const env = { LC_ALL: "C", MYSQL_PWD: password ?? "", PENTAD_STATEMENTS: how.statements ?? "" };
     const { code, out, err } = await resultOf(command, { limitMs, bytesMax: BYTES_MAX, env });
     const lines = this.#agent.masked(err).trim().split("\n");
     const why = lines.find((line) => line.startsWith("ERROR")) ?? lines.at(-1) ?? "";

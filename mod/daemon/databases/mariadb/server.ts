@@ -27,10 +27,12 @@ import {
   type Instance,
   lackOfRoom,
   markedAt,
+  type Obstacle,
   PATIENCE_MS,
   runOf,
 } from "../server.ts";
-import { Client, type Fields, LONG_MS } from "./client.ts";
+import { Client, CONFIG, type Fields, LONG_MS } from "./client.ts";
+import { Copies } from "./copies.ts";
 import {
   ENABLED_EVENTS,
   EVENT_CHANGES,
@@ -49,12 +51,13 @@ const SETTLE_MS = 10_000;
 const LOOK_MS = 50;
 /** MariaDB's data directory on Debian. */
 const DATA = "/var/lib/mysql";
-const CONFIG = "/etc/mysql/my.cnf";
 const LOG = "/var/log/mysql/error.log";
 const UNIT = "/etc/systemd/system/multi-user.target.wants/mariadb.service";
 /** The files in which mariadb-backup records the transaction position of a copy. */
 const COPIED_AT = ["mariadb_backup_binlog_info", "xtrabackup_binlog_info"];
 const NEW_COPY = "create a new copy with mariadb-backup";
+
+const NEEDS_COPY = "it needs a new copy";
 
 const LOOK = `select @@read_only as follows, @@report_host as host, @@log_bin as logs,
   @@rpl_semi_sync_master_enabled as waits, @@rpl_semi_sync_master_wait_no_slave as alone,
@@ -93,6 +96,7 @@ export class MariaDb implements DatabaseServer {
   readonly #agent: DatabaseAgent;
   readonly #client: Client;
   readonly #addressOf: (node: string) => string;
+  readonly #copies: Copies;
   /** The server's synchronous followers, and its run and index when that list was set. */
   #waits:
     | { readonly nodes: readonly string[]; readonly run: string; readonly index: number }
@@ -106,6 +110,7 @@ export class MariaDb implements DatabaseServer {
     this.#agent = agent;
     this.#client = new Client(agent);
     this.#addressOf = addressOf;
+    this.#copies = new Copies(agent, addressOf);
   }
 
   async look(): Promise<Instance> {
@@ -170,7 +175,8 @@ export class MariaDb implements DatabaseServer {
     if (this.#data === DATA && await pathExists(UNIT)) {
       return "systemd also starts it at boot: run systemctl disable --now mariadb";
     }
-    if (action.parameters.replication_user === undefined) {
+    const { replication_user: user, credentials_file: file } = action.parameters;
+    if (user === undefined && file === undefined) {
       return "its followers need a user: set replication_user and replication_passwd";
     }
     await this.#agent.must("validate-all", ASK_MS);
@@ -191,6 +197,10 @@ export class MariaDb implements DatabaseServer {
     return isFirst || await this.#pointOf(self) !== ""
       ? null
       : `it is not a copy of the first instance: ${NEW_COPY}`;
+  }
+
+  async isEmpty(): Promise<boolean> {
+    return !await pathExists(`${this.#data}/mysql`) && !await pathExists(`${this.#data}/ibdata1`);
   }
 
   async prepare(mayDiscard: boolean): Promise<void> {
@@ -234,7 +244,7 @@ export class MariaDb implements DatabaseServer {
   async #start(mayDiscard: boolean): Promise<void> {
     const { action } = this.#agent.parts;
     if (!await pathExists(`${this.#data}/mysql`)) {
-      throw new Error(`There is no database in "${this.#data}"; ${NEW_COPY}`);
+      throw new Error(`There is no database in "${this.#data}"; ${NEEDS_COPY}`);
     }
     // The server would wait for space before it has a pid file, and no other node could take over.
     const lack = await lackOfRoom(this.#data);
@@ -288,33 +298,60 @@ export class MariaDb implements DatabaseServer {
     this.#isSchedulerDue = false;
   }
 
-  async follow(writer: string, { sinceMs, isDiscarded }: Following): Promise<void> {
-    if (await this.#run() === null) await this.prepare(isDiscarded);
+  async follow(writer: string, how: Following): Promise<void> {
+    const obstacle = await this.#rejoin(writer, how);
+    if (obstacle === null) return;
+    const isAllowed = how.isDiscarded ||
+      (how.isPartial && !await pathExists(`${this.#data}/mysql`));
+    if (!isAllowed && !obstacle.isOutdated) throw new Error(`${obstacle.why}; ${NEEDS_COPY}`);
+    const refusal = await this.#copies.receive(how, isAllowed);
+    if (refusal !== null) throw new Error(`${obstacle.why}; ${NEEDS_COPY}, but ${refusal}`);
+    await this.#rejoin(writer, how);
+  }
+
+  offerCopies(nodes: readonly string[], epoch: number): void {
+    for (const node of nodes) this.#copies.offer(node, epoch);
+  }
+
+  /** Lets the instance follow with the data that it has; returns why it cannot, or null. */
+  async #rejoin(writer: string, { sinceMs, isDiscarded }: Following): Promise<Obstacle | null> {
+    if (await this.#run() === null) {
+      const failure = await this.prepare(isDiscarded).then(() => null, (error: Error) => error);
+      if (failure !== null && !isDiscarded && await pathExists(`${this.#data}/mysql`)) {
+        throw failure;
+      }
+      if (failure !== null) return { why: "Its server does not start", isOutdated: false };
+    }
     const self = await this.#client.ask(LOOK);
     if (isErrant(self, this.#serverId)) {
-      throw new Error(`A statement was run on it while it was a follower; ${NEW_COPY}`);
+      return { why: "A statement was run on it while it was a follower", isOutdated: false };
     }
     if (self.get("Master_Host") === writer) return await this.#resume(self, sinceMs);
     await this.prepare(false);
     const point = await this.#pointOf(await this.#client.ask(LOOK));
-    if (point === "") throw new Error(`It is not a copy of the writer; ${NEW_COPY}`);
+    if (point === "") return { why: "It is not a copy of the writer", isOutdated: false };
     await this.#client.run(`set global gtid_slave_pos = '${point}'`);
     const more = { OCF_RESKEY_CRM_meta_notify_promote_uname: writer };
-    await this.#agent.notify(["post", "promote"], { limitMs: FOLLOW_MS, writer, more });
+    if (this.#agent.parts.action.parameters.credentials_file === undefined) {
+      await this.#agent.notify(["post", "promote"], { limitMs: FOLLOW_MS, writer, more });
+    } else await this.#client.replicateFrom(writer);
+    return null;
   }
 
-  /** Restarts replication where it stopped, which skips nothing. Throws if it had failed. */
-  async #resume(self: Fields, sinceMs: number): Promise<void> {
+  /** Restarts replication where it stopped, which skips nothing. Throws if it does not connect. */
+  async #resume(self: Fields, sinceMs: number): Promise<Obstacle | null> {
     const why = self.get("Last_SQL_Error") || self.get("Last_IO_Error") || "";
     // The instances have diverged if this one has a transaction that the writer's log lacks, or if
     // that log no longer contains the transactions that this one needs.
-    const isApart = self.get("Last_IO_Errno") === "1236" || self.get("Last_SQL_Errno") !== "0";
+    const isOutdated = self.get("Last_IO_Errno") === "1236";
+    const isApart = isOutdated || self.get("Last_SQL_Errno") !== "0";
     const isStopped = ["IO", "SQL"].some((thread) => self.get(`Slave_${thread}_Running`) === "No");
     // After a failed attempt, the server would wait a minute before it connects again.
     if (isStopped || why !== "") await this.#client.run("stop slave io_thread; start slave");
     const reason = this.#agent.masked(why).slice(0, 160);
-    if (isApart) throw new Error(`${reason}; ${NEW_COPY}`);
+    if (isApart) return { why: reason, isOutdated };
     if (sinceMs > PATIENCE_MS) throw new Error(reason || "it is not connecting");
+    return null;
   }
 
   /**

@@ -5,6 +5,7 @@ import { SIGINT, signalProcess } from "../../../host/ffi/pidfd.ts";
 import { watchExit } from "../../../host/linux/process/exit_events.ts";
 import { type BoundedResult, resultOf } from "../../../host/linux/system/command.ts";
 import type { DatabaseAgent } from "../agent.ts";
+import { COPY_MS } from "../script.ts";
 import { runOf } from "../server.ts";
 import { conninfoLine } from "./conninfo.ts";
 import { Sessions } from "./sessions.ts";
@@ -13,8 +14,6 @@ import { Sessions } from "./sessions.ts";
 const ASK_MS: Millis = 45_000;
 /** A server may have a long log to replay, or many buffers to write. */
 export const START_MS: Millis = 300_000;
-/** Copying a large database takes hours. */
-const COPY_MS: Millis = 24 * 3_600_000;
 /** How often a server that shuts down is checked, in case its exit is not reported. */
 const EXIT_LOOK_MS: Millis = 100;
 const BYTES_MAX = 4 * 1024 ** 2;
@@ -41,6 +40,15 @@ if [ "$(setting primary_conninfo)" != "$PENTAD_SOURCE" ]; then
   (umask 077; { grep -v '^primary_conninfo' "$file" || :; printf '%s\\n' "$PENTAD_LINE"; } >"$file.new")
   sync "$file.new"; mv "$file.new" "$file"
 fi`;
+
+/** The settings in postgresql.auto.conf that differ between the nodes. */
+export const OWN_SETTINGS = "^(primary_conninfo|synchronous_standby_names)\\b";
+
+/** Replaces all other lines of that file with `$PENTAD_LINES`. */
+const SET_OTHERS = `
+file=$data/postgresql.auto.conf
+(umask 077; { grep -Es '${OWN_SETTINGS}' "$file" || :; printf '%s\\n' "$PENTAD_LINES"; } >"$file.new")
+sync "$file.new"; mv "$file.new" "$file"`;
 
 /**
  * Removes the lock files of a server that was killed. PostgreSQL does that only if their process ID
@@ -122,10 +130,17 @@ log=; [ ! -L pg_wal ] || { log=$(readlink -f pg_wal); find "$log" -mindepth 1 -d
 rm -rf .pentad-copy PG_VERSION base global backup_label* backup_manifest tablespace_map* *.signal \\
   postmaster.pid
 find . -maxdepth 1 -type d -name 'pg_*' ! -name pg_log -exec rm -r {} +
+trap 'rm -rf .pentad-copy' EXIT
 "$bin/pg_basebackup" -d "$PENTAD_SOURCE" -w -D .pentad-copy -c fast --no-sync \${log:+"--waldir=$log"}
 for each in .pentad-copy/*; do [ -e "\${each#*/}" ] || mv "$each" .; done
-rm -r .pentad-copy
 chmod go-w,o-rx .; sync -f . pg_wal/ pg_tblspc/ $(ls -d pg_tblspc/*/ 2>/dev/null)`;
+
+/** The tests of find(1) for what {@link COPY} deletes. */
+export const DATA_ENTRIES = [
+  ...["(", "-name", "PG_VERSION", "-o", "-name", "base", "-o", "-name", "global"],
+  ...["-o", "-name", "backup_label*", "-o", "-name", "tablespace_map*", "-o", "-name", "*.signal"],
+  ...["-o", "-type", "d", "-name", "pg_*", "!", "-name", "pg_log", ")"],
+];
 
 /** The main process of a server. */
 export interface ServerProcess {
@@ -167,6 +182,10 @@ export class Programs {
   /** Returns the value that a setting has in the configuration files. */
   async setting(name: string): Promise<string> {
     return (await this.#script('setting "$1"', [name])).replace(/\n$/, "");
+  }
+
+  async storeSettings(lines: string): Promise<void> {
+    await this.#must(this.#shell(SET_OTHERS, []), ASK_MS, { PENTAD_LINES: lines });
   }
 
   async controlData(): Promise<string> {

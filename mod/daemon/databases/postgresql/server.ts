@@ -14,16 +14,19 @@ import { pathExists, readSmallText } from "../../../host/linux/fs/off_thread.ts"
 import { pause } from "../../../host/linux/process/process_tracker.ts";
 import type { Follower, Marker } from "../../../storage/mod.ts";
 import type { DatabaseAgent } from "../agent.ts";
+import { moveAside, reserveAside } from "../old_data.ts";
 import {
+  CopyAttempts,
   type DatabaseServer,
   DOWN,
   type Following,
   type Instance,
+  type Obstacle,
   PATIENCE_MS,
   runOf,
 } from "../server.ts";
 import { conninfoFor } from "./conninfo.ts";
-import { FATAL, Programs, START_MS } from "./programs.ts";
+import { DATA_ENTRIES, FATAL, OWN_SETTINGS, Programs, START_MS } from "./programs.ts";
 import { setupFault } from "./setup.ts";
 import {
   DATA_QUERY,
@@ -42,8 +45,6 @@ const REPLAY_MS: Millis = 10_000;
 const LOOK_MS = { min: 2, max: 50 } as const;
 /** A writer that hangs must not hold up its replacement, unless it has only just been promoted. */
 const WRITER_MS = { ask: 10_000, settled: 120_000 } as const;
-/** After a copy has failed, the next one waits this many times as long as that one took. */
-const COPY_PAUSE = 10;
 /** The line of postmaster.pid that says "ready" while the server accepts connections. */
 const STATUS_LINE = 7;
 
@@ -54,6 +55,10 @@ const STATUS_LINE = 7;
 const END_OLD = `select pg_terminate_backend(old.pid) from pg_stat_replication as old
   where exists (select from pg_stat_replication as new
     where new.application_name = old.application_name and new.backend_start > old.backend_start)`;
+
+/** Finds the changed settings that take effect only at a start. */
+const NEEDS_RESTART =
+  "select exists (select from pg_file_settings where error ~ 'applied|restart')";
 
 /** A running server; the other parts are null while it accepts no connections. */
 interface Running {
@@ -77,7 +82,7 @@ export class PostgreSql implements DatabaseServer {
   #stuck: { readonly index: number; readonly why: string } | null = null;
   /** Since when the server has been seen as the writer; null while it is not. */
   #writerSince: number | null = null;
-  #failedCopy: { readonly error: unknown; readonly until: number } | null = null;
+  readonly #copies = new CopyAttempts();
 
   constructor(agent: DatabaseAgent, others: () => readonly string[]) {
     this.#agent = agent;
@@ -195,24 +200,33 @@ export class PostgreSql implements DatabaseServer {
     if (writer.isFollower || writer.position?.epoch !== (how.epoch ?? writer.position?.epoch)) {
       throw new Error("Its primary_conninfo leads to a server that is not the writer");
     }
-    const obstacle = how.isPartial ? "" : await this.#rejoin(conninfo, writer, how);
+    if (how.isPartial) return await this.#copy(conninfo, how);
+    const obstacle = await this.#rejoin(conninfo, writer, how);
     if (obstacle === null) return;
-    if (!how.isPartial && !how.isDiscarded) throw new Error(`${obstacle}; it needs a new copy`);
+    const isKept = (obstacle.isOutdated || how.isDiscarded) && !await this.isEmpty() &&
+      await reserveAside(this.#programs.data);
+    if (!isKept && !how.isDiscarded) throw new Error(`${obstacle.why}; it needs a new copy`);
     await this.#copy(conninfo, how);
   }
 
   /** Lets the instance follow with the data that it has; returns why it cannot, or null. */
-  async #rejoin(conninfo: string, writer: DataState, how: Following): Promise<string | null> {
+  async #rejoin(conninfo: string, writer: DataState, how: Following): Promise<Obstacle | null> {
     const failure = await this.prepare().then(() => null, (error: Error) => error.message);
     const { data = null, replication = null } = await this.#running() ?? {};
     if (failure !== null || !data?.position || replication === null) {
-      return failure ?? "its server has stopped";
+      return { why: failure ?? "its server has stopped", isOutdated: false };
     }
     const relation = relationOf(data.position, writer);
-    if (relation === "foreign") return "its data has no past in common with that of the writer";
-    if (relation === "branched") return await this.#rewind(conninfo, data.position, how);
+    if (relation === "foreign") {
+      return { why: "its data has no past in common with that of the writer", isOutdated: false };
+    }
+    if (relation === "branched") {
+      const why = await this.#rewind(conninfo, data.position, how);
+      return why === null ? null : { why, isOutdated: true };
+    }
     if (relation === "too-old" && (!replication.hasArchive || how.isDiscarded)) {
-      return "the writer no longer has the log that it needs (wal_keep_size)";
+      const why = "the writer no longer has the log that it needs (wal_keep_size)";
+      return { why, isOutdated: true };
     }
     // The writer may have another address than the server was told when it started.
     const isTold = replication.isAttached &&
@@ -254,19 +268,16 @@ export class PostgreSql implements DatabaseServer {
   }
 
   async #copy(conninfo: string, how: Following): Promise<void> {
-    const began = performance.now();
-    if (began < (this.#failedCopy?.until ?? 0)) throw this.#failedCopy?.error;
+    this.#copies.mustBeDue();
     await how.willOverwrite();
     await this.#agent.kill();
-    try {
+    await this.#copies.run(async () => {
+      const kept = await moveAside(this.#programs.data, DATA_ENTRIES);
+      if (kept !== null) how.onKept?.(kept);
       await this.#programs.copy(conninfo);
       await this.#mustBeFromWriter(how);
       await this.#programs.start(conninfo);
-    } catch (error) {
-      const now = performance.now();
-      this.#failedCopy = { error, until: now + COPY_PAUSE * (now - began) };
-      throw error;
-    }
+    });
   }
 
   /**
@@ -282,6 +293,24 @@ export class PostgreSql implements DatabaseServer {
   async #hasReached(timeline: number): Promise<boolean> {
     const name = timeline.toString(16).toUpperCase().padStart(8, "0");
     return timeline === 1 || await pathExists(`${this.#programs.data}/pg_wal/${name}.history`);
+  }
+
+  /** Returns what ALTER SYSTEM has set. */
+  async storedSettings(): Promise<string> {
+    const text = await readSmallText(`${this.#programs.data}/postgresql.auto.conf`) ?? "";
+    const own = new RegExp(OWN_SETTINGS);
+    return text.split("\n").filter((line) => /^\s*\w/.test(line) && !own.test(line)).join("\n");
+  }
+
+  async storeSettings(settings: string): Promise<void> {
+    await this.#programs.storeSettings(settings);
+  }
+
+  /** Throws if the files have an error, with which the server would not start again. */
+  async reload(): Promise<boolean> {
+    await this.#programs.setting("port");
+    const [, needsRestart] = await this.#programs.sql(["select pg_reload_conf()", NEEDS_RESTART]);
+    return needsRestart === "f";
   }
 
   async waitFor(nodes: readonly string[]): Promise<void> {

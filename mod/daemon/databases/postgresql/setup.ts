@@ -33,7 +33,10 @@ export async function setupFault(programs: Programs, isFirst: boolean): Promise<
     return "it would confirm transactions that are not on its disk: set fsync to on";
   }
   const control = await programs.controlData();
-  const isRewindable = /wal_log_hints setting: +on/.test(control) ||
+  // The promotion of a stopped server brings its control file up to date.
+  const isPending = isFirst && !await pathExists(`${data}/postmaster.pid`) &&
+    await programs.setting("wal_log_hints") === "on";
+  const isRewindable = isPending || /wal_log_hints setting: +on/.test(control) ||
     /checksum version: +[1-9]/.test(control);
   return isRewindable
     ? null

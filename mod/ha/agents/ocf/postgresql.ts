@@ -16,8 +16,8 @@ export const POSTGRESQL_DEFAULTS = {
   start_opts: "",
 } as const;
 
-/** `datadir` defaults to `pgdata`. The other two are accepted, and have no effect. */
-const MORE_PARAMETERS = ["datadir", "maxlag", "recovery_template"];
+/** `datadir` defaults to `pgdata`. The last two are accepted, and have no effect. */
+const MORE_PARAMETERS = ["datadir", "shared_config", "maxlag", "recovery_template"];
 
 const PARAMETERS = [...Object.keys(POSTGRESQL_DEFAULTS), ...MORE_PARAMETERS]
   .map((name) => `<parameter name="${name}"><content type="string"/></parameter>`);

@@ -1,0 +1,116 @@
+/** Replaces the data of a MariaDB follower with a copy of the writer's, at both ends. @module */
+import type { Millis } from "../../../base/time.ts";
+import { dataFolder } from "../../../ha/mod.ts";
+import { pathExists } from "../../../host/linux/fs/off_thread.ts";
+import { pause } from "../../../host/linux/process/process_tracker.ts";
+import type { DatabaseAgent } from "../agent.ts";
+import { moveAside, reserveAside } from "../old_data.ts";
+import { runScript } from "../script.ts";
+import { CopyAttempts, type Following } from "../server.ts";
+import { Client, CONFIG, SOCKET } from "./client.ts";
+import {
+  awaitWriter,
+  deleteData,
+  installCopy,
+  type Meeting,
+  receiveCopy,
+  sendCopy,
+  STAGE,
+} from "./transfer.ts";
+
+/** The pause after an offer that the follower did not take. */
+const OFFER_MS: Millis = 1000;
+/** The options that put a part of the data elsewhere, which a copy would not replace. */
+const ELSEWHERE =
+  /^--((?:innodb.(?:data.home.dir|log.group.home.dir|undo.directory)|aria.log.dir.path|log.bin.index))=/m;
+
+export class Copies {
+  readonly #agent: DatabaseAgent;
+  readonly #client: Client;
+  readonly #addressOf: (node: string) => string;
+  readonly #attempts = new CopyAttempts();
+  /** The nodes that are being offered or sent a copy. */
+  readonly #served = new Set<string>();
+
+  constructor(agent: DatabaseAgent, addressOf: (node: string) => string) {
+    this.#agent = agent;
+    this.#client = new Client(agent);
+    this.#addressOf = addressOf;
+  }
+
+  /** On the writer. A failure shows on the follower, which reports it. */
+  offer(node: string, epoch: number): void {
+    if (this.#served.has(node)) return;
+    this.#served.add(node);
+    this.#send(node, epoch).catch(() => {}).then(() => pause(OFFER_MS))
+      .finally(() => this.#served.delete(node));
+  }
+
+  async #send(node: string, epoch: number): Promise<void> {
+    const {
+      config = CONFIG,
+      socket = SOCKET,
+      test_user: user = "root",
+      test_passwd: password = "",
+    } = this.#agent.parts.action.parameters;
+    const origin = { config, data: this.#data, socket, user, password };
+    if (await sendCopy(await this.#meeting(node, epoch), origin)) return;
+    // A server blocks a host after many failed handshakes in a row, so a login must follow each.
+    await this.#client.askAt(this.#addressOf(node), "select 1");
+  }
+
+  /**
+   * On the follower. Keeps the old data if there is room, and otherwise deletes it if `mayDelete`.
+   * Returns why it has not begun; null once the copy is in place.
+   */
+  async receive(how: Following, mayDelete: boolean): Promise<string | null> {
+    const { node, action: { parameters: { config = CONFIG, user = "mysql" } } } = this.#agent.parts;
+    const data = this.#data;
+    this.#attempts.mustBeDue();
+    if (how.epoch === null) return "the writer runs an older version of pentad";
+    if (await runScript("command -v mbstream || :", []) === "") {
+      return "the package mariadb-backup is missing";
+    }
+    const options = await this.#client.serverOptions(config);
+    const [, option] = ELSEWHERE.exec(options) ?? [];
+    if (option !== undefined) return `with ${option}, you have to make it with mariadb-backup`;
+    const isKept = await pathExists(`${data}/mysql`) && await reserveAside(data);
+    if (!isKept && !mayDelete) return "there is no room to keep the old data";
+    await how.willOverwrite();
+    await this.#agent.kill();
+    await runScript('[ -d "$1" ] || install -d -o "$2" -m 700 "$1"', [data, user]);
+    const setAside = async () => {
+      const kept = await moveAside(data, ["!", "-name", STAGE]);
+      if (kept !== null) how.onKept?.(kept);
+    };
+    const stream = await awaitWriter(await this.#meeting(node, how.epoch));
+    await this.#attempts.run(async () => {
+      // This finishes a move that was interrupted, before the rest is deleted to make room.
+      if (!isKept) await setAside().then(() => deleteData(data));
+      await receiveCopy(stream, data, user);
+      await setAside();
+      await installCopy(data, logOf(options));
+    }).finally(() => stream.close());
+    return null;
+  }
+
+  async #meeting(follower: string, epoch: number): Promise<Meeting> {
+    const { password } = await this.#client.replicationAccount();
+    return {
+      hostname: this.#addressOf(follower),
+      port: Number(this.#client.port),
+      password,
+      epoch,
+    };
+  }
+
+  get #data(): string {
+    return dataFolder(this.#agent.parts.action, "mariadb") ?? "";
+  }
+}
+
+/** Returns the path of the binary logs without their number; empty if they are with the data. */
+function logOf(options: string): string {
+  const [, path = ""] = [...options.matchAll(/^--log[-_]bin=(.*)$/gm)].at(-1) ?? [];
+  return path.startsWith("/") ? path.replace(/\.[^./]*$/, "") : "";
+}

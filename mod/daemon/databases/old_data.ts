@@ -1,0 +1,47 @@
+/**
+ * Keeps the data that a new copy replaces, next to its directory. A directory is reserved first,
+ * and tells a resumed copy that what it finds is still the old data, not half of the new.
+ *
+ * @module
+ */
+import { MOVE_DATA } from "../../base/shell/database_functions.ts";
+import { runScript } from "./script.ts";
+
+const PLACES = `data=$(readlink -f "$1"); aside=$data.before-pentad; shift`;
+
+/**
+ * The new copy is taken to be a quarter larger than the old. A link leads to data on another disk,
+ * such as a tablespace, which would be left behind.
+ */
+const RESERVE = `${PLACES}
+[ -z "$(find "$data" -maxdepth 2 -type l ! -name '*.conf')" ] || exit 0
+size=$(du -sk "$data" 2>/dev/null | cut -f 1)
+for place in "$data" "$(dirname "$data")"; do
+  [ "$(df -k --output=avail "$place" | tail -n 1)" -gt $((size + size / 4)) ] || exit 0
+done
+mkdir -p -m 700 "$aside.new"; sync "$(dirname "$data")"
+echo reserved`;
+
+/** Takes the lock on the data, because a script of an earlier daemon may still be running. */
+const MOVE = `${MOVE_DATA}
+${PLACES}
+[ -d "$aside.new" ] || exit 0
+exec 9<"$data"; flock 9
+move_data "$data" "$aside.new" "$@"
+[ -d "$aside.new" ] || exit 0
+kept=$aside.$(date +%Y%m%d-%H%M%S)
+mv -T "$aside.new" "$kept"; sync "$(dirname "$data")"
+echo "$kept"`;
+
+/** Returns false if there is no room for the old data beside a new copy. */
+export async function reserveAside(data: string): Promise<boolean> {
+  return await runScript(RESERVE, [data]) !== "";
+}
+
+/**
+ * Moves the entries that pass the `tests` of find(1) into the reserved directory. Returns where they
+ * are; null if nothing was reserved, or nothing was there. The server must be stopped.
+ */
+export async function moveAside(data: string, tests: readonly string[]): Promise<string | null> {
+  return await runScript(MOVE, [data, ...tests]) || null;
+}
