@@ -257,4 +257,13 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     put: 'if (folder !== "") return null;',
     only: ACCIDENTS,
   },
+  {
+    shape: "tests/daemon/databases/shared_config_test.ts",
+    seeds: 1,
+    name: "a new writer's old configuration replaces a newer one",
+    file: "daemon/databases/shared_config.ts",
+    find: "isSource && (stored.from === node || isSame(this.#had, stored))",
+    put: "isSource",
+    only: "has missed an edit",
+  },
 ];

@@ -88,7 +88,7 @@ const MARIADB_STOP = `${END_SERVER}
 end_server "$pid" mariadbd TERM`;
 
 const MARIADB_CLEAR = `${MOVE_DATA}
-move_data "$data" "\${data%/}.before-pentad.$(date +%Y%m%d-%H%M%S)"`;
+move_data "$data" "\${data%/}.before-pentad.$(date -u +%FT%H%M%SZ)"`;
 
 export function databaseScripts({ engine, parameters }: DatabaseNeed): DatabaseScripts {
   switch (engine) {

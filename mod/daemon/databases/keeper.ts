@@ -17,6 +17,7 @@ import {
   type DatabaseParts,
   type DatabaseQuestion,
   type LocalDatabase,
+  type Moment,
   reasonOf,
   updateRecord,
 } from "./parts.ts";
@@ -164,7 +165,7 @@ export class DatabaseKeeper {
 
   async #claim(local: LocalDatabase): Promise<boolean> {
     const { database } = this.#parts.read();
-    if (database !== null) await this.#configure(database, local, "never");
+    if (database !== null) await this.#configure(database, local, "claim");
     this.#isInCharge = await claimWriter(this.#parts, local);
     // A granted claim has raised the record's version, which cancels every change in flight.
     if (this.#isInCharge) this.#isUncertain = false;
@@ -214,14 +215,14 @@ export class DatabaseKeeper {
     this.#isDemoted = true;
     const { database } = this.#parts.read();
     // The move may be meant to put an edit into effect.
-    if (database !== null) await config?.keep(database, "now");
+    if (database !== null) await config?.keep(database, "hand-over");
   }
 
   /** Returns false while a new instance has to wait for the writer's configuration. */
   async #configure(
     database: ReplicatedDatabase,
     { server, config }: LocalDatabase,
-    look: "regularly" | "never",
+    moment: Moment,
   ): Promise<boolean> {
     if (config === undefined) return true;
     const { self, isLeftAlone } = this.#parts;
@@ -229,7 +230,7 @@ export class DatabaseKeeper {
     // A new host may have a server of its own, whose configuration must stay.
     if (isNew && !await server.isEmpty?.()) return true;
     const isFirst = isNew || database.generation === 0;
-    if (isFirst || database.writer === self || !isLeftAlone()) await config.keep(database, look);
+    if (isFirst || database.writer === self || !isLeftAlone()) await config.keep(database, moment);
     return !isFirst || config.hasArrived;
   }
 
@@ -240,7 +241,7 @@ export class DatabaseKeeper {
     const check = database?.checks[self];
     if (database === null || check === undefined) return false;
     try {
-      if (!await this.#configure(database, local, "regularly")) {
+      if (!await this.#configure(database, local, "rest")) {
         if (local.config?.warning) await this.#check(local.config.warning);
         return false;
       }

@@ -29,13 +29,18 @@ ${PLACES}
 exec 9<"$data"; flock 9
 move_data "$data" "$aside.new" "$@"
 [ -d "$aside.new" ] || exit 0
-kept=$aside.$(date +%Y%m%d-%H%M%S)
+kept=$aside.$(date -u +%FT%H%M%SZ)
 mv -T "$aside.new" "$kept"; sync "$(dirname "$data")"
 echo "$kept"`;
 
 /** Returns false if there is no room for the old data beside a new copy. */
 export async function reserveAside(data: string): Promise<boolean> {
   return await runScript(RESERVE, [data]) !== "";
+}
+
+/** True from the reservation until the old data has been moved. */
+export async function isAsideReserved(data: string): Promise<boolean> {
+  return await runScript(`${PLACES}\n[ ! -d "$aside.new" ] || echo reserved`, [data]) !== "";
 }
 
 /**

@@ -3,7 +3,6 @@ import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.
 import type { DatabaseEvent } from "../../ha/mod.ts";
 import type { DatabaseAgent } from "./agent.ts";
 import type { DatabaseServer } from "./server.ts";
-import type { SharedConfig } from "./shared_config.ts";
 
 /**
  * Maximum number of attempts to update a database's record in the configuration tree when other
@@ -52,12 +51,22 @@ export interface DatabaseParts {
   readonly say: (text: string, code: string | null) => void;
 }
 
+/** What the keeper is doing when it looks after the configuration. */
+export type Moment = "rest" | "hand-over" | "claim";
+
+/** Keeps this host's configuration the same as the writer's (`shared_config.ts`). */
+export interface LocalConfig {
+  readonly warning: string | null;
+  readonly hasArrived: boolean;
+  keep(database: ReplicatedDatabase, moment: Moment): Promise<void>;
+}
+
 /** The database server on this host, and its agent. */
 export interface LocalDatabase {
   readonly server: DatabaseServer;
   readonly agent: DatabaseAgent;
   /** Absent if the administrator keeps the nodes' configurations the same. */
-  readonly config?: SharedConfig | undefined;
+  readonly config?: LocalConfig | undefined;
 }
 
 /**

@@ -18,6 +18,7 @@ import {
   type ReplicatedDatabase,
   sharedConfigPath,
 } from "../../base/cluster/replicated_database.ts";
+import { CONFIG_BACKUPS } from "../../base/shell/database_functions.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Settings } from "../../base/settings.ts";
 import {
@@ -182,8 +183,8 @@ export class ReplicatedDatabases {
     const path = sharedConfigPath(name);
     const reason = `database ${name}: "${folder}" as it is on ${this.#self}`;
     return new SharedConfig({
-      name,
       folder,
+      backups: `${CONFIG_BACKUPS}/${name}`,
       server,
       agent,
       version: () => member.entry(path)?.version ?? 0,

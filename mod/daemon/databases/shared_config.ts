@@ -10,11 +10,12 @@
 import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
-import { CONFIG_BACKUPS, CONFIG_FILES, END_SERVER } from "../../base/shell/database_functions.ts";
+import { CONFIG_FILES, END_SERVER } from "../../base/shell/database_functions.ts";
 import type { Millis } from "../../base/time.ts";
 import { ENGINES, pidFile } from "../../ha/mod.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import type { DatabaseAgent } from "./agent.ts";
+import { type LocalConfig, type Moment, reasonOf } from "./parts.ts";
 import { runScript } from "./script.ts";
 import type { DatabaseServer } from "./server.ts";
 
@@ -33,7 +34,7 @@ trap 'rm -f "$3"' EXIT; umask 077
 pack_config >"$3"; digest_config; base64 -w 0 "$3"`;
 const INSTALL = `${PREAMBLE}
 trap 'rm -f "$3"' EXIT
-install -d -m 700 "$4"; pack_config >"$4/$(date +%Y%m%d-%H%M%S).tar.gz"; sync -f "$4"
+install -d -m 700 "$4"; pack_config >"$4/$(date -u +%FT%H%M%SZ).tar.gz"; sync -f "$4"
 ls -r "$4"/[0-9]*.tar.gz | tail -n +${BACKUPS_KEPT + 1} | xargs -r -d '\\n' rm
 base64 -d "$3" | unpack_config; digest_config`;
 
@@ -50,8 +51,9 @@ interface Stored extends Version {
 }
 
 export interface SharedConfigParts {
-  readonly name: string;
   readonly folder: string;
+  /** Receives the versions that are replaced. */
+  readonly backups: string;
   readonly server: DatabaseServer;
   readonly agent: DatabaseAgent;
   /** Returns the version of the file in the tree; 0 if there is none. */
@@ -61,7 +63,7 @@ export interface SharedConfigParts {
   readonly say: (text: string, code: string | null) => void;
 }
 
-export class SharedConfig {
+export class SharedConfig implements LocalConfig {
   /** Why this node's configuration may differ from the writer's; null if it does not. */
   warning: string | null = null;
   readonly #parts: SharedConfigParts;
@@ -84,23 +86,27 @@ export class SharedConfig {
   }
 
   /**
-   * Stores or installs the configuration, and restarts a follower that needs it. That happens
-   * whenever the stored one has changed; `look` says when the directory is examined otherwise.
+   * Stores or installs the configuration, and restarts a follower that needs it. A claim is in a
+   * hurry, so it examines the directory only if the stored one has changed.
    */
-  async keep(database: ReplicatedDatabase, look: "now" | "regularly" | "never"): Promise<void> {
-    const { version, agent, folder } = this.#parts;
-    const isDue = look === "now" || (look === "regularly" && performance.now() >= this.#lookAt);
+  async keep(database: ReplicatedDatabase, moment: Moment): Promise<void> {
+    const { version, folder } = this.#parts;
+    const isDue = moment === "hand-over" ||
+      (moment === "rest" && performance.now() >= this.#lookAt);
+    const mustCompare = isDue || version() !== this.#seen;
     try {
-      if (isDue || version() !== this.#seen) {
-        [this.#seen, this.#lookAt] = [version(), performance.now() + LOOK_MS];
+      if (mustCompare) {
+        this.#seen = version();
+        this.#lookAt = performance.now() + (moment === "hand-over" ? 0 : LOOK_MS);
         await this.#compare(database);
         this.warning = null;
       }
-      if (this.#outdated !== null && look !== "now") await this.#refresh();
+      const mayRestart = moment === "claim" || (moment === "rest" && mustCompare);
+      if (this.#outdated !== null && mayRestart) await this.#refresh();
     } catch (error) {
       // Without a majority nothing can be stored, and the next look tries again.
       if (error instanceof ProblemError) return;
-      const why = agent.masked(error instanceof Error ? error.message : String(error));
+      const why = reasonOf(error, this.#parts);
       this.warning = `"${folder}" cannot be kept the same on all nodes: ${why}`;
     }
   }
@@ -129,7 +135,7 @@ export class SharedConfig {
   async #store(own: Version): Promise<void> {
     const { write, agent } = this.#parts;
     const [digest, archive = ""] = (await this.#run(PACK)).split("\n");
-    if (archive.length > ARCHIVE_MAX) throw new Error("it is too large; move some files elsewhere");
+    if (archive.length > ARCHIVE_MAX) throw new Error("It is too large; move some files elsewhere");
     const stored: Stored = { ...own, from: agent.parts.node, archive };
     if (digest === own.digest && await write(encodeText(JSON.stringify(stored)), this.#seen)) {
       this.#had = own;
@@ -148,10 +154,10 @@ export class SharedConfig {
       this.#outdated = run;
       this.#futile = digest === stored.digest ? "" : `${digest} ${stored.digest}`;
       const what = `${agent.parts.node} has replaced "${folder}" with that of ${stored.from}`;
-      say(`${what}; its own is in "${this.#backups}"`, null);
+      say(`${what}; its own is in "${this.#parts.backups}"`, null);
     }
     if (digest !== stored.digest) {
-      throw new Error(`it differs from that of ${stored.from}; check the owners of its files`);
+      throw new Error(`It differs from that of ${stored.from}; check the owners of its files`);
     }
     this.#had = stored;
   }
@@ -159,8 +165,9 @@ export class SharedConfig {
   /** The writer is never restarted for this, so it waits until it has become a follower. */
   async #refresh(): Promise<void> {
     const { server, agent: { parts: { action, engine } } } = this.#parts;
-    const { role, run } = await server.look();
-    if (role === "writer") return;
+    const { role, run, isDurable, isFollowing } = await server.look();
+    // Data that is only in memory can come back from a writer, but from nowhere else.
+    if (role === "writer" || (!isDurable && !isFollowing)) return;
     const isOutdated = role === "follower" && run === this.#outdated;
     this.#outdated = null;
     if (!isOutdated || await server.reload?.()) return;
@@ -175,7 +182,7 @@ export class SharedConfig {
   }
 
   async #run(script: string): Promise<string> {
-    const words = [this.#parts.folder, this.#owner, this.#scratch, this.#backups];
+    const words = [this.#parts.folder, this.#owner, this.#scratch, this.#parts.backups];
     return await runScript(script, words, SCRIPT_MS);
   }
 
@@ -188,10 +195,6 @@ export class SharedConfig {
 
   get #scratch(): string {
     return `${this.#parts.agent.parts.log}.config`;
-  }
-
-  get #backups(): string {
-    return `${CONFIG_BACKUPS}/${this.#parts.name}`;
   }
 }
 

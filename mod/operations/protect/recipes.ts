@@ -4,12 +4,14 @@ import { COMPOSE_RECIPE } from "./compose/recipe.ts";
 import { NFS_RECIPE } from "./nfs/nfs.ts";
 import type { Plan } from "./plan.ts";
 import type { Recipe } from "./recipe.ts";
+import { DATABASE_RECIPES } from "./databases/recipe.ts";
 import { UNIT_RECIPE } from "./units/unit.ts";
 
 /** The first one that recognizes a service is used. Whatever none of them knows is a unit. */
 const RECIPES: readonly Recipe<unknown>[] = [
   COMPOSE_RECIPE,
   NFS_RECIPE,
+  ...DATABASE_RECIPES,
   UNIT_RECIPE,
 ];
 

@@ -7,6 +7,7 @@ import { DATABASE_ROWS } from "./databases.ts";
 import { DISK_ROWS } from "./disks.ts";
 import { DRILL_ROWS } from "./drills.ts";
 import { PROTECT_ROWS } from "./protect.ts";
+import { PROTECT_DATABASE_ROWS } from "./protect_database.ts";
 import type { Row } from "./row.ts";
 
 export const ROWS: readonly Row[] = [
@@ -18,4 +19,5 @@ export const ROWS: readonly Row[] = [
   ...DISK_ROWS,
   ...PROTECT_ROWS,
   ...COMPOSE_ROWS,
+  ...PROTECT_DATABASE_ROWS,
 ];

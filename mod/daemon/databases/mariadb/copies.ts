@@ -4,7 +4,7 @@ import { dataFolder } from "../../../ha/mod.ts";
 import { pathExists } from "../../../host/linux/fs/off_thread.ts";
 import { pause } from "../../../host/linux/process/process_tracker.ts";
 import type { DatabaseAgent } from "../agent.ts";
-import { moveAside, reserveAside } from "../old_data.ts";
+import { isAsideReserved, moveAside, reserveAside } from "../old_data.ts";
 import { runScript } from "../script.ts";
 import { CopyAttempts, type Following } from "../server.ts";
 import { Client, CONFIG, SOCKET } from "./client.ts";
@@ -60,10 +60,10 @@ export class Copies {
   }
 
   /**
-   * On the follower. Keeps the old data if there is room, and otherwise deletes it if `mayDelete`.
-   * Returns why it has not begun; null once the copy is in place.
+   * On the follower. Keeps the old data if there is room, and needs permission otherwise.
+   * Returns why it has not begun; null once the copy is in place, and `start` has succeeded.
    */
-  async receive(how: Following, mayDelete: boolean): Promise<string | null> {
+  async receive(how: Following, start: () => Promise<void>): Promise<string | null> {
     const { node, action: { parameters: { config = CONFIG, user = "mysql" } } } = this.#agent.parts;
     const data = this.#data;
     this.#attempts.mustBeDue();
@@ -74,22 +74,24 @@ export class Copies {
     const options = await this.#client.serverOptions(config);
     const [, option] = ELSEWHERE.exec(options) ?? [];
     if (option !== undefined) return `with ${option}, you have to make it with mariadb-backup`;
-    const isKept = await pathExists(`${data}/mysql`) && await reserveAside(data);
-    if (!isKept && !mayDelete) return "there is no room to keep the old data";
+    // Once the old data has moved, whatever is left is an earlier attempt at this copy.
+    const isKept = how.isPartial
+      ? await isAsideReserved(data)
+      : await pathExists(`${data}/mysql`) && await reserveAside(data);
+    if (!isKept && !how.isDiscarded && !how.isPartial) {
+      return "there is no room to keep the old data";
+    }
     await how.willOverwrite();
     await this.#agent.kill();
     await runScript('[ -d "$1" ] || install -d -o "$2" -m 700 "$1"', [data, user]);
-    const setAside = async () => {
-      const kept = await moveAside(data, ["!", "-name", STAGE]);
-      if (kept !== null) how.onKept?.(kept);
-    };
     const stream = await awaitWriter(await this.#meeting(node, how.epoch));
     await this.#attempts.run(async () => {
-      // This finishes a move that was interrupted, before the rest is deleted to make room.
-      if (!isKept) await setAside().then(() => deleteData(data));
+      if (!isKept) await deleteData(data);
       await receiveCopy(stream, data, user);
-      await setAside();
+      const kept = await moveAside(data, ["!", "-name", STAGE]);
+      if (kept !== null) how.onKept?.(kept);
       await installCopy(data, logOf(options));
+      await start();
     }).finally(() => stream.close());
     return null;
   }

@@ -304,9 +304,11 @@ export class MariaDb implements DatabaseServer {
     const isAllowed = how.isDiscarded ||
       (how.isPartial && !await pathExists(`${this.#data}/mysql`));
     if (!isAllowed && !obstacle.isOutdated) throw new Error(`${obstacle.why}; ${NEEDS_COPY}`);
-    const refusal = await this.#copies.receive(how, isAllowed);
+    const refusal = await this.#copies.receive(how, async () => {
+      const next = await this.#rejoin(writer, how);
+      if (next !== null) throw new Error(next.why);
+    });
     if (refusal !== null) throw new Error(`${obstacle.why}; ${NEEDS_COPY}, but ${refusal}`);
-    await this.#rejoin(writer, how);
   }
 
   offerCopies(nodes: readonly string[], epoch: number): void {
@@ -320,7 +322,7 @@ export class MariaDb implements DatabaseServer {
       if (failure !== null && !isDiscarded && await pathExists(`${this.#data}/mysql`)) {
         throw failure;
       }
-      if (failure !== null) return { why: "Its server does not start", isOutdated: false };
+      if (failure !== null) return { why: failure.message, isOutdated: false };
     }
     const self = await this.#client.ask(LOOK);
     if (isErrant(self, this.#serverId)) {

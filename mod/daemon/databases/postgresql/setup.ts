@@ -1,5 +1,6 @@
 /** Checks that an instance of PostgreSQL is set up for replication. @module */
 import { pathExists, readSmallText } from "../../../host/linux/fs/off_thread.ts";
+import { runOf } from "../server.ts";
 import type { Programs } from "./programs.ts";
 import { isWeakCommit } from "./state.ts";
 
@@ -34,7 +35,8 @@ export async function setupFault(programs: Programs, isFirst: boolean): Promise<
   }
   const control = await programs.controlData();
   // The promotion of a stopped server brings its control file up to date.
-  const isPending = isFirst && !await pathExists(`${data}/postmaster.pid`) &&
+  const [pid = ""] = (await readSmallText(`${data}/postmaster.pid`))?.split("\n") ?? [];
+  const isPending = isFirst && await runOf(pid, "postgresql") === null &&
     await programs.setting("wal_log_hints") === "on";
   const isRewindable = isPending || /wal_log_hints setting: +on/.test(control) ||
     /checksum version: +[1-9]/.test(control);

@@ -1,0 +1,186 @@
+/** PostgreSQL, as Debian's package `postgresql` installs it. Pure. @module */
+import { HAS_DATA } from "../../../base/shell/database_functions.ts";
+import { ACCOUNT, type DatabaseEngine } from "./engine.ts";
+
+const DROP_IN = "conf.d/pentad.conf";
+const PASSFILE = "pentad.pgpass";
+/** Ends each line that pentad adds to pg_hba.conf. */
+const MARK = "# added by pentad";
+
+/** A rule that lets anybody in from another host. It is harmless until the server listens there. */
+const OPEN_RULE = `select min(line_number) from pg_hba_file_rules where type like 'host%'
+  and auth_method in ('trust', 'ident') and address !~ '^(127[.]|::1$|localhost$|samehost$)'`;
+
+const LOCALES = `select datcollate from pg_database union select datctype from pg_database
+  union select setting from pg_settings where name like 'lc\\_%'`;
+
+const INSPECT = `
+flags opens is_local
+command -v pg_lsclusters >/dev/null || refuse "the package postgresql is not installed on this host"
+case $1 in *@*) wanted=\${1#*@} ;; *) wanted= ;; esac
+found=$(pg_lsclusters -h | awk -v wanted="$wanted" '
+  wanted == "" ? $4 ~ /^online/ : $1 "-" $2 == wanted { print $1, $2, $3, $5 }')
+[ -n "$found" ] || refuse "no such cluster of PostgreSQL runs on this host: see pg_lsclusters"
+set -- $found
+[ $# = 4 ] || refuse "several clusters of PostgreSQL run here: name one, as in postgresql@$1-$2"
+version=$1 cluster=$2 port=$3 user=$4
+unit=postgresql@$version-$cluster config=/etc/postgresql/$version/$cluster
+must_run "$unit"
+[ "$version" -ge 13 ] || refuse "PostgreSQL $version is too old: run pg_upgradecluster $version $cluster"
+sql() { runuser -u "$user" -- psql --cluster "$version/$cluster" -XAtqw -d postgres -c "$1"; }
+sql "" 2>/dev/null ||
+  refuse "the user $user cannot log in to the database postgres without a password:" \\
+      "add \\"local all $user peer\\" at the top of $config/pg_hba.conf"
+[ "$(sql 'select pg_is_in_recovery()')" = f ] ||
+  refuse "this server is a standby: run pentad protect on the host that writes"
+require() {
+  sql "show $1" | grep -Eqx "$2" ||
+    refuse "$1 is \\"$(sql "show $1")\\", with which a standby cannot take over:" \\
+      "run pg_conftool $version $cluster set $1 $3, and restart the server"
+}
+require fsync on on
+require synchronous_commit 'on|remote_apply' on
+require wal_level 'replica|logical' replica
+require max_wal_senders '[3-9]|[0-9]{2,}' 10
+require max_replication_slots '[1-9][0-9]*' 10
+require synchronous_standby_names '' "''"
+for setting in hba_file ident_file; do
+  [ "$(dirname "$(sql "show $setting")")" = "$config" ] || refuse "move its $setting into $config"
+done
+fixed=$(sql "select min(name) from pg_file_settings where sourcefile like '%/postgresql.auto.conf'
+  and (name = 'listen_addresses' and setting <> '*' or name = 'wal_log_hints' and setting <> 'on')")
+[ -z "$fixed" ] || refuse "pentad has to change $fixed: first run ALTER SYSTEM RESET $fixed"
+listens=$(sql 'show listen_addresses')
+if [ "$listens" != '*' ]; then
+  line=$(sql "${OPEN_RULE.replaceAll("$", "\\$")}")
+  [ -z "$line" ] ||
+    refuse "line $line of $config/pg_hba.conf would let other hosts in without a password:" \\
+      "change its method to scram-sha-256"
+  fact opens yes
+fi
+printf '%s\\n' "$listens" | tr , '\\n' | grep -Evq '^ *(localhost|127\\.[0-9.]+|::1|) *$' || fact is_local yes
+data=$(sql 'show data_directory')
+socket=$(sql 'show unix_socket_directories' | cut -d , -f 1)
+[ -d "$socket" ] || refuse "the server has no socket: set unix_socket_directories to /var/run/postgresql"
+fact unit "$unit"; fact boot_unit postgresql; fact config "$config"; fact owner "$user"; fact user "$user"
+fact version "$version"; fact cluster "$cluster"; fact port "$port"; fact socket "$socket"
+fact data "$data"; fact pid_file "$data/postmaster.pid"; fact size "$(size_of "$data")"
+fact hba "$(basename "$(sql 'show hba_file')")"
+fact packages "$(installed "postgresql-$version" "postgresql-$version-*" "postgresql-pl*-$version")"
+fact locales "$(sql "${LOCALES}")"
+fact tablespaces "$(sql "select pg_tablespace_location(oid) from pg_tablespace" | grep ^/ || :)"
+fact files "$(sql "select setting from pg_settings where name ~ '^ssl_.*_file' and setting like '/%'
+  and current_setting('ssl')::bool and not starts_with(setting, '$config/')")"`;
+
+/** What pg_rewind reads, and with it everything that a follower asks the writer. */
+const GRANTS = `grant connect on database postgres to ${ACCOUNT};
+grant execute on function pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),
+  pg_read_binary_file(text), pg_read_binary_file(text, bigint, bigint, boolean) to ${ACCOUNT}`;
+
+/**
+ * psql's `\\password` sends only a hash, so the secret reaches no log. It reads from its input if it
+ * has no terminal. Before version 15, only a superuser may make the checkpoint that a rewind needs.
+ *
+ * A client of the address no longer comes from the loopback network. So if the server knew no other
+ * clients, each rule for those is repeated for the address's network, always with a password.
+ */
+const FUNCTIONS = `${HAS_DATA.postgresql}
+bin=/usr/lib/postgresql/$version/bin
+sql() {
+  setsid -w runuser -u "$user" -- "$bin/psql" -XAtqw -v ON_ERROR_STOP=1 -h "$socket" -p "$port" -d postgres "$@"
+}
+setting() { runuser -u "$user" -- "$bin/postgres" -D "$config" -C "$1"; }
+has_account() { [ -n "$(sql -c "select 1 from pg_roles where rolname = '${ACCOUNT}'")" ]; }
+need_locale() {
+  [ -z "$(LC_ALL=$1 locale 2>&1 >/dev/null)" ] ||
+    lack "the locale $1 is missing" "run apt-get install locales-all"
+}
+need_tablespace() {
+  if [ ! -d "$1" ]; then lack "the tablespace $1 is missing" "run install -d -o $user -m 700 '$1'"
+  elif [ -n "$(ls -A "$1")" ]; then lack "the tablespace $1 is not empty" "move its files elsewhere"; fi
+}
+check_host() { :; }
+check_standby() {
+  [ -x "$bin/postgres" ] || return 0
+  [ -d "$config" ] || lack "there is no cluster $version/$cluster" "run pg_createcluster $version $cluster"
+  pg_lsclusters -h | while read -r its_version its_name its_port _; do
+    [ "$its_port" != "$port" ] || [ "$its_version-$its_name" = "$version-$cluster" ] ||
+      lack "the cluster $its_version/$its_name uses the port $port" \\
+        "run pg_conftool $its_version $its_name set port $((port + 10)) && systemctl try-restart postgresql"
+  done
+  each "$locales" need_locale; each "$tablespaces" need_tablespace; each "$files" need_copy_of
+}
+holds_data() { has_data "$data" || has_data "$(setting data_directory 2>/dev/null || echo "$data")"; }
+set_up() {
+  save_state
+  secret=$(new_secret)
+  printf '*:*:*:${ACCOUNT}:%s\\n' "$secret" | put ${PASSFILE} 600
+  has_account || sql -c "create role ${ACCOUNT} login replication"
+  printf '%s\\n' "$secret" "$secret" |
+    sql -c "set password_encryption = 'scram-sha-256'" -c '\\password ${ACCOUNT}' 2>/dev/null ||
+    fail "the password of ${ACCOUNT} cannot be set"
+  sql -c "${GRANTS}"
+  if [ "$version" -ge 15 ]; then sql -c "grant pg_checkpoint to ${ACCOUNT}"
+  else sql -c "alter role ${ACCOUNT} superuser"; fi
+  sql -c checkpoint
+}
+forget_role() {
+  [ ! -e "$data/postgresql.auto.conf" ] || runuser -u "$user" -- sh -ec '
+    sed -Ei "/^(primary_conninfo|synchronous_standby_names)\\\\b/d" "$1/postgresql.auto.conf"
+    rm -f "$1/standby.signal"; sync -f "$1"' sh "$data"
+}
+configure() {
+  put ${DROP_IN} 644 <<END
+# Written by pentad protect.
+listen_addresses = '*'
+wal_log_hints = on
+primary_conninfo = 'user=${ACCOUNT} passfile=$config/${PASSFILE}'
+END
+  forget_role
+  if [ "$(setting listen_addresses) $(setting wal_log_hints)" != '* on' ] ||
+    ! setting primary_conninfo | grep -q ${ACCOUNT}; then
+    in_config "cat postgresql.conf; printf '\\\\n%s\\\\n' \\"include_if_exists = '${DROP_IN}'\\"" |
+      put postgresql.conf 644
+  fi
+  rules=$(hba=$hba in_config 'cat "$hba"' | sed '/${ACCOUNT}.*${MARK}$/d')
+  {
+    echo 'host replication,postgres ${ACCOUNT} all scram-sha-256 ${MARK}'
+    printf '%s\\n' "$rules"
+    [ -z "$is_local" ] || [ -z "$address" ] || printf '%s\\n' "$rules" | grep -qF " $address " ||
+      printf '%s\\n' "$rules" | sed -En '/^\\s*\\w+\\s+replication\\s/d
+        s,^(\\s*host[^#]*)\\s(127\\.0\\.0\\.1/32|localhost)\\s+(\\S+).*,\\1 '"$address"' \\3,; T
+        / (md5|reject)$/!s/\\S+$/scram-sha-256/; s/$/ ${MARK}/p'
+  } | put "$hba" 640
+}
+make_plain() {
+  forget_role
+  hba=$hba in_config 'sed -i "/${ACCOUNT}.*${MARK}$/d" "$hba"; rm -f ${PASSFILE}
+    [ ! -e ${DROP_IN} ] || sed -i /^primary_conninfo/d ${DROP_IN}'
+}
+boot() { if [ "$1" = on ]; then echo auto; else echo manual; fi | put start.conf 644; }
+is_plain() { [ ! -e "$data/standby.signal" ]; }
+drop_account() {
+  ! has_account || sql -c "drop owned by ${ACCOUNT}; drop role ${ACCOUNT}"
+}`;
+
+export const POSTGRESQL: DatabaseEngine = {
+  engine: "postgresql",
+  names: /^postgres(ql(@\d+-[\w.-]+)?)?$/,
+  signal: "INT",
+  inspect: INSPECT,
+  functions: FUNCTIONS,
+  parameters: ({ version, config, data, socket = "", port, user }) => ({
+    bindir: `/usr/lib/postgresql/${version}/bin`,
+    pgdata: config,
+    datadir: data,
+    pghost: socket,
+    pgport: port,
+    system_user: user,
+  }),
+  describe: ({ config, hba, is_local: isLocal }, address) => [
+    `pentad adds the role ${ACCOUNT}, a rule for it in ${hba}, and ${config}/${DROP_IN}`,
+    ...isLocal && address !== null
+      ? [`the roles that may log in from 127.0.0.1 may do so from ${address} too, with a password`]
+      : [],
+  ],
+};

@@ -1,0 +1,150 @@
+/**
+ * Protects a database server with its own replication. The result is what `database add` makes. The
+ * standby begins empty, so its daemon fetches the first copy as it would any later one. Pure.
+ *
+ * @module
+ */
+import { databaseResource } from "../../../base/cluster/replicated_database.ts";
+import { ENGINES } from "../../../ha/mod.ts";
+import { ask, type Asking } from "../../calls.ts";
+import { databaseIn } from "../../databases/stored.ts";
+import type { Cluster } from "../../operation.ts";
+import type { Lack, Script } from "../host_calls.ts";
+import type { Plan, ProtectRequest, Service } from "../plan.ts";
+import { cannotProtect, nameFor, type Recipe, recipe } from "../recipe.ts";
+import { hostTask, lookForLines, type Task } from "../task.ts";
+import type { DatabaseEngine, Facts } from "./engine.ts";
+import { MARIADB } from "./mariadb.ts";
+import { POSTGRESQL } from "./postgresql.ts";
+import { REDIS } from "./redis.ts";
+import * as scripts from "./scripts.ts";
+import { addTasks, removeTasks } from "./tasks.ts";
+
+export const DATABASE_RECIPES: readonly Recipe<unknown>[] = [POSTGRESQL, MARIADB, REDIS]
+  .map((engine) =>
+    recipe<Facts>({
+      name: engine.engine,
+      recognizes: (service) => engine.names.test(unitName(service)),
+      inspect: (request, cluster) => inspect(engine, request, cluster),
+      inspectHost: (plan, cluster) => inspectHost(engine, plan, cluster),
+      describe: (plan) => describe(engine, plan),
+      protect: (plan) => protect(engine, plan),
+      keeperOf: ({ service }, { files }) => databaseIn(files, service.name).writer,
+      unprotect: (plan) => unprotect(engine, plan),
+    })
+  );
+
+function unitName(service: string): string {
+  return service.replace(/\.service$/, "");
+}
+
+function* inspect(
+  engine: DatabaseEngine,
+  request: ProtectRequest,
+  { now }: Cluster,
+): Asking<Service<Facts>> {
+  if (request.data.length > 0 || request.config.length > 0 || request.size !== undefined) {
+    throw cannotProtect("a database replicates itself, so leave out --data, --config and --size");
+  }
+  const service = unitName(request.service);
+  const script = `${scripts.INSPECTION}\n${engine.inspect}`;
+  const { code, out, err } = yield* ask("lookAtHost", { script, args: [service] });
+  if (code !== 0) {
+    throw cannotProtect(err.trim().split("\n").at(-1) || `${service} does not answer`);
+  }
+  const stamp = new Date(now).toISOString().replace(/:|\.\d+/g, "");
+  const details = { ...parseFacts(out), stamp };
+  const name = nameFor(request, service.includes("@") ? service : engine.engine);
+  return {
+    name,
+    resource: databaseResource(name),
+    // The scripts handle the unit, and no file is copied with its numeric owner.
+    units: [],
+    users: [],
+    packages: details.packages.split("\n").filter((each) => each !== ""),
+    directories: [],
+    details,
+  };
+}
+
+/** Parses lines of the form `NAME VALUE`. A name that is repeated has a list. */
+function parseFacts(text: string): Facts {
+  const facts: Record<string, string> = {};
+  for (const [, name = "", value = ""] of text.matchAll(/^([a-z_]+) ?(.*)$/gm)) {
+    facts[name] = facts[name] ? `${facts[name]}\n${value}` : value;
+  }
+  return facts as Facts;
+}
+
+function* inspectHost(
+  engine: DatabaseEngine,
+  plan: Plan<Facts>,
+  { status }: Cluster,
+): Asking<readonly Lack[]> {
+  const check = status.node?.name === plan.source ? scripts.CHECK_SOURCE : scripts.CHECK_STANDBY;
+  const { script, args } = scriptFor(engine, plan, check);
+  return (yield* lookForLines(script, ...args)).map((line) => {
+    const [what = "", remedy = ""] = line.split("\t");
+    return { what, remedy };
+  });
+}
+
+function describe(engine: DatabaseEngine, plan: Plan<Facts>): readonly string[] {
+  const { source, standby, address, service: { details } } = plan;
+  const { unit, config, data, port, opens } = details;
+  return [
+    ...engine.describe(details, address),
+    ...opens ? [`the server listens on all addresses from now on, on port ${port}`] : [],
+    `${standby} gets a copy of the data; its own empty ${data} is set aside`,
+    `${standby} gets ${config}, and from then on the writer's replaces that of the follower`,
+    `${unit} is masked on ${source} and ${standby}, because pentad starts the servers`,
+  ];
+}
+
+function protect(engine: DatabaseEngine, plan: Plan<Facts>): readonly Task[] {
+  const { source, standby, service: { details } } = plan;
+  const task = (name: string, node: string, { run, undo }: { run: string; undo: string }) =>
+    hostTask(plan, {
+      name,
+      node,
+      run: scriptFor(engine, plan, run),
+      undo: scriptFor(engine, plan, undo),
+    });
+  return [
+    task(`setting the empty server on ${standby} aside`, standby, scripts.CLEAR),
+    task("preparing the server for replication", source, scripts.SET_UP),
+    task("taking the server over from systemd", source, scripts.TAKE_OVER),
+    ...addTasks(plan, engine.engine, {
+      ...engine.parameters(details),
+      shared_config: details.config,
+    }),
+  ];
+}
+
+/** The service comes back first, because the other node may be down. Its unit is masked meanwhile. */
+function unprotect(engine: DatabaseEngine, plan: Plan<Facts>): readonly Task[] {
+  const task = (name: string, node: string, script: string) =>
+    hostTask(plan, { name, node, run: scriptFor(engine, plan, script) });
+  return [
+    ...removeTasks(plan),
+    task("handing the server back to systemd", plan.source, scripts.RELEASE),
+    task(`setting the copy on ${plan.standby} aside`, plan.standby, scripts.RETIRE),
+  ];
+}
+
+/** Returns `body` with the functions of the engine, and with the facts as variables. */
+function scriptFor(engine: DatabaseEngine, plan: Plan<Facts>, body: string): Script {
+  const values = Object.entries({
+    ...plan.service.details,
+    name: plan.service.name,
+    source: plan.source,
+    address: plan.address ?? "",
+    process: ENGINES[engine.engine].process,
+    signal: engine.signal,
+  }).filter(([name]) => /^[a-z_]+$/.test(name));
+  const variables = values.map(([name], at) => `${name}=\${${at + 1}}`).join(" ");
+  return {
+    script: [variables, scripts.FUNCTIONS, engine.functions, body].join("\n"),
+    args: values.map(([, value]) => value),
+  };
+}

@@ -1,0 +1,110 @@
+/** The rows of `protect` and `unprotect` for a database. The real scripts run in `tests/daemon/databases`. */
+import assert from "node:assert/strict";
+import {
+  databasePath,
+  DURABLE,
+  parseDatabase,
+  printDatabase,
+  type ReplicatedDatabase,
+} from "../../../mod/base/cluster/replicated_database.ts";
+import { openOperations } from "../../../mod/operations/journal.ts";
+import * as SCRIPTS from "../../../mod/operations/protect/databases/scripts.ts";
+import type { FakeNode } from "../../api/fakes/fake_node.ts";
+import { manage, withHosts } from "../protect/world.ts";
+import { Pair } from "./pair.ts";
+import type { Row } from "./row.ts";
+
+const PROTECT = ["POST", "/v1/protect", { service: "mariadb", address: "192.0.2.13/24" }] as const;
+const UNPROTECT = ["POST", "/v1/unprotect", { service: "mariadb" }] as const;
+const RECORD = databasePath("mariadb");
+const FACTS =
+  "unit mariadb\nconfig /etc/mysql\ndata /var/lib/mysql\nport 3306\npid_file /run/pid\n" +
+  "packages \n";
+
+/** The end of each script, and whether it does or takes back something on the hosts. */
+const EFFECTS = [
+  [SCRIPTS.CLEAR.run, "cleared", true],
+  [SCRIPTS.CLEAR.undo, "cleared", false],
+  [SCRIPTS.SET_UP.run, "set up", true],
+  [SCRIPTS.SET_UP.undo, "set up", false],
+  [SCRIPTS.TAKE_OVER.run, "taken", true],
+  [SCRIPTS.TAKE_OVER.undo, "taken", false],
+  [SCRIPTS.RELEASE, "taken", false],
+  [SCRIPTS.RETIRE, "retired", true],
+] as const;
+
+const DONE = new WeakMap<FakeNode, Set<string>>();
+
+function withServers(node: FakeNode, done: readonly string[] = []): void {
+  const { hosts } = withHosts(node);
+  for (const { outputs } of Object.values(hosts)) {
+    Object.assign(outputs, { "must_run()": FACTS, "save_state()": "" });
+  }
+  const effects = new Set(done);
+  DONE.set(node, effects);
+  node.runOnHost = ({ script }) => {
+    const [, effect, isDone] = EFFECTS.find(([end]) => script.endsWith(end)) ?? [];
+    if (effect !== undefined && node.read(RECORD) !== null) effects.add("touched a managed server");
+    if (effect !== undefined) effects[isDone ? "add" : "delete"](effect);
+    return Promise.resolve({ code: 0, err: "" });
+  };
+}
+
+/** Plays the manager, and the daemons, of which the standby's reports `fault`. */
+function keeping(fault: string): (node: FakeNode) => void {
+  return (node) => {
+    manage(node);
+    const database = parseDatabase(node.read(RECORD) ?? new Uint8Array());
+    if (database === null || database.writer !== null) return;
+    const isStarted = node.document.resources.some(({ state }) => state === "started");
+    const next: ReplicatedDatabase = isStarted
+      ? { ...database, writer: "nodeA", current: { nodeA: DURABLE, nodeB: DURABLE } }
+      : { ...database, checks: { nodeA: "", nodeB: fault } };
+    const text = new TextDecoder().decode(printDatabase(next));
+    if (text !== node.text(RECORD)) node.put(RECORD, text);
+  };
+}
+
+/** The tree after an undisturbed `protect`. */
+const PROTECTED = await (async () => {
+  using pair = new Pair();
+  withServers(pair.node);
+  pair.react = keeping("");
+  await pair.nodeA.request(...PROTECT);
+  await pair.until(() => openOperations(pair.node).length === 0);
+  assert.ok(pair.node.read(RECORD), "MariaDB is protected");
+  return [...pair.node.tree].filter(([path]) => !path.startsWith("ha/operations"));
+})();
+
+function withProtected(node: FakeNode): void {
+  withServers(node, ["cleared", "set up", "taken"]);
+  for (const [path, entry] of PROTECTED) node.tree.set(path, entry);
+  manage(node);
+}
+
+function observe(node: FakeNode): unknown {
+  const done = [...DONE.get(node) ?? []].toSorted();
+  assert.ok(!done.includes("touched a managed server"));
+  return done;
+}
+
+const COMMON = {
+  variant: "a database",
+  react: keeping(""),
+  observe,
+  needsBothNodes: true,
+} as const;
+
+export const PROTECT_DATABASE_ROWS: readonly Row[] = [
+  { ...COMMON, kind: "protect", request: PROTECT, prepare: withServers },
+  {
+    ...COMMON,
+    kind: "protect",
+    variant: "a database that the standby cannot run",
+    request: PROTECT,
+    prepare: withServers,
+    react: keeping("its disk is full"),
+    refusal: "ha.database-unready",
+  },
+  { ...COMMON, kind: "unprotect", request: UNPROTECT, prepare: withProtected },
+];
