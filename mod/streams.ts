@@ -302,6 +302,15 @@ export type ServiceState =
   | "freeze"
   | "error";
 
+/** The order is part of the wire format. */
+export const OUTCOMES = ["done", "pending", "failed", "unsupported", "absent"] as const;
+
+/** A node's answer to a request about a resource there. `text` is the reason, or its output. */
+export interface Answer {
+  readonly outcome: typeof OUTCOMES[number];
+  readonly text: string;
+}
+
 /** The state that an administrator requests for a resource. */
 export type RequestState = "started" | "stopped" | "disabled" | "ignored";
 
@@ -329,6 +338,8 @@ export type HaFact =
   | { readonly fact: "ha.departed"; readonly node: NodeId; readonly boot: BootId }
   /** An administrator asked for a reboot of this host, and none of its resources is left on it. */
   | { readonly fact: "ha.reboot"; readonly because: Reason }
+  /** Answers `ha.restart-resources` and `ha.reload`. */
+  | { readonly fact: "ha.answer"; readonly tag: Tag; readonly answer: Answer }
   | { readonly fact: "ha.vitals"; readonly vitals: Vitals }
   | {
     readonly fact: "ha.resource";
@@ -523,6 +534,15 @@ export type Request =
   | { readonly request: "ha.restart" }
   /** While `isHeld`, this node starts no resource, because its host is not ready for that yet. */
   | { readonly request: "ha.hold-starts"; readonly isHeld: boolean }
+  /** Begin to restart resources on this node, unless that was already done for this `key`. */
+  | {
+    readonly request: "ha.restart-resources";
+    readonly tag: Tag;
+    readonly ids: readonly ResourceId[];
+    readonly key: string;
+  }
+  /** Reload a resource on this node; the answer follows when that has ended. */
+  | { readonly request: "ha.reload"; readonly tag: Tag; readonly id: ResourceId }
   /**
    * Create a one-time ticket for joining the cluster; `secret` is 48 random bytes. Answered by a
    * `join.ticket` fact.

@@ -141,12 +141,15 @@ export const REASONS = {
     "{id} is restarting on {node}, attempt {tries}: without a quorum, no other node can take " +
     "it over",
   "ha.shut-down": "{id} has shut down or rebooted on {node}, and is started there again",
+  "ha.restart-requested": "an administrator asked for a restart of {id} on {node}",
+  "ha.reloaded": "an administrator has reloaded {id} on {node}",
+  "ha.not-reloaded": "the reload of {id} has failed on {node}",
   "ha.crash-loop": "{id} has failed {count} times within ten minutes on {node}",
   "ha.hook": "{node} runs the {hook} command of {id}, with the reason {why}",
   "ha.hook-failed": "the {hook} command of {id} failed on {node}: {why}",
   "ha.outdated":
     "{id} is still running on {node} with its old definition; to apply the new one, run pentad " +
-    "ha stop {id}, then pentad ha start {id}",
+    "ha restart {id}",
   "ha.look-failed": "{node} cannot tell whether {id} is already running there: {why}",
   "ha.adopted": "{id} was already running on {node}, and is now managed by pentad",
   "ha.node-fail": "{node} is down; {id} is waiting for proof that the node is dead",

@@ -335,6 +335,8 @@ export class Daemon implements RunningNode {
   }
 
   readonly resourceOutput = (id: ResourceId) => readOutput(this.#settings.run, id);
+  readonly callMember: RunningNode["callMember"] = (node, call) =>
+    this.#member().control.call(node, call);
   readonly prepareContainer = (container: NewContainer) =>
     prepareContainer(this.#reader().ports.process, container);
   readonly lookAtHost = lookAtHost;
@@ -766,6 +768,7 @@ export class Daemon implements RunningNode {
     this.#belonging.stops(running.runtime.spec);
     running.backups.stop();
     running.captures.close();
+    running.control.close();
     await running.copies.close();
     await running.scheduled.close();
     await running.databases.close();

@@ -38,6 +38,6 @@ export function startsOf(
     .map(({ id, node, detail }) => ({
       code: "ha.starting",
       what: `${id} is starting on ${node}: ${detail}`,
-      fix: `wait; for its output, run pentad ha show ${id} on ${node}`,
+      fix: `wait; for its output, run pentad ha logs ${id} -f`,
     }));
 }

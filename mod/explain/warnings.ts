@@ -184,7 +184,7 @@ function ofOutdated({ resources }: StatusDocument): Note[] {
     .map(({ id, node }) => ({
       code: "ha.outdated",
       what: `${id} is still running on ${node} with its old definition`,
-      fix: `to apply the new one, run pentad ha stop ${id}, then pentad ha start ${id}`,
+      fix: `to apply the new one, run pentad ha restart ${id}`,
     }));
 }
 

@@ -11,13 +11,13 @@
 import { memberOf } from "../base/cluster/cluster.ts";
 import { numberWord } from "./files/commands.ts";
 import type { Core } from "../base/core.ts";
-import { bootId, type NodeId, requestId } from "../base/id.ts";
+import { bootId, type NodeId, requestId, type ResourceId } from "../base/id.ts";
 import type { ProblemCode } from "../base/problem/problem.ts";
 import { type Reason, reason } from "../base/reason.ts";
 import { pause } from "../base/slices.ts";
 import { after, earliest, EPOCH, type Instant, latest, type Millis, NEVER } from "../base/time.ts";
 import { addressesExpire } from "../base/timing.ts";
-import type { Fact, MemberHealth, Position, Request } from "../streams.ts";
+import type { Answer, Fact, MemberHealth, Position, Request } from "../streams.ts";
 import { Agent } from "./node/agent.ts";
 import { HealthChecks } from "./checks/health_checks.ts";
 import { isChecksFrame } from "./checks/wire.ts";
@@ -36,6 +36,7 @@ import { Fencing } from "./fencing/fencing.ts";
 import type { HaEffect, HaEvent, HaOptions } from "./events.ts";
 import { HaFiles } from "./files/ha_files.ts";
 import type { FileFault } from "./files/last_good.ts";
+import type { Resource } from "./files/resources.ts";
 import { isAssignedAny, statusOn } from "./instances/entries.ts";
 import { ExpiringAddresses, isExpiringFrame } from "./node/expiring_addresses.ts";
 import { Guard } from "./node/lease.ts";
@@ -440,6 +441,16 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     });
   }
 
+  /** Returns the definition of a resource that is in force. */
+  definitionOf(id: ResourceId): Resource | undefined {
+    return this.#files.definitions.resources.get(id);
+  }
+
+  /** Says whether resources that were restarted on this node are running again. */
+  restartProgress(ids: readonly ResourceId[]): Answer {
+    return this.#agent.requested.progressOf(ids);
+  }
+
   /** What decides where a resource may run, as of now. */
   #evidence(): Evidence {
     const { status } = this.#files;
@@ -644,6 +655,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     } else if (request.request === "ha.restart") this.#restart.begin();
     else if (request.request === "ha.hold-starts") {
       this.#holdsStarts = request.isHeld;
+    } else if (request.request === "ha.restart-resources" || request.request === "ha.reload") {
+      this.#agent.onRequest(request, this.#permit(), this.#readiness);
     } else if (request.request === "ha.confirm-dead") {
       const { node, tag, author = this.#clerk.author() } = request;
       const word = memberOf(this.#context.spec, node)?.name ?? numberWord(node);

@@ -97,6 +97,13 @@ export type HaEffect =
   | { readonly kind: "prepare-stop"; readonly tag: number; readonly id: ResourceId }
   | { readonly kind: "start"; readonly tag: number; readonly spec: StartSpec }
   | {
+    readonly kind: "reload";
+    readonly tag: number;
+    readonly spec: StartSpec;
+    /** The property `reload` of the resource's present definition. */
+    readonly reload: readonly string[] | undefined;
+  }
+  | {
     readonly kind: "stop";
     readonly tag: number;
     readonly id: ResourceId;

@@ -12,6 +12,10 @@ export {
   DATABASE_EVENTS,
   type DatabaseEvent,
 } from "./agents/ocf/database_events.ts";
+export { readNote } from "./agents/agent_driver.ts";
+export { RELOAD_MS, signalIn } from "./agents/reload.ts";
+export type { LogSource } from "./agents/resource_kind.ts";
+export { kindOfAction } from "./kinds.ts";
 export { agentPath } from "./agents/ocf/ocf.ts";
 export { RELAY_LOG, serverId } from "./agents/ocf/mariadb.ts";
 export { POSTGRESQL_DEFAULTS } from "./agents/ocf/postgresql.ts";

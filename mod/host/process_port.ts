@@ -22,10 +22,10 @@ export interface ProcessSpec {
 
 export const SUM_MAX = 16;
 
-export const STAGES = ["starting", "started"] as const;
+export const STAGES = ["starting", "started", "restarting"] as const;
 /**
  * What the next daemon must know about a resource. `starting`: it has not passed its first check.
- * `started`: a hook is owed when it goes down.
+ * `started`: a hook is owed when it goes down. `restarting`: it is to stop, and then start again.
  */
 export type Stage = (typeof STAGES)[number];
 
@@ -198,6 +198,8 @@ export interface ProcessPort {
    * if that is not known, for example because an older version started it.
    */
   sumOf(id: ResourceId): string | null;
+  /** Returns the ID of the process that {@link start} created; null once that has exited. */
+  mainPid?(id: ResourceId): number | null;
   /** Records a resource's stage until the host reboots; null removes the record. */
   recordStage(id: ResourceId, stage: Stage | null): void;
   /** Returns the recorded stages, also those of resources that are no longer running. */

@@ -2,6 +2,7 @@
 import { CHECK_OPERATIONS } from "./checks/operations.ts";
 import { CLUSTER_OPERATIONS } from "./cluster/operations.ts";
 import { APPLY } from "./cluster_file/apply.ts";
+import { RESTART } from "./control/restart.ts";
 import { DATABASE_OPERATIONS } from "./databases/operations.ts";
 import { DISK_OPERATIONS } from "./disks/operations.ts";
 import { DRILL_OPERATIONS } from "./drills/operations.ts";
@@ -13,6 +14,7 @@ import { UNPROTECT } from "./protect/unprotect.ts";
 export const OPERATIONS: readonly AnyOperation[] = [
   ...CLUSTER_OPERATIONS,
   APPLY,
+  RESTART,
   ...CHECK_OPERATIONS,
   ...DATABASE_OPERATIONS,
   ...DRILL_OPERATIONS,

@@ -4,8 +4,9 @@ import type { ProfileName } from "../base/timing.ts";
 import type { ProvenTiming } from "../explain/mod.ts";
 import type { SimulationDocument, SimulationRequest } from "../explain/simulation.ts";
 import type { DeviceAnswer, FenceAction, FenceDevice, FenceDeviceView } from "../ha/mod.ts";
-import type { Expectation } from "../streams.ts";
+import type { Answer, Expectation } from "../streams.ts";
 import type { Imported } from "./cluster/imported.ts";
+import type { MemberCall } from "./control/calls.ts";
 import type { NewContainer, Prepared } from "./files/new_container.ts";
 import type { Job, JobState, Lack, Script, ScriptResult } from "./protect/host_calls.ts";
 import type { PastEvent, StatusDocument } from "../node/view.ts";
@@ -64,6 +65,8 @@ export interface NodeQuestions {
  * one, and it must expect to be repeated (`Cluster.isRepeat`).
  */
 export interface NodeActions {
+  /** Asks a member about its resources. Throws `ha.node-silent` if it does not answer. */
+  callMember(node: string, call: MemberCall): Answer;
   changeProfile(profile: ProfileName): void;
   /** Commits an import as a transaction of its own, and returns the ID of that. */
   writeImport(

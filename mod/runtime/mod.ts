@@ -5,5 +5,5 @@
  * @module
  */
 export { type MountOptions, NodeRuntime } from "./node_runtime.ts";
-export { LASTING, type RuntimeOptions } from "./runtime_options.ts";
+export { CALL_FRAME, LASTING, type RuntimeOptions } from "./runtime_options.ts";
 export type { Tap } from "./tap.ts";

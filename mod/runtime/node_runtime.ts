@@ -41,7 +41,7 @@ import { Board, NodeCore, type NodeEffect, type NodeEvent } from "../node/mod.ts
 import type { Fact, Request } from "../streams.ts";
 import { Farewell } from "./farewell.ts";
 import { closeDrivers, type Drivers, makeDrivers, PEER_STREAM, standDown } from "./drivers.ts";
-import { LASTING, type RuntimeOptions } from "./runtime_options.ts";
+import { CALL_FRAME, LASTING, type RuntimeOptions } from "./runtime_options.ts";
 import type { Tap } from "./tap.ts";
 
 /**
@@ -338,6 +338,7 @@ export class NodeRuntime {
       feed: (event) => this.#feed(event),
       onFrame: (from, stream, bytes) => this.#onFrame(from, stream, bytes),
       onSend: (to, stream, frame) => {
+        if (stream === PEER_STREAM.ha && frame.bytes[0] === CALL_FRAME) return;
         this.tap?.sentFrame(to, stream === PEER_STREAM.config ? "config" : "ha", frame);
       },
       onPeer: (node, connected) => {
@@ -352,6 +353,7 @@ export class NodeRuntime {
     if (stream === PEER_STREAM.config) {
       this.#feed({ stream: "config", event: { kind: "frame", from, bytes } });
     } else if (stream === PEER_STREAM.ha) {
+      if (bytes[0] === CALL_FRAME) return this.#options.onCallFrame?.(from, bytes);
       this.#options.onHaFrame?.(from, bytes);
       this.#feed({ stream: "ha", event: { kind: "frame", from, bytes } });
     }

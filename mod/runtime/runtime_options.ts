@@ -12,6 +12,13 @@ import type { NodeCore, NodeOptions } from "../node/mod.ts";
 import type { Fact, Saying } from "../streams.ts";
 
 /**
+ * The first byte of a call between members, or of its answer. These frames use the stream of the HA
+ * core, because a released version drops an unknown frame there, but closes the connection at an
+ * unknown stream. They carry the output of services, so they are neither captured nor recorded.
+ */
+export const CALL_FRAME = 91;
+
+/**
  * Problems that do not go away on their own. A node that stops because of one also stops its
  * resources, and its process may keep running so that its state can be read: an immediate restart
  * would not help.
@@ -69,6 +76,8 @@ export interface RuntimeOptions extends KeyRing {
    * core ignores.
    */
   readonly onHaFrame?: (from: NodeId, bytes: Uint8Array) => void;
+  /** Receives the frames that begin with {@link CALL_FRAME}, which no core sees. */
+  readonly onCallFrame?: (from: NodeId, bytes: Uint8Array) => void;
   /** Called when another member becomes reachable again. */
   readonly onConnected?: (node: NodeId) => void;
   readonly onSaying?: (saying: Saying) => void;

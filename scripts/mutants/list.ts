@@ -38,6 +38,7 @@ import { PADDING_MUTANTS } from "./ha/padding.ts";
 import { POLICY_MUTANTS } from "./ha/policy.ts";
 import { PREPARATION_MUTANTS } from "./ha/preparation.ts";
 import { IPC_MUTANTS } from "./proxmox/ipc.ts";
+import { REQUEST_MUTANTS } from "./ha/requests.ts";
 import { RESTART_MUTANTS } from "./ha/restart.ts";
 import { READINESS_MUTANTS } from "./ha/readiness.ts";
 import { RECORD_MUTANTS } from "./records.ts";
@@ -313,6 +314,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLUSTER_FILE_MUTANTS,
   ...CLUSTER_OPERATION_MUTANTS,
   ...LOAD_MUTANTS,
+  ...REQUEST_MUTANTS,
   ...RESTART_MUTANTS,
   ...JOIN_MUTANTS,
   {

@@ -10,6 +10,7 @@ import type { ResourceId } from "../../base/id.ts";
 import type { TimingRow } from "../../base/timing.ts";
 import type { FileDiffs, Point } from "../../config/mod.ts";
 import type { DeviceAnswer, FenceAction, FenceDevice, StoryLine } from "../../ha/mod.ts";
+import type { MemberCall } from "../../operations/control/calls.ts";
 import type { NewContainer, Prepared } from "../../operations/files/new_container.ts";
 import type {
   Job,
@@ -21,7 +22,7 @@ import type {
 import type { Description } from "../../join/mod.ts";
 import type { EventLine, Overview, PastEvent, ResourceStatus } from "../../node/view.ts";
 import type { VerifyReport } from "../../base/cluster/verify_report.ts";
-import type { Operation, Outcome } from "../../streams.ts";
+import type { Answer, Operation, Outcome } from "../../streams.ts";
 import type { RenewKeyAnswer, RenewKeyRequest } from "./key_node.ts";
 import type { MembershipNode } from "./membership_node.ts";
 import type { StorageNode } from "./storage_node.ts";
@@ -331,6 +332,11 @@ export interface RunningNode {
    * never run here.
    */
   resourceOutput(id: ResourceId): Promise<string>;
+  /**
+   * Asks a member, which may be this node, to restart or reload a resource, or to read its log.
+   * Throws `ha.node-silent` if it does not answer.
+   */
+  callMember(node: string, call: MemberCall): Promise<Answer>;
   /** Checks a new container on this node, and looks up the digest of its image. */
   prepareContainer(container: NewContainer): Promise<Prepared>;
   /** Runs a script that changes nothing on this host. */

@@ -39,6 +39,7 @@ export const QUESTIONS: OnNode<NodeQuestions> = {
 };
 
 export const ACTIONS: OnNode<NodeActions> = {
+  callMember: (node, name, call) => node.callMember(name, call),
   changeProfile: (node, profile) => node.membership.changeProfile(profile),
   powerCycle,
   writeImport,

@@ -1,5 +1,6 @@
 /** The list of all routes. @module */
 import { checkRoutes } from "../checks/routes.ts";
+import { controlRoutes } from "../control/routes.ts";
 import { drillRoutes } from "../drills/routes.ts";
 import { diagnosisRoutes } from "../diagnosis/routes.ts";
 import { clusterFileRoutes } from "../cluster_file/routes.ts";
@@ -50,6 +51,7 @@ export const ROUTES: readonly Route[] = [
   ...simulationRoutes,
   ...fenceDeviceRoutes,
   ...haLogRoutes,
+  ...controlRoutes,
   ...haModeRoutes,
   ...ruleRoutes,
   ...checkRoutes,

@@ -102,6 +102,7 @@ export class FarNode implements RunningNode {
 
   readonly renewKey = this.#later("node", "renewKey");
   readonly resourceOutput = this.#later("node", "resourceOutput");
+  readonly callMember = this.#later("node", "callMember");
   readonly prepareContainer = this.#later("node", "prepareContainer");
   readonly lookAtHost = this.#later("node", "lookAtHost");
   readonly runOnHost = this.#later("node", "runOnHost");

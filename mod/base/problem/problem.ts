@@ -7,6 +7,7 @@
  */
 import { EXIT, type ProblemKind } from "./exit.ts";
 import { COPIES_PROBLEMS } from "./problem_copies.ts";
+import { CONTROL_PROBLEMS } from "./problem_control.ts";
 import { DATABASE_PROBLEMS } from "./problem_databases.ts";
 import { DISK_PROBLEMS } from "./problem_disk.ts";
 import { DRILL_PROBLEMS } from "./problem_drill.ts";
@@ -446,6 +447,7 @@ export const PROBLEMS = {
   ...DRILL_PROBLEMS,
   ...OPERATION_PROBLEMS,
   ...COPIES_PROBLEMS,
+  ...CONTROL_PROBLEMS,
   ...DATABASE_PROBLEMS,
   ...DISK_PROBLEMS,
   ...IMPORT_PROBLEMS,

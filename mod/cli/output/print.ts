@@ -5,7 +5,10 @@
  *
  * @module
  */
+import { safeText, STEERING } from "../../base/text/safe_text.ts";
 import type { Io } from "../io.ts";
+
+export { safeText };
 
 /** `table` for humans, `plain` with tabs for scripts, `json` for programs. */
 export type Format = "table" | "plain" | "json";
@@ -22,11 +25,6 @@ const COLOURS: Readonly<Record<Grade, string>> = { good: "32", warn: "33", bad: 
 /** Matches the colour escapes that {@link Printer.paint} adds, as well as newlines and tabs. */
 // deno-lint-ignore no-control-regex -- the pattern matches escapes
 const OWN_COLOURS = /(\x1b\[(?:3[123]|[02])m|\n|\t)/;
-/**
- * Matches control characters, line separators, and characters that change the direction of text
- * (UAX #9).
- */
-const STEERING = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
 
 /** The grade (good, warning or bad) of each state name. */
 const GRADES: Readonly<Record<string, Grade>> = {
@@ -189,14 +187,6 @@ function wrapped(text: string, room: number): string[] {
     } else line = longer;
   }
   return [...lines, line];
-}
-
-/** Makes control characters visible, so that untrusted text has no effect on a terminal. */
-export function safeText(text: string): string {
-  return text.replace(
-    STEERING,
-    (char) => `\\x${(char.codePointAt(0) ?? 0).toString(16).padStart(2, "0")}`,
-  );
 }
 
 function bare(cell: string): string {

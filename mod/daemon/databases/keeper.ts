@@ -11,6 +11,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import type { Millis } from "../../base/time.ts";
 import { DATABASE_ANSWERS, type DatabaseEvent } from "../../ha/mod.ts";
 import { nextOfWriter, refusalByRecord, withSent, type WriterStep } from "../../storage/mod.ts";
+import { ServerRestarts } from "../control/server_restarts.ts";
 import { claimWriter } from "./claim.ts";
 import { FollowerWork } from "./follower.ts";
 import {
@@ -41,6 +42,7 @@ const FAILURES_TOLD = 3;
 const POSITION_MS: Millis = 300_000;
 
 export class DatabaseKeeper {
+  readonly restarts = new ServerRestarts();
   readonly #parts: DatabaseParts;
   readonly #follower: FollowerWork;
   #work: Promise<void> | null = null;
@@ -107,6 +109,7 @@ export class DatabaseKeeper {
   async #goOn(local: LocalDatabase): Promise<void> {
     try {
       for (const question of this.#parts.questions()) await this.#reply(question, local);
+      await this.restarts.tend(local);
       const now = performance.now();
       const { database, version } = this.#parts.read();
       if (now < this.#lookAt && version === this.#seen) return;
@@ -156,6 +159,7 @@ export class DatabaseKeeper {
         return "yes";
       case "hand-over":
         await this.#handOver(local);
+        await this.restarts.onDemoted(local);
         return "yes";
       case "find":
         this.#isInCharge = (await local.server.look()).role === "writer";

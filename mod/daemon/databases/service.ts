@@ -35,6 +35,7 @@ import type { AgentPlaces } from "../../host/ports.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
 import type { Fact } from "../../streams.ts";
+import type { ServerRestarts } from "../control/server_restarts.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
 import { Peers } from "../copies/peers.ts";
 import { replaceFile, type TreeParts } from "../members/edit_tree_file.ts";
@@ -117,6 +118,13 @@ export class ReplicatedDatabases {
     const answer = kept.questions.ask(event, limitMs);
     this.#work(name);
     return answer;
+  }
+
+  /** Returns this host's instance of a database; null if it has none. */
+  instanceOf(name: string): { local: LocalDatabase; restarts: ServerRestarts } | null {
+    const kept = this.#kept.get(name);
+    const local = kept && this.#local(name, kept);
+    return kept && local ? { local, restarts: kept.keeper.restarts } : null;
   }
 
   /** Returns this node's view of the cluster's databases. */

@@ -172,6 +172,7 @@ export class OfflineNode implements RunningNode {
   readonly streamView = refuse;
   readonly timing = refuse;
   readonly resourceOutput = refused;
+  readonly callMember = refused;
   readonly prepareContainer = refused;
   readonly lookAtHost = refused;
   readonly runOnHost = refused;

@@ -96,6 +96,7 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
         if (member !== undefined) trouble.onMessage(member, bytes);
         running?.proxmox?.onFrame(from, bytes);
       },
+      onCallFrame: (from, bytes) => running?.control.onFrame(from, bytes),
       onConnected: (node) => trouble.onConnected((bytes) => runtime.tell(node, bytes)),
       onStep: (what, ms) => watch.note(what, ms),
       storeKeys: (keys, done) => void keepKeys(settings.state, keys, recorder).then(done),

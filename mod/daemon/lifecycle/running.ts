@@ -9,6 +9,7 @@ import type { NodeRuntime } from "../../runtime/mod.ts";
 import type { ArchivePool } from "../history/worker_pool.ts";
 import { Backups } from "../backup/service.ts";
 import type { DiskTests } from "../disks/test_results.ts";
+import { ResourceControl } from "../control/service.ts";
 import { ScheduledCopies } from "../copies/scheduled/service.ts";
 import { ReplicatedDisks } from "../copies/service.ts";
 import { DATABASE_COMMAND } from "../../base/cluster/replicated_database.ts";
@@ -51,6 +52,7 @@ export interface Running {
   readonly copies: ReplicatedDisks;
   readonly scheduled: ScheduledCopies;
   readonly databases: ReplicatedDatabases;
+  readonly control: ResourceControl;
   /** Null unless this node serves Proxmox VE. */
   readonly proxmox: ProxmoxService | null;
   readonly ports: HostPorts;
@@ -110,6 +112,13 @@ export function surround(parts: RunningParts): Running {
   return {
     folders,
     addresses,
+    control: new ResourceControl({
+      runtime,
+      member,
+      databases,
+      processes: ports.process,
+      run: settings.run,
+    }),
     proxmox: proxmoxOf(parts, member),
     ...{ runtime, member, membership, tickets, disks, tests, renewal, desk },
     ...{ backups, captures, copies, scheduled, databases, ports },

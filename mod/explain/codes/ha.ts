@@ -224,8 +224,7 @@ export const HA: Explanations = {
     "the resource keeps running with its old definition; the new one takes effect the next " +
     "time it starts",
     "the resource's command, address, agent or unit was changed while it was running",
-    "when an interruption is acceptable, run pentad ha stop RESOURCE, then pentad ha start " +
-    "RESOURCE",
+    "when an interruption is acceptable, run pentad ha restart RESOURCE",
   ],
   "ha.look-failed": [
     "the resource will not start until every node has confirmed that it is not already running it",

@@ -63,6 +63,12 @@ export interface MonitorSpec<Of extends Action = Action> extends StopSpec<Of> {
   readonly intervalMs: Millis;
 }
 
+/** A resource to reload; `action` holds the settings that it was started with. */
+export interface ReloadSpec<Of extends Action = Action> extends Starting<Of> {
+  /** The property `reload` of its present definition: a signal, or a command. */
+  readonly reload: readonly string[] | undefined;
+}
+
 export type Done = (failure: Failure | null) => void;
 
 /**
@@ -93,6 +99,8 @@ export interface KindDriver<Of extends Action = Action> {
    * must call `done` within a time limit, and the stop must be safe without it.
    */
   prepareStop?(spec: StartSpec<Of>, done: () => void): void;
+  /** Makes a running resource read its configuration again; see `reload.ts`. */
+  reload?(spec: ReloadSpec<Of>, done: Done): void;
   /** Forgets a resource without stopping it. A driver without this method stops it. */
   release?(spec: StopSpec<Of>, done: Done): void;
   /** Present for a kind that the kernel takes away when the lease has ended. */

@@ -76,6 +76,19 @@ export const MONITOR: Property = {
   isCommand: true,
 };
 
+/** The property `reload`, for the kinds whose programs pentad knows nothing about. */
+export const RELOAD: Property = {
+  type: "text",
+  description: "exec, container: the signal (HUP, USR1 or USR2) or the command that makes the " +
+    "service read its configuration again",
+  option: {
+    flags: "--reload <signal|text>",
+    help: "exec, container: signal (HUP, USR1, USR2) or command for ha reload",
+    before: "monitor_interval",
+  },
+  isCommand: true,
+};
+
 /** The property `instances`, which the kinds have that may run on several nodes at once. */
 export const INSTANCES: Property = {
   type: "count",

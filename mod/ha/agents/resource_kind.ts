@@ -1,8 +1,9 @@
 /** What pentad needs to know about a kind of resource. @module */
 import type { Millis } from "../../base/time.ts";
 import type { Inspection } from "../readiness/inspection.ts";
-import type { Action } from "./action.ts";
+import type { Action, OcfAction } from "./action.ts";
 import type { DriverPorts, KindDriver } from "./agent_driver.ts";
+import type { Engine } from "./ocf/promotable.ts";
 import type { Properties } from "./property.ts";
 
 /** The properties of one resource, as they are written in `ha/resources.cfg`. */
@@ -10,6 +11,17 @@ export type WrittenProperties = ReadonlyMap<string, string>;
 
 /** Default time limits; null means that the resource agent's own limit applies. */
 export type Timeouts = Readonly<Record<"start" | "stop" | "monitor", Millis | null>>;
+
+/** Where `pentad ha logs` finds what a resource has logged. */
+export type LogSource =
+  /** What its main process prints, and what its operations have printed. */
+  | { readonly from: "output" }
+  /** What its start has printed, and what the processes that it left have printed since. */
+  | { readonly from: "start-output" }
+  | { readonly from: "file"; readonly path: string }
+  | { readonly from: "journal"; readonly unit: string }
+  | { readonly from: "containers"; readonly filter: string; readonly isProject: boolean }
+  | { readonly from: "database"; readonly engine: Engine; readonly action: OcfAction };
 
 /** A kind of resource. Each has a folder with a `kind.ts`, and a line in `all.ts`. */
 export interface ResourceKind<Of extends Action = Action> {
@@ -48,6 +60,8 @@ export interface ResourceKind<Of extends Action = Action> {
   restartsAtOnce?(action: Of): boolean;
   /** Where clients find the resource, for the status: an address or a mount point. */
   endpoint?(action: Of): string | null;
+  /** Absent for a kind that runs no program. */
+  logSource?(action: Of): LogSource;
   /** Notes what a host lacks to start it. Only `readiness/inspector_driver.ts` calls this. */
   inspect?(action: Of, host: Inspection): void;
   /** How long its driver's `prepare` takes, for which a planned move waits; 0 if it is not needed. */

@@ -25,6 +25,7 @@ import {
 } from "../agents/agent_driver.ts";
 import type { Arrival } from "../agents/migration.ts";
 import type { Failure } from "../agents/ocf/ocf.ts";
+import { noReload } from "../agents/reload.ts";
 import type { HaEffect, HaEvent } from "../events.ts";
 import { isGuest, kindOf, KINDS } from "../kinds.ts";
 import type { HostInspector, InspectionPorts } from "../readiness/inspection.ts";
@@ -32,7 +33,7 @@ import { InspectorDriver } from "../readiness/inspector_driver.ts";
 
 type Kind =
   | ("sample" | "start" | "stop" | "monitor" | "look" | "list" | "kill-all" | "guard-until")
-  | ("hook" | "record-stage")
+  | ("hook" | "record-stage" | "reload")
   | ("inspect" | "reinspect" | "prepare" | "unprepare" | "prepare-stop")
   | ("receive" | "hand-over" | "transfer" | "call-off" | "resume");
 export type ActionEffect = Extract<HaEffect, { readonly kind: Kind }>;
@@ -155,6 +156,8 @@ export class ActionDriver {
         return this.#moverOf(effect.id).callOff(effect.id);
       case "stop":
         return this.#inLane(effect.id, effect.tag, (done) => this.#stop(effect, done));
+      case "reload":
+        return this.#reload(effect);
       case "monitor":
         return this.#monitor(effect);
       case "look":
@@ -195,6 +198,17 @@ export class ActionDriver {
     const action = readNote(this.#ports.process.note(effect.spec.id) ?? "")?.action ?? defined;
     const tell = (health: ProcessHealth) => this.#feed({ kind: "monitored", tag, health });
     this.#of(action).monitor({ ...effect.spec, action, defined }, tell);
+  }
+
+  /** An agent's reload may start the service, so a stop must wait for it, and a kill cancel it. */
+  #reload(effect: Extract<HaEffect, { readonly kind: "reload" }>): void {
+    const work = (spec: Starting, done: Done) => {
+      const { action } = readNote(this.#ports.process.note(spec.id) ?? "") ?? spec;
+      const driver = this.#of(action);
+      if (driver.reload === undefined) done(noReload(`the kind ${action.kind} has no reload`));
+      else driver.reload({ ...spec, action, reload: effect.reload }, done);
+    };
+    this.#unlessKilled(effect, work);
   }
 
   #prepare(spec: StartSpec): void {

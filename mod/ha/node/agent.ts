@@ -30,6 +30,7 @@ import {
 import { type Machines, vmidOf } from "../files/vm_definitions.ts";
 import { Migrations } from "./migrations.ts";
 import { hasLeft, isSending, Transfers } from "./transfers.ts";
+import { type ActionRequest, RequestedActions, RESTARTED } from "./requested_actions.ts";
 import { RequestedStops } from "./requested_stops.ts";
 import { Preparations } from "./preparations.ts";
 import { MonitorTimes } from "./monitor_times.ts";
@@ -37,6 +38,7 @@ import { type MigrationNews, MIGRATIONS_MAX } from "../migration_wire.ts";
 import type { OrderView } from "../ordering/gate.ts";
 import { LocalOrder } from "../ordering/local_order.ts";
 import { type Definitions, type Resource, spoken, wantedNow } from "../files/resources.ts";
+import type { ReadinessFacts } from "../readiness/obstacle.ts";
 import type { RuleBook } from "../rules/lookup.ts";
 import type { ManagerStatus } from "../files/manager_status.ts";
 import { isLeft, STARTED_BY_HAND, Strays } from "./unmanaged.ts";
@@ -130,6 +132,7 @@ export class Agent {
   readonly #context: HaContext;
   readonly #locals = new Map<ResourceId, Local>();
   readonly monitors = new MonitorTimes(this.#locals);
+  readonly requested: RequestedActions;
   readonly #migrations: Migrations;
   /** Null unless this host's driver moves the definitions of guests itself. */
   #transfers: Transfers | null = null;
@@ -164,6 +167,7 @@ export class Agent {
     this.#preparations = new Preparations(context, this.#locals);
     this.#hooks = new Hooks(context);
     this.#stages = new Stages(context);
+    this.requested = new RequestedActions(context, this.#locals, this.#stages);
   }
 
   /** True once the agent knows which resources still run here from an earlier incarnation. */
@@ -248,10 +252,23 @@ export class Agent {
     }
     if (listed.transfersGuests) this.#transfers ??= new Transfers(this.#context, this.#locals);
     for (const [id, stage] of stages) {
-      if (this.#locals.has(id)) continue;
+      const local = this.#locals.get(id);
+      if (local !== undefined && stage === "restarting") this.requested.beginRestart(local);
+      if (local !== undefined) continue;
       this.#stages.set(id, null);
+      if (stage === "restarting") this.#hooks.onDown(id, RESTARTED);
       if (stage === "started") this.#hooks.onDown(id, VANISHED);
     }
+  }
+
+  /** Called when an administrator asks for a restart or a reload. */
+  onRequest(request: ActionRequest, permit: Permit, readiness: ReadinessFacts): void {
+    this.requested.onRequest(request, {
+      mayStart: permit.start,
+      view: this.#viewOf(permit),
+      readiness,
+      specOf: (each) => this.#specOf(each, permit.machines),
+    });
   }
 
   /** Called with the addresses that were still here when this daemon held a lease. */
@@ -285,6 +302,7 @@ export class Agent {
    */
   onDone({ tag, failure, scope, arrival }: Ended, definitions: Definitions): Reason | null {
     if (this.#hooks.onDone(tag, failure) || this.#preparations.onDone(tag)) return null;
+    if (this.requested.onDone(tag, failure)) return null;
     // If a probe finds a resource that was started outside of pentad, assume that it matches the
     // current definition, because the probe used that definition.
     this.#adopt(this.#strays.onDone(tag, failure), (id) => sumIn(definitions.resources.get(id)));

@@ -245,7 +245,7 @@ export class Effects {
     }
     const others = [...reached].slice(1).filter((each) => this.#running.has(each));
     const also = others.length === 0 ? "" : `, which also restarts ${named(others)}`;
-    const how = `pentad ha stop ${id}, then pentad ha start ${id}`;
+    const how = `pentad ha restart ${id}`;
     this.#add(id, "needs-restart", `it keeps its old definition until you run ${how}${also}`);
   }
 }

@@ -94,7 +94,7 @@ export class SimProcesses implements ProcessPort {
     if (!incarnation.act()) return;
     const { processStartMs, processMonitorMs, processStartFails } = this.#world.options;
     const { id, role } = operation;
-    const program = role === "hook"
+    const program = role === "hook" || isDeafCommand(operation.command)
       ? hookProgram(operation.command)
       : processes.programs.get(operation.command[0] ?? "");
     if (program !== undefined) return this.#run(program, operation, done);
@@ -310,7 +310,7 @@ export class SimProcesses implements ProcessPort {
   }
 }
 
-/** The hook `deaf` hangs, `false` fails, and every other succeeds. */
+/** The hook or reload `deaf` hangs, the hook `false` fails, and every other succeeds. */
 function hookProgram(command: readonly string[]): Program {
   return (_args, done) => {
     if (!isDeafCommand(command)) done(isFailingCommand(command) ? 1 : 0);

@@ -352,6 +352,9 @@ class Stage {
         ? "answers: done"
         : `answers: ${outcome.problem.code}, ${outcome.problem.why}`;
     }
+    if (fact.fact === "ha.answer") {
+      return `answers: ${[fact.answer.outcome, fact.answer.text].filter(Boolean).join(", ")}`;
+    }
     if (fact.fact === "config.verified") {
       const [first] = fact.report?.damaged ?? [];
       return `answers: ${first?.why ?? "no damage found"}`;

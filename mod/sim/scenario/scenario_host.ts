@@ -174,6 +174,20 @@ export class Hands {
         return admin.order(`reboot ${name} ${incarnation?.boot ?? ""}`), null;
       case "confirm-dead":
         return admin.order(`confirm-dead ${name}`), null;
+      case "restart": {
+        // The command is `restart NODE ID…`.
+        const key = String(this.#parts.cluster.world.now);
+        const ids = args as readonly ResourceId[];
+        node.runtime?.request({ request: "ha.restart-resources", tag: "scenario", ids, key });
+        return null;
+      }
+      case "reload":
+        node.runtime?.request({
+          request: "ha.reload",
+          tag: "scenario",
+          id: argument as ResourceId,
+        });
+        return null;
       case "fence": {
         // The command is `fence NODE [PLUG [LEVEL]]`.
         this.#switches.push(switchSection(name, argument || name, Number(level)));

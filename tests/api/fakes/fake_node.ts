@@ -168,6 +168,7 @@ export class FakeNode implements RunningNode, MembershipNode {
     return Promise.resolve({ id, lines: this.story, more: false, since: 0 });
   }
   readonly resourceOutput = (id: string) => Promise.resolve(id === "exec:web" ? "hello\n" : "");
+  callMember: RunningNode["callMember"] = () => Promise.resolve({ outcome: "done", text: "" });
   prepareContainer({ properties: { image } }: NewContainer): Promise<Prepared> {
     if (image === undefined) return Promise.resolve({ image: null });
     if (image.includes("@")) return Promise.resolve({ image });

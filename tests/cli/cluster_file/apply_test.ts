@@ -121,7 +121,7 @@ Deno.test("the difference says what stops, moves and needs a restart, and what d
     assert.equal(await effects(STACK.replace("1G", "2G, monitor: check")), "");
     assert.match(
       await effects(STACK.replace("command: db", "command: db2")),
-      /^! exec:db needs a restart: .* pentad ha start exec:db, which also restarts exec:web$/,
+      /^! exec:db needs a restart: .* pentad ha restart exec:db, which also restarts exec:web$/,
     );
     assert.match(
       await effects(STACK.replace("app:1", "app:2")),

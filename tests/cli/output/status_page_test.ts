@@ -94,7 +94,7 @@ Deno.test("printStatus() names a resource that runs with an old definition, with
   const resources = status.resources.map((each) => ({ ...each, detail: `${OUTDATED}; and more` }));
   assert.match(
     page({ ...status, resources }),
-    /\n- ha\.outdated {2}exec:web is still running on nodeA with its old definition .*pentad ha start exec:web\n/,
+    /\n- ha\.outdated {2}exec:web is still running on nodeA with its old definition .*pentad ha restart exec:web\n/,
   );
   assert.deepEqual(warningsOf({ ...status, resources }), warningsOf(status));
 });

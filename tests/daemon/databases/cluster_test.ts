@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { promised } from "../../support/promised.ts";
 import { SshHosts } from "../../support/ssh_hosts.ts";
+import { reloadAll, restartAll } from "./control.ts";
 import { databases, hostsMissing, LIMIT_MS, nameOf, PROFILE, Shop } from "./shop.ts";
 
 const TAKEOVERS = Number(Deno.env.get("PENTAD_TEST_TAKEOVERS") ?? 1);
@@ -26,6 +27,9 @@ Deno.test("addresses follow the writers, and confirmed transactions survive ever
     await shop.untilWritten();
     await shop.switchOver(1);
     await shop.check();
+    await shop.untilCurrent(both);
+    await reloadAll(shop);
+    await restartAll(shop);
 
     for (let round = 1; round <= TAKEOVERS; round++) {
       await shop.untilCurrent(both);

@@ -41,6 +41,7 @@ const REDIS_SETTINGS = [
     "dir /run/redis/data",
     "appendonly yes",
     "appendfsync always",
+    "logfile /run/redis/log",
     'save ""',
   ],
   ...["bind 0.0.0.0", "repl-diskless-sync-delay 0", "replicaof no-such-master 6379"],

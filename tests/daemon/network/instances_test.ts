@@ -99,6 +99,17 @@ async function breakInTurn(proxies: Proxies): Promise<void> {
   await a.until("both run", (status) => statesOf(status) === "nodeA started, nodeB started");
 }
 
+async function restartInTurn(proxies: Proxies): Promise<void> {
+  const { nodes } = proxies.cluster;
+  const [a, b] = [proxies.cluster.node(0), proxies.cluster.node(1)];
+  const before = nodes.map((node) => proxies.pidOn(node));
+  await b.run("ha", "restart", PROXY);
+  assert.deepEqual(nodes.filter((node) => before.includes(proxies.pidOn(node))), []);
+  await a.until("the address runs", (status) => placeOf(status) !== null);
+  await a.run("ha", "migrate", ADDRESS, "nodeA");
+  await proxies.serves(a);
+}
+
 async function drain(proxies: Proxies): Promise<void> {
   const [a, b] = [proxies.cluster.node(0), proxies.cluster.node(1)];
   const { stderr } = await a.cli("config", "member", "remove", "nodeB");
@@ -134,6 +145,7 @@ Deno.test({
       await cluster.form();
       const proxies = new Proxies(cluster, network);
       await begin(proxies);
+      await restartInTurn(proxies);
       await breakInTurn(proxies);
       await drain(proxies);
       await turnOff(proxies);

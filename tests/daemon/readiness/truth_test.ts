@@ -12,9 +12,11 @@ import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { type SystemdHost, systemdHostMissing } from "../../support/systemd_host.ts";
 import { redisMissing } from "../databases/redis_world.ts";
 import { type Case, CASES, COMMON, DATABASES, IMAGE_ID, OTHER_IMAGE_ID } from "./cases.ts";
+import { CONTROL_INSTALL, CONTROL_STEPS } from "./control.ts";
 import { type Site, until, withSite } from "./site.ts";
 
 const MISSING = programsMissing("podman", "runc", "busybox", "qemu-system-x86_64", "fuser") ??
+  programsMissing("nginx") ??
   redisMissing() ?? await namespacesMissing() ?? await systemdHostMissing();
 
 const SPOILED = CASES.filter(({ spoil }) => spoil !== undefined);
@@ -155,10 +157,13 @@ Deno.test("a resource is taken over if and only if the verdict called it protect
   ignore: isSkipped("the verdict against the truth", MISSING),
 }, async (t) => {
   assert.ok(SPOILED.length >= 25);
-  const install = [COMMON, ...CASES.flatMap((each) => each.install ?? [])].join("\n");
+  const install = [COMMON, CONTROL_INSTALL, ...CASES.flatMap((each) => each.install ?? [])].join(
+    "\n",
+  );
   await withSite(install, async (site) => {
     let verdict: StatusDocument | null = null;
     const steps: readonly (readonly [string, () => Promise<unknown>])[] = [
+      ...CONTROL_STEPS.map(([name, step]) => [name, () => step(site)] as const),
       ["resources of every kind are added", async () => {
         await spoil(site.standby, SPOILED.filter(({ isSpoiledEarly }) => isSpoiledEarly));
         await define(site);

@@ -3,6 +3,7 @@ import { CHECK_ROWS } from "./checks.ts";
 import { CLUSTER_ROWS } from "./cluster.ts";
 import { APPLY_ROWS } from "./cluster_file.ts";
 import { COMPOSE_ROWS } from "./compose.ts";
+import { CONTROL_ROWS } from "./control.ts";
 import { DATABASE_ROWS } from "./databases.ts";
 import { DISK_ROWS } from "./disks.ts";
 import { DRILL_ROWS } from "./drills.ts";
@@ -14,6 +15,7 @@ export const ROWS: readonly Row[] = [
   ...APPLY_ROWS,
   ...CHECK_ROWS,
   ...CLUSTER_ROWS,
+  ...CONTROL_ROWS,
   ...DATABASE_ROWS,
   ...DRILL_ROWS,
   ...DISK_ROWS,

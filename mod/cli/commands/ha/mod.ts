@@ -26,6 +26,7 @@ import { protectionRows } from "../../output/protection.ts";
 import { safeText } from "../../output/print.ts";
 import { addGroup, mustBeSingle, removeGroup, setGroup, showGroup } from "./groups.ts";
 import { haCheckCommand } from "./checks.ts";
+import { logsCommand, reloadCommand, restartCommand } from "./control.ts";
 import { tellLeftovers } from "./leftovers.ts";
 import { haLogCommand } from "./log.ts";
 import {
@@ -83,8 +84,11 @@ export function haCommand(cli: Cli): CommandUnknownOpts {
     .addCommand(setCommand(cli))
     .addCommand(removeCommand(cli))
     .addCommand(haLogCommand(cli))
+    .addCommand(logsCommand(cli))
     .addCommand(wantCommand(cli, "started"))
     .addCommand(wantCommand(cli, "stopped"))
+    .addCommand(restartCommand(cli))
+    .addCommand(reloadCommand(cli))
     .addCommand(moveCommand(cli, "relocate"))
     .addCommand(moveCommand(cli, "migrate"))
     .addCommand(updateCommand(cli))
@@ -130,22 +134,17 @@ function showCommand(cli: Cli): CommandUnknownOpts {
       printInstances(cli.print, resource);
       if (resource.state === "fence") await tellSilent(cli);
       if (resource.state === "started" && resource.detail.includes(OUTDATED)) {
-        cli.print.note(`to apply its new definition, run ${restartOf(id)}`);
+        cli.print.note(`to apply its new definition, run pentad ha restart ${id}`);
       }
       const { node } = resource;
       if (output !== "") cli.print.line(`\noutput on ${here}:`);
       for (const line of output.trimEnd().split("\n")) cli.print.line(safeText(line));
       if (node !== null && node !== here && resource.state === "started") {
         cli.print.note(
-          `the resource is running on ${node}; for its output, run pentad ha show ${id} there`,
+          `the resource is running on ${node}; for its output, run pentad ha logs ${id}`,
         );
       }
     });
-}
-
-/** Returns the commands that a user must run to restart a resource. */
-function restartOf(id: string): string {
-  return `pentad ha stop ${id}, then pentad ha start ${id}`;
 }
 
 function failureRows({ restarts, restarts_by_node: byNode = {}, retries }: FullResource) {
@@ -278,7 +277,7 @@ function setCommand(cli: Cli): CommandUnknownOpts {
       cli.print.note(
         !changed ? `"${id}" is unchanged` : `"${id}" was changed` +
           (later
-            ? `; this takes effect at its next start: run ${restartOf(id)}`
+            ? `; this takes effect at its next start: run pentad ha restart ${id}`
             : json.monitor === undefined
             ? ""
             : "; the new check takes effect once it has succeeded"),

@@ -16,6 +16,7 @@ import {
   type MonitorSpec,
   NOT_FOUND,
   once,
+  type ReloadSpec,
   type Starting,
   type StartSpec,
   type StopSpec,
@@ -34,6 +35,7 @@ import { Images } from "./images.ts";
 import { haveAnonymousVolumes, inheritedVolumes, LocalVolumes } from "./local_volumes.ts";
 import { storeCall } from "./store.ts";
 import { Supervisor } from "./supervisor.ts";
+import { reloadContainer } from "./reload.ts";
 
 /** The stop timeout matches the default grace period of docker and podman, 10 s. */
 export const CONTAINER_TIMEOUTS = { start: 60_000, stop: 10_000, monitor: 20_000 } as const;
@@ -218,6 +220,10 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
     // are then found by their label and stopped.
     const words = [...projectWords(action, "stop"), "-t", grace];
     this.#engine.run({ id, words, timeoutMs, role: "undo", output: "all" }, () => end("end"));
+  }
+
+  reload(spec: ReloadSpec<ContainerAction>, done: Done): void {
+    reloadContainer(this.#processes, spec, done);
   }
 
   monitor(spec: MonitorSpec<ContainerAction>, done: (health: ProcessHealth) => void): void {

@@ -1,8 +1,9 @@
 /** The kind `container`: a container or a compose project, on podman or docker. @module */
-import { COMMAND, INSTANCES, MONITOR } from "../property.ts";
+import { COMMAND, INSTANCES, MONITOR, RELOAD } from "../property.ts";
 import type { ResourceKind } from "../resource_kind.ts";
 import { type ContainerAction, ENGINES, isStored, readContainer } from "./container.ts";
 import { CONTAINER_TIMEOUTS, ContainerDriver } from "./container_driver.ts";
+import { filterOf } from "./engine.ts";
 import { inspectContainer } from "./readiness.ts";
 
 export const containerKind: ResourceKind<ContainerAction> = {
@@ -85,6 +86,7 @@ export const containerKind: ResourceKind<ContainerAction> = {
     },
     command: COMMAND,
     monitor: MONITOR,
+    reload: RELOAD,
     instances: INSTANCES,
   },
   timeouts: CONTAINER_TIMEOUTS,
@@ -94,6 +96,11 @@ export const containerKind: ResourceKind<ContainerAction> = {
     "compose" in runs ? [runs.compose] : [runs.image, runs.options, runs.command],
   identity: ({ runs }) => [isStored(runs) ? runs.store : runs],
   inspect: inspectContainer,
+  logSource: (action) => ({
+    from: "containers",
+    filter: filterOf(action),
+    isProject: "compose" in action.runs,
+  }),
   driver: (ports) => new ContainerDriver(ports.process),
   hasSlowChecks: true,
   isProbed: true,

@@ -16,6 +16,7 @@ export const ctKind: ResourceKind<CtAction> = {
   read: (name) => vmidFault(name) ?? { kind: "ct", vmid: Number(name), file: null },
   identity: ({ vmid }) => [vmid],
   inspect: inspectCt,
+  logSource: () => ({ from: "output" }),
   disks: linkedDisks,
   driver: (ports) => new CtDriver(ports.process),
   guestFolder: DEFINITION_FOLDERS.ct,

@@ -14,6 +14,7 @@ import {
   holdFor,
   type KindDriver,
   type MonitorSpec,
+  type ReloadSpec,
 } from "../agent_driver.ts";
 import {
   once,
@@ -24,6 +25,7 @@ import {
   type StopSpec,
   undoHeld,
 } from "../agent_driver.ts";
+import { reloadAsDefined } from "../reload.ts";
 
 export const EXEC_TIMEOUTS = { start: 20_000, stop: 10_000, monitor: 20_000 } as const;
 
@@ -103,6 +105,15 @@ export class ExecDriver implements KindDriver<ExecAction> {
       this.#processes.free(id);
       done(null);
     });
+  }
+
+  reload(spec: ReloadSpec<ExecAction>, done: Done): void {
+    const pid = this.#processes.mainPid?.(spec.id) ?? null;
+    const means = {
+      signalCommand: (signal: string) => ["/bin/sh", "-c", 'kill -s "$0" "$MAINPID"', signal],
+      environment: pid === null ? {} : { MAINPID: String(pid) },
+    };
+    reloadAsDefined(this.#processes, { spec, means }, done);
   }
 
   monitor(spec: MonitorSpec<ExecAction>, done: (health: ProcessHealth) => void): void {

@@ -1,7 +1,7 @@
 /** The kind `exec`: a command that pentad supervises. @module */
 import { splitWords } from "../../../base/text/words.ts";
 import type { ExecAction } from "../action.ts";
-import { COMMAND, INSTANCES, MONITOR } from "../property.ts";
+import { COMMAND, INSTANCES, MONITOR, RELOAD } from "../property.ts";
 import type { ResourceKind, WrittenProperties } from "../resource_kind.ts";
 import { commandFault } from "./exec_client.ts";
 import { EXEC_TIMEOUTS, ExecDriver } from "./exec_driver.ts";
@@ -14,6 +14,7 @@ export const execKind: ResourceKind<ExecAction> = {
   properties: {
     command: COMMAND,
     monitor: MONITOR,
+    reload: RELOAD,
     cleanup: {
       type: "text",
       description: "exec: a command that stops whatever another service runs for this resource " +
@@ -36,6 +37,7 @@ export const execKind: ResourceKind<ExecAction> = {
   startSettings: ({ command }) => command,
   identity: ({ command }) => [command],
   inspect: inspectExec,
+  logSource: () => ({ from: "output" }),
   provides: () => "unknown",
   driver: (ports) => new ExecDriver(ports.process),
 };

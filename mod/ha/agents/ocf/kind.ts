@@ -3,7 +3,7 @@ import { splitWords } from "../../../base/text/words.ts";
 import type { OcfAction } from "../action.ts";
 import { agentFault } from "../exec/exec_client.ts";
 import { INSTANCES } from "../property.ts";
-import type { ResourceKind, WrittenProperties } from "../resource_kind.ts";
+import type { LogSource, ResourceKind, WrittenProperties } from "../resource_kind.ts";
 import { exclusiveMount } from "../systemd/boot.ts";
 import { OcfDriver } from "./ocf_driver.ts";
 import { engineOf } from "./promotable.ts";
@@ -63,6 +63,7 @@ export const ocfKind: ResourceKind<OcfAction> = {
   restartsAtOnce: (action) => engineOf(action) !== null,
   endpoint: ({ parameters }) => parameters.ip ?? parameters.directory ?? null,
   inspect: inspectAgent,
+  logSource,
   provides: providedByAgent,
   driver: (ports) => new OcfDriver(ports.process),
   hasSlowChecks: true,
@@ -78,6 +79,15 @@ function whyOnlyOnce(action: OcfAction): string | null {
   }
   const isExclusive = EXCLUSIVE_AGENTS.includes(action.type);
   return isExclusive ? `a resource of the agent ${action.type} must run on one node only` : null;
+}
+
+/** Agents that let the administrator choose the service's log call that `logfile` or `log`. */
+function logSource(action: OcfAction): LogSource {
+  const engine = engineOf(action);
+  if (engine !== null) return { from: "database", engine, action };
+  const path = action.parameters.logfile ?? action.parameters.log ?? "";
+  const isFile = path.startsWith("/") && !path.startsWith("/dev/");
+  return isFile ? { from: "file", path } : { from: "start-output" };
 }
 
 function sorted({ parameters }: OcfAction): readonly (readonly [string, string])[] {

@@ -73,7 +73,7 @@ export interface OcfCall {
   readonly id: ResourceId;
   readonly action: OcfAction;
   readonly node: string;
-  readonly operation: "start" | "stop" | "monitor" | "meta-data" | "validate-all";
+  readonly operation: "start" | "stop" | "monitor" | "meta-data" | "validate-all" | "reload";
   readonly timeoutMs: Millis;
   readonly intervalMs?: Millis;
 }

@@ -7,7 +7,8 @@ import { askBoot, exclusiveMount } from "../systemd/boot.ts";
 import { agentFault } from "../exec/exec_client.ts";
 import { type Done, endHeld, holdFor, type KindDriver, type MonitorSpec } from "../agent_driver.ts";
 import { NOT_FOUND, once, type Starting, type StartSpec, takeOver } from "../agent_driver.ts";
-import { unchecked } from "../agent_driver.ts";
+import { CALLED_OFF, unchecked } from "../agent_driver.ts";
+import { noReload, RELOAD_MS, reloadFailure } from "../reload.ts";
 import { DatabaseDriver } from "./database_driver.ts";
 import type { Failure } from "./ocf.ts";
 import { agentPath, failureOf, forcedParameters, healthOf, isCertainlyDown } from "./ocf.ts";
@@ -131,6 +132,21 @@ export class OcfDriver implements KindDriver<OcfAction> {
         this.#refused.delete(spec.id);
         takeOver(this.#processes, { spec, undo: [this.#undoOf(spec, metadata)] }, done);
       });
+    });
+  }
+
+  /** Some agents reload by starting the service again, so the action runs like a start. */
+  reload(spec: Starting<OcfAction>, done: Done): void {
+    const { provider, type } = spec.action;
+    this.#describe(spec, (metadata) => {
+      if ("why" in metadata) return done(metadata);
+      if (!metadata.operations.some(({ name }) => name === "reload")) {
+        return done(noReload(`the agent ${provider}:${type} has no action "reload"`));
+      }
+      if (spec.calledOff()) return done(once(CALLED_OFF));
+      this.#processes.renew(spec.id);
+      const call = { ...spec, operation: "reload", timeoutMs: RELOAD_MS } as const;
+      this.#run(call, "start", (result) => done(reloadFailure(result)));
     });
   }
 

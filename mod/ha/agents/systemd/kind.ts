@@ -30,6 +30,7 @@ export const systemdKind: ResourceKind<SystemdAction> = {
   startSettings: ({ unit }) => [unit],
   identity: ({ unit }) => [unit],
   inspect: inspectUnit,
+  logSource: ({ unit }) => ({ from: "journal", unit }),
   provides: ({ unit }) => unit.endsWith(".mount") ? mountsOfUnit(unit) : "unknown",
   driver: (ports) => new SystemdDriver(ports.process),
   hasSlowChecks: true,

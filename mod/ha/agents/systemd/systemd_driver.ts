@@ -20,6 +20,8 @@ import {
   unchecked,
 } from "../agent_driver.ts";
 import { type Failure, failureOf } from "../ocf/ocf.ts";
+import { RELOAD_MS } from "../reload.ts";
+import { reloadCommand, unitReloadFailure } from "./reload.ts";
 import {
   isDown,
   isWithoutSystemd,
@@ -89,6 +91,12 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
       if (status !== 0 && status !== NOT_LOADED) return done(once(wordsOf("stop", result)));
       endHeld(this.#processes, spec.id, done);
     });
+  }
+
+  reload(spec: StartSpec<SystemdAction>, done: Done): void {
+    const { unit } = spec.action;
+    const ask = { spec, command: reloadCommand(unit), timeoutMs: RELOAD_MS, role: "look" } as const;
+    this.#run(ask, (result) => done(unitReloadFailure(unit, result)));
   }
 
   monitor(spec: MonitorSpec<SystemdAction>, done: (health: ProcessHealth) => void): void {

@@ -15,6 +15,7 @@ export const vmKind: ResourceKind<VmAction> = {
     vmidFault(name) ?? { kind: "vm", vmid: Number(name), file: null, by: null, remarks: [] },
   identity: ({ vmid }) => [vmid],
   inspect: inspectMachine,
+  logSource: () => ({ from: "output" }),
   disks: disksOfMachine,
   driver: (ports) => new VmDriver(ports),
   guestFolder: DEFINITION_FOLDERS.vm,

@@ -213,6 +213,11 @@ export class LinuxProcessPort implements ProcessPort {
     return this.#entries.get(id)?.sum ?? null;
   }
 
+  mainPid(id: ResourceId): number | null {
+    const entry = this.#entries.get(id);
+    return entry === undefined || entry.quiet ? null : entry.main.pid;
+  }
+
   recordStage(id: ResourceId, stage: Stage | null): void {
     writeStage(this.#paths.stages, id, stage);
   }

@@ -1,0 +1,116 @@
+/** The logs that are open on this host, each with the process that prints it. @module */
+import type { Millis } from "../../base/time.ts";
+import { AS_ORDINARY } from "../../host/linux/process/cgroup.ts";
+import { commandOf } from "../../host/linux/system/command.ts";
+import type { Answer } from "../../streams.ts";
+
+export const READERS_MAX = 32;
+/** A reader has one page under way, so logs take little of the channel that Raft also uses. */
+const PAGE_BYTES = 8 * 1024;
+/** How long a read waits for more of the log. */
+const READ_MS: Millis = 900;
+/** A log that is not read for this long is closed. It outlasts the API's wait for a slow client. */
+const IDLE_MS: Millis = 90_000;
+
+/** Runs a command until its standard input ends, as it does even if the daemon is killed. */
+const WHILE_WANTED = `${AS_ORDINARY}; exec 2>&1 3<&0 </dev/null; ` +
+  `{ read -r _ <&3; kill 0; } >/dev/null 2>&1 & exec "$@"`;
+
+class Reader {
+  readonly #child: Deno.ChildProcess;
+  readonly #output: ReadableStreamDefaultReader<Uint8Array>;
+  readonly #decoder = new TextDecoder();
+  #unread: Uint8Array = new Uint8Array();
+  #isOver = false;
+  #isFilling = false;
+  #onFilled = () => {};
+  idle: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(command: readonly string[], path: string) {
+    this.#child = commandOf(["sh", "-c", WHILE_WANTED, "sh", ...command], {
+      env: { PATH: path, LC_ALL: "C", SYSTEMD_COLORS: "0" },
+      clearEnv: true,
+      cwd: "/",
+      detached: true,
+      stdin: "piped",
+      stdout: "piped",
+      stderr: "null",
+    }).spawn();
+    this.#output = this.#child.stdout.getReader();
+  }
+
+  async read(): Promise<Answer> {
+    if (this.#unread.length === 0 && !this.#isOver) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      const timer = setTimeout(resolve, READ_MS);
+      this.#onFilled = resolve;
+      void this.#fill();
+      await promise;
+      clearTimeout(timer);
+    }
+    const text = this.#decoder.decode(this.#unread.subarray(0, PAGE_BYTES), { stream: true });
+    this.#unread = this.#unread.subarray(PAGE_BYTES);
+    return { outcome: this.#isOver ? "done" : "pending", text };
+  }
+
+  async #fill(): Promise<void> {
+    if (this.#isFilling) return;
+    this.#isFilling = true;
+    const { value } = await this.#output.read().catch(() => ({ value: undefined }));
+    this.#isFilling = false;
+    if (value === undefined) this.#isOver = true;
+    else this.#unread = value;
+    this.#onFilled();
+  }
+
+  close(): void {
+    clearTimeout(this.idle);
+    this.#child.stdin.close().catch(() => {});
+    this.#output.cancel().catch(() => {});
+  }
+}
+
+export class LogReaders {
+  readonly #path: string;
+  readonly #readers = new Map<string, Reader>();
+
+  /** `path` is the value of PATH for the commands. */
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  open(name: string, command: readonly string[]): Answer {
+    this.close(name);
+    if (this.#readers.size >= READERS_MAX) {
+      return { outcome: "failed", text: `${READERS_MAX} logs are already being read there` };
+    }
+    const reader = new Reader(command, this.#path);
+    this.#readers.set(name, reader);
+    this.#keep(name, reader);
+    return { outcome: "done", text: "" };
+  }
+
+  /** The answer is `absent` if the log is not open, as after a restart of the daemon. */
+  async read(name: string): Promise<Answer> {
+    const reader = this.#readers.get(name);
+    if (reader === undefined) return { outcome: "absent", text: "" };
+    this.#keep(name, reader);
+    const answer = await reader.read();
+    if (answer.outcome === "done") this.close(name);
+    return answer;
+  }
+
+  close(name: string): void {
+    this.#readers.get(name)?.close();
+    this.#readers.delete(name);
+  }
+
+  closeAll(): void {
+    for (const name of this.#readers.keys()) this.close(name);
+  }
+
+  #keep(name: string, reader: Reader): void {
+    clearTimeout(reader.idle);
+    reader.idle = setTimeout(() => this.close(name), IDLE_MS);
+  }
+}

@@ -1,0 +1,173 @@
+/** Restarts and reloads this node's resources, and reads their logs, for any member. @module */
+import { assert } from "../../base/assert.ts";
+import { isResourceId, type NodeId, type ResourceId } from "../../base/id.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { Millis } from "../../base/time.ts";
+import { engineOf, kindOfAction, readNote, RELOAD_MS, signalIn } from "../../ha/mod.ts";
+import type { ProcessPort } from "../../host/ports.ts";
+import { pause } from "../../host/linux/process/process_tracker.ts";
+import { runBounded } from "../../host/linux/system/command.ts";
+import { LOG_LINES_MAX, type MemberCall } from "../../operations/control/calls.ts";
+import type { NodeRuntime } from "../../runtime/mod.ts";
+import type { Answer, Request, Tag } from "../../streams.ts";
+import type { ReplicatedDatabases } from "../databases/service.ts";
+import type { NodeRequests } from "../requests.ts";
+import { logCommand, type LogRange } from "./log_commands.ts";
+import { LogReaders } from "./log_readers.ts";
+import { MemberCalls } from "./member_calls.ts";
+import { reloadServer } from "./server_reload.ts";
+
+const REPEAT_MS: Millis = 1000;
+const REPEATS_MAX = 8;
+const FLUSH_MS: Millis = 60_000;
+/** A signal has no answer. What the resource prints in this time afterwards is shown instead. */
+const ECHO_MS: Millis = 1000;
+const ECHO: LogRange = { lines: 10, follow: false, since: null };
+const ECHO_BOUNDS = { limitMs: 20_000, bytesMax: 16 * 1024 } as const;
+
+export interface ControlParts {
+  readonly runtime: NodeRuntime;
+  readonly member: NodeRequests;
+  readonly databases: ReplicatedDatabases;
+  readonly processes: ProcessPort;
+  /** The node's run directory. */
+  readonly run: string;
+}
+
+export class ResourceControl {
+  readonly #parts: ControlParts;
+  readonly #calls: MemberCalls;
+  readonly #logs: LogReaders;
+
+  constructor(parts: ControlParts) {
+    this.#parts = parts;
+    this.#logs = new LogReaders(parts.processes.places.path);
+    this.#calls = new MemberCalls({
+      send: (to, bytes) => parts.runtime.tell(to, bytes),
+      serve: (call) => this.#serve(call),
+      repeatMs: REPEAT_MS,
+      repeatsMax: REPEATS_MAX,
+    });
+  }
+
+  /** Has a member, which may be this one, carry out a call. */
+  async call(name: string, call: MemberCall): Promise<Answer> {
+    const { member, runtime } = this.#parts;
+    const node = member.idOf(name);
+    const answer = await (node === runtime.self ? this.#serve(call) : this.#calls.call(node, call));
+    if (answer !== null) return answer;
+    throw new ProblemError("ha.node-silent", `"${name}" does not answer`);
+  }
+
+  onFrame(from: NodeId, bytes: Uint8Array): void {
+    this.#calls.onFrame(from, bytes);
+  }
+
+  close(): void {
+    this.#calls.close();
+    this.#logs.closeAll();
+  }
+
+  async #serve(call: MemberCall): Promise<Answer> {
+    switch (call.kind) {
+      case "restart":
+        return await this.#restart(call.ids.map(checked), call.key);
+      case "restart-progress":
+        return this.#parts.runtime.node.ha.restartProgress(call.ids.map(checked));
+      case "restart-follower":
+        return this.#instanceOf(checked(call.id))?.restarts.ofFollower(call.run) ??
+          { outcome: "pending", text: "its node has not found the instance yet" };
+      case "reload":
+        return await this.#reload(checked(call.id));
+      case "open-log": {
+        const { id, reader, lines, follow, ageMs } = call;
+        const since = ageMs === null ? null : Math.floor((Date.now() - ageMs) / 1000);
+        const range = { lines: Math.min(lines, LOG_LINES_MAX), follow, since };
+        const command = this.#logCommand(checked(id), range);
+        return command === null
+          ? { outcome: "unsupported", text: `${id} runs no program that has a log` }
+          : this.#logs.open(reader, command);
+      }
+      case "read-log":
+        return await this.#logs.read(call.reader);
+      case "close-log":
+        this.#logs.close(call.reader);
+        return { outcome: "done", text: "" };
+    }
+  }
+
+  async #restart(ids: readonly ResourceId[], key: string): Promise<Answer> {
+    const writers = ids.filter((id) => this.#instanceOf(id) !== null);
+    // As before a planned move, the slow part of the shutdown is done while the server still serves.
+    await Promise.all(
+      writers.map((id) => this.#parts.databases.ask(["flush", nameIn(id)], FLUSH_MS)),
+    );
+    const answer = await this.#ask((tag) => ({ request: "ha.restart-resources", tag, ids, key }));
+    if (answer.outcome !== "done") return answer;
+    for (const id of writers) this.#instanceOf(id)?.restarts.ofWriter();
+    return answer;
+  }
+
+  async #reload(id: ResourceId): Promise<Answer> {
+    const { ha } = this.#parts.runtime.node;
+    const instance = this.#instanceOf(id);
+    if (instance !== null) return await reloadServer(instance.local);
+    const isSignal = signalIn(ha.definitionOf(id)?.reload ?? []) !== null;
+    const before = isSignal ? await this.#lastLines(id) : [];
+    const answer = await this.#ask((tag) => ({ request: "ha.reload", tag, id }));
+    if (answer.outcome !== "done" || !isSignal) return answer;
+    await pause(ECHO_MS);
+    const after = ha.restartProgress([id]);
+    if (after.outcome === "failed") return after;
+    return { outcome: "done", text: addedTo(before, await this.#lastLines(id)).join("\n") };
+  }
+
+  async #lastLines(id: ResourceId): Promise<readonly string[]> {
+    const command = this.#logCommand(id, ECHO);
+    const env = { PATH: this.#parts.processes.places.path };
+    const text = command && await runBounded(command, { ...ECHO_BOUNDS, env }).catch(() => null);
+    return text?.split("\n").filter((line) => line !== "") ?? [];
+  }
+
+  /** Returns null for a resource without a log. */
+  #logCommand(id: ResourceId, range: LogRange): readonly string[] | null {
+    const { runtime, processes, run } = this.#parts;
+    const started = readNote(processes.note(id) ?? "");
+    const action = (started ?? runtime.node.ha.definitionOf(id))?.action;
+    if (action === undefined) throw new ProblemError("ha.no-such-resource", `"${id}" is unknown`);
+    const source = kindOfAction(action).logSource?.(action);
+    return source === undefined ? null : logCommand({ id, source, run }, range);
+  }
+
+  /** Returns this host's instance of the database whose resource this is; null if there is none. */
+  #instanceOf(id: ResourceId): ReturnType<ReplicatedDatabases["instanceOf"]> {
+    const { runtime, databases } = this.#parts;
+    const action = runtime.node.ha.definitionOf(id)?.action;
+    if (action?.kind !== "ocf" || engineOf(action) === null) return null;
+    return databases.instanceOf(nameIn(id));
+  }
+
+  async #ask(request: (tag: Tag) => Request): Promise<Answer> {
+    // A reload may have to wait for a check, and for the agent's metadata.
+    const fact = await this.#parts.member.ask(request, 3 * RELOAD_MS);
+    assert(fact.fact === "ha.answer", "A request about a resource has an answer");
+    return fact.answer;
+  }
+}
+
+function nameIn(id: ResourceId): string {
+  return id.slice(id.indexOf(":") + 1);
+}
+
+function checked(id: string): ResourceId {
+  if (isResourceId(id)) return id;
+  throw new ProblemError("ha.no-such-resource", "its ID is not valid");
+}
+
+/** Returns the lines of `after` that follow those of `before`; both are the end of one log. */
+export function addedTo(before: readonly string[], after: readonly string[]): readonly string[] {
+  for (let shared = Math.min(before.length, after.length); shared > 0; shared--) {
+    if (before.slice(-shared).every((line, at) => line === after[at])) return after.slice(shared);
+  }
+  return after;
+}

@@ -1,0 +1,47 @@
+/** What one member may ask of another about the resources there. Pure. @module */
+import { buildName, RELEASES } from "../../base/build/build.ts";
+import { bool, type Infer, list, option, struct, text } from "../../base/codec/schema.ts";
+import { u32, union } from "../../base/codec/schema.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { RESOURCES_MAX } from "../../ha/mod.ts";
+import type { NodeStatus } from "../../node/view.ts";
+
+/** The most lines that a reader may ask for from the end of a log. */
+export const LOG_LINES_MAX = 10_000;
+
+const ID = text(100);
+const IDS = list(ID, RESOURCES_MAX);
+const KEY = text(200);
+
+/** The tags are part of the wire format. */
+export const MEMBER_CALL = union({
+  /** Begins a restart. A second call with the same `key` does nothing. */
+  restart: [1, struct({ ids: IDS, key: KEY })],
+  "restart-progress": [2, struct({ ids: IDS })],
+  /** Restarts the follower of a database, unless its server is no longer the one named `run`. */
+  "restart-follower": [3, struct({ id: ID, run: KEY })],
+  reload: [4, struct({ id: ID })],
+  /** Opens a log for `reader`. With `ageMs`, older lines are left out as far as the log allows. */
+  "open-log": [5, struct({ id: ID, reader: KEY, lines: u32, follow: bool, ageMs: option(u32) })],
+  /** The answer has the next text, and is `done` at the end of the log. */
+  "read-log": [6, struct({ reader: KEY })],
+  "close-log": [7, struct({ reader: KEY })],
+});
+export type MemberCall = Infer<typeof MEMBER_CALL>;
+
+/** True for a node whose version would not answer. */
+export function isTooOld({ version = "" }: Pick<NodeStatus, "version">): boolean {
+  return RELEASES.map(buildName).includes(version);
+}
+
+/** Throws if a node is not a member, or runs a version that would not answer. */
+export function mustTakeCalls(nodes: readonly NodeStatus[], name: string): void {
+  const node = nodes.find((each) => each.name === name);
+  if (node === undefined) {
+    const names = nodes.map((each) => each.name).join(", ");
+    const why = `"${name}" is not a node of this cluster; its nodes are ${names}`;
+    throw new ProblemError("ha.no-such-node", why);
+  }
+  if (!isTooOld(node)) return;
+  throw new ProblemError("ha.node-too-old", `"${name}" runs pentad ${node.version}`);
+}

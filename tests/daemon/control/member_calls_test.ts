@@ -1,0 +1,114 @@
+/** Calls between members over a channel that loses frames, and the processes that print logs. */
+import assert from "node:assert/strict";
+import { nodeId, resourceId } from "../../../mod/base/id.ts";
+import { logCommand } from "../../../mod/daemon/control/log_commands.ts";
+import { LogReaders, READERS_MAX } from "../../../mod/daemon/control/log_readers.ts";
+import { MemberCalls } from "../../../mod/daemon/control/member_calls.ts";
+import { addedTo } from "../../../mod/daemon/control/service.ts";
+import type { LogSource } from "../../../mod/ha/mod.ts";
+import type { Answer } from "../../../mod/streams.ts";
+
+const [A, B] = [nodeId(1), nodeId(2)];
+const RELOAD = { kind: "reload", id: "exec:web" } as const;
+const PATH = "/usr/bin:/bin";
+
+/** Two members; `passes` decides the fate of each frame. */
+function pair(serve: () => Promise<Answer>, passes: () => boolean) {
+  const limits = { serve, repeatMs: 1, repeatsMax: 8 };
+  const a: MemberCalls = new MemberCalls({
+    ...limits,
+    send: (_to, bytes) => passes() && queueMicrotask(() => b.onFrame(A, bytes)),
+  });
+  const b: MemberCalls = new MemberCalls({
+    ...limits,
+    send: (_to, bytes) => passes() && queueMicrotask(() => a.onFrame(B, bytes)),
+  });
+  return { a, b };
+}
+
+Deno.test("a slow call is carried out once and answered, whichever frames are lost", async () => {
+  for (let period = 3; period < 8; period++) {
+    let [frames, served] = [0, 0];
+    const enough = Promise.withResolvers<Answer>();
+    const { a } = pair(() => (served++, enough.promise), () => {
+      if (++frames === 60) enough.resolve({ outcome: "done", text: "reloaded" });
+      return frames % period !== 1;
+    });
+    assert.deepEqual(await a.call(B, RELOAD), { outcome: "done", text: "reloaded" });
+    assert.equal(served, 1);
+  }
+});
+
+Deno.test("a call to a silent member ends, an error is an answer, and noise is dropped", async () => {
+  const fail = () => Promise.reject(new Error("Broken"));
+  assert.equal(await pair(fail, () => false).a.call(B, RELOAD), null);
+  const { a, b } = pair(fail, () => true);
+  for (let length = 0; length < 64; length++) b.onFrame(A, new Uint8Array(length).fill(91));
+  assert.deepEqual(await a.call(B, RELOAD), { outcome: "failed", text: "Broken" });
+});
+
+Deno.test("addedTo() finds where the end of a log continues", () => {
+  const cases = [["abc", "cde", "de"], ["aa", "aaa", "a"], ["ab", "ab", ""], ["", "x", "x"]];
+  for (const [before = "", after = "", added] of cases) {
+    assert.equal(addedTo([...before], [...after]).join(""), added);
+  }
+});
+
+/** Reads until the log ends, or contains `last`. */
+async function textOf(readers: LogReaders, last?: string): Promise<string> {
+  for (let all = "";;) {
+    const { outcome, text } = await readers.read("reader");
+    all += text;
+    if (outcome !== "pending" || (last !== undefined && all.includes(last))) return all;
+  }
+}
+
+const UNSANITIZED = { sanitizeOps: false, sanitizeResources: false };
+
+Deno.test("logs in files survive rotation and odd names", UNSANITIZED, async () => {
+  const run = Deno.makeTempDirSync({ prefix: "pentad logs '$x" });
+  const readers = new LogReaders(PATH);
+  const write = (name: string, text: string) => Deno.writeTextFileSync(`${run}/${name}`, text);
+  const open = (source: LogSource, follow = false) => {
+    const range = { lines: 3, follow, since: null };
+    readers.open("reader", logCommand({ id: resourceId("ocf:shop"), source, run }, range));
+  };
+  const database = (engine: "redis" | "postgresql", parameters: Record<string, string>) => {
+    const action = { kind: "ocf", provider: "", type: "", checkLevel: 0, parameters } as const;
+    return { from: "database", engine, action } as const;
+  };
+  try {
+    write("a log.1", "1\n2\n3\n");
+    write("a log", "4\n");
+    open({ from: "file", path: `${run}/a log` });
+    assert.equal(await textOf(readers), "2\n3\n4\n");
+
+    write("redis.conf", `logfile ""\r\nLOGFILE\t"${run}/a log" \r\n# logfile /other\n`);
+    open(database("redis", { config: `${run}/redis.conf` }));
+    assert.equal(await textOf(readers), "2\n3\n4\n");
+
+    Deno.mkdirSync(`${run}/databases`);
+    write("databases/shop.log", "pentad: operation start\nLOG: ready\n");
+    open(database("postgresql", { pgdata: run }), true);
+    assert.equal(await textOf(readers, "\n"), "LOG: ready\n");
+    write("collected", "LOG: collected\n");
+    write("current_logfiles", "stderr collected\n");
+    assert.equal(await textOf(readers, "\n"), "LOG: collected\n");
+  } finally {
+    readers.closeAll();
+    Deno.removeSync(run, { recursive: true });
+  }
+});
+
+Deno.test("open logs are limited, and closing one ends its processes", UNSANITIZED, async () => {
+  const readers = new LogReaders(PATH);
+  readers.open("reader", ["sh", "-c", "sleep 1000 & echo $!; wait"]);
+  const stat = `/proc/${Number(await textOf(readers, "\n"))}/stat`;
+  const outcomes = Array.from({ length: READERS_MAX }, (_, at) => readers.open(`${at}`, ["true"]));
+  assert.equal(outcomes.findIndex(({ outcome }) => outcome === "failed"), READERS_MAX - 1);
+  readers.closeAll();
+  assert.equal((await readers.read("reader")).outcome, "absent");
+  while (/\) [^ZX]/.test(await Deno.readTextFile(stat).catch(() => ""))) {
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+});
