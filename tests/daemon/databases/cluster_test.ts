@@ -31,6 +31,23 @@ Deno.test("addresses follow the writers, and confirmed transactions survive ever
     await reloadAll(shop);
     await restartAll(shop);
 
+    // Only the servers crash. No check is due, so their exit alone has to be noticed.
+    for (const { name } of databases) {
+      await third.run("ha", "set", `ocf:${name}`, "--monitor-interval", "3600");
+    }
+    await shop.untilCurrent(both);
+    for (const { name, pidFile } of databases) {
+      await shop.on(1, `kill -KILL "$(head -n 1 /run/${name}/${pidFile})"`);
+    }
+    await shop.untilWritten();
+    await shop.untilCurrent(both);
+    await shop.check();
+    // Redis moves after a crash, because its follower may have more.
+    for (const each of databases) {
+      if (await shop.writerOf(each) === 0) await third.run("ha", "switchover", `ocf:${each.name}`);
+    }
+    await shop.untilWriter(1);
+
     for (let round = 1; round <= TAKEOVERS; round++) {
       await shop.untilCurrent(both);
       await shop.untilWritten();
