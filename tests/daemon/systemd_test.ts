@@ -180,7 +180,8 @@ async function uninstalled(it: Host): Promise<void> {
 async function witness(it: Host): Promise<void> {
   const unit = "pentad-witness";
   const state = `/var/lib/${unit}`;
-  await it.host.must("/given/pentad", "witness", "install");
+  const installed = await it.host.must("/given/pentad", "witness", "install", "--ticket");
+  assert.match(installed, /^pentad-witness-/m);
   assert.notEqual((await it.host.run("cat", `${state}/server.lock`)).out, "", "it listens");
   const pid = await it.show("MainPID", unit);
   assert.notEqual(await it.host.must("stat", "-c", "%u", `/proc/${pid}`), "0");

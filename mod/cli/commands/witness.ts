@@ -1,8 +1,9 @@
 /** `pentad witness …`: makes this host the third vote of other clusters. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
+import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
 import { rootFolder } from "./install.ts";
-import { withMinutes } from "./join/ticket.ts";
+import { MINUTES_DEFAULT, withMinutes } from "./join/ticket.ts";
 
 const SETTINGS = "/etc/pentad/witness.json";
 const STATE_HELP =
@@ -45,9 +46,18 @@ export function witnessServerCommand(cli: Cli): CommandUnknownOpts {
       const { removeVolume } = await import("../witness/volumes.ts");
       removeVolume(cli, state, id);
     });
-  const install = new Command("install")
+  return new Command("witness").description(
+    "use this host as the witness (third vote) of other clusters",
+  )
+    .addCommand(serve).addCommand(ticket).addCommand(list).addCommand(remove)
+    .addCommand(installCommand(cli));
+}
+
+function installCommand(cli: Cli): CommandUnknownOpts {
+  return new Command("install")
     .description("install this program as a witness server, and start it")
     .option("--listen <address>", "PORT or HOST:PORT to listen on, written to its settings file")
+    .option("--ticket", "also create a ticket for one cluster, as pentad witness ticket does")
     .option("--dry-run", "list what would be written")
     .option(
       "--root <directory>",
@@ -55,12 +65,17 @@ export function witnessServerCommand(cli: Cli): CommandUnknownOpts {
       rootFolder,
       "",
     )
-    .action(async ({ listen, dryRun = false, root }) => {
+    .action(async ({ listen, ticket = false, dryRun = false, root }) => {
+      if (ticket && (dryRun || root !== "" || cli.print.format === "json")) {
+        const why = "--ticket cannot be used with --dry-run, --root or --json; afterwards, run " +
+          "pentad witness ticket";
+        throw new ProblemError("cli.usage", why);
+      }
       const { installWitness } = await import("../witness/install.ts");
-      await installWitness(cli, { listen, dryRun, root });
+      const isServing = await installWitness(cli, { listen, dryRun, root });
+      if (ticket) {
+        const { newTicket } = await import("../witness/volumes.ts");
+        newTicket(cli, { given: undefined, minutes: MINUTES_DEFAULT, state: undefined });
+      } else if (isServing) cli.print.note("next: pentad witness ticket");
     });
-  return new Command("witness").description(
-    "use this host as the witness (third vote) of other clusters",
-  )
-    .addCommand(serve).addCommand(ticket).addCommand(list).addCommand(remove).addCommand(install);
 }

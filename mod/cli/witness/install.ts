@@ -28,9 +28,9 @@ export interface WitnessInstallOptions {
 
 /**
  * Installs the witness server. Safe to run again after a completed or interrupted installation.
- * Running it from a newer version of pentad upgrades the server.
+ * Running it from a newer version of pentad upgrades the server. Returns true if it is running.
  */
-export async function installWitness(cli: Cli, ask: WitnessInstallOptions): Promise<void> {
+export async function installWitness(cli: Cli, ask: WitnessInstallOptions): Promise<boolean> {
   const { root, listen, dryRun } = ask;
   refuseMember(root);
   const { file } = cli.wiring;
@@ -56,11 +56,12 @@ export async function installWitness(cli: Cli, ask: WitnessInstallOptions): Prom
   for (const note of settings?.notes ?? []) cli.print.note(note);
   if (dryRun) {
     cli.exit = missing.length === 0 ? EXIT.ok : EXIT.changes;
-    return;
+    return false;
   }
   const failure = await startWitness(root);
   if (failure === "") {
-    return cli.print.note("systemd is not running here: start pentad witness serve yourself");
+    cli.print.note("systemd is not running here: start pentad witness serve yourself");
+    return false;
   }
   if (failure !== null) throw new ProblemError("witness.no-server", failure);
   if (!await isServing(witnessSettings({}).state, SERVING_MS)) {
@@ -70,7 +71,7 @@ export async function installWitness(cli: Cli, ask: WitnessInstallOptions): Prom
     throw new ProblemError("witness.no-server", why);
   }
   cli.print.note("the witness server is running; see systemctl status pentad-witness");
-  cli.print.note("next: pentad witness ticket");
+  return true;
 }
 
 /**

@@ -135,7 +135,7 @@ function controlOf({ version, machine }: PackageParts, kilobytes: number): strin
     `Installed-Size: ${kilobytes}`,
     "Depends: libc6 (>= 2.31), libgcc-s1, init-system-helpers (>= 1.58)",
     "Recommends: openssh-client, openssh-server, rsync",
-    "Suggests: fence-agents, qemu-system-x86, resource-agents",
+    "Suggests: drbd-utils, fence-agents, qemu-system-x86, resource-agents",
     `Description: ${SUMMARY}`,
     ...DESCRIPTION.map((line) => ` ${line}`),
     "",

@@ -47,6 +47,7 @@ Deno.test("a usage error exits with 2, with one suggestion if there is a close m
     [["join", "a b"], /is not in the form \[root@\]HOST/],
     [["join", "h:99999"], /is not in the form \[root@\]HOST/],
     [["join", "h", "--ticket", "t"], /omit HOST/],
+    [["witness", "install", "--ticket", "--dry-run"], /--ticket cannot be used with/],
     [["status", "--socket", ""], /socket path is empty/],
   ];
   for (const [args, why] of table) refused(await cli(args), "cli.usage", why);

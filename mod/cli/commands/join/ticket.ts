@@ -5,7 +5,7 @@ import type { Cli } from "../../cli.ts";
 import { wholeNumber } from "../../options.ts";
 
 const MINUTES_MAX = 24 * 60;
-const MINUTES_DEFAULT = 30;
+export const MINUTES_DEFAULT = 30;
 
 /** A ticket as the API returns it. */
 interface Shown {
