@@ -56,6 +56,8 @@ export const WAITING = [
   "members/records",
   "members/upgrade_all",
   "databases/cluster",
+  "databases/accidents",
+  "databases/protect",
 ].map((name) => `tests/daemon/${name}_test.ts`);
 
 /** The step that builds the executable for the others. */
