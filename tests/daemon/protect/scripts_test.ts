@@ -135,6 +135,16 @@ with open("${DATA}/mapped", "r+b") as file, mmap.mmap(file.fileno(), 0) as page:
   assert.equal(await host.must(`cat ${COPY}/mapped ${COPY}/dated`), "new\nnew\n");
 });
 
+test("the last copy finds directories that have changed places", async (host) => {
+  await host.must(`cd "${DATA}"; mkdir live next; echo old > live/page; echo new > next/page
+    touch -d @1000 */page`);
+  await host.toDisk("live");
+  // As if the files had been there for an hour before that copy.
+  await host.must(`touch -d '1 hour' ${DISK}/.copied/1; cd "${DATA}"; mv live old; mv next live`);
+  assert.equal((await host.toDisk("last")).code, 0);
+  assert.equal(await host.must(`cat ${COPY}/live/page ${COPY}/old/page`), "new\nold\n");
+});
+
 test("no file of an interrupted copy is trusted", async (host) => {
   await host.must(`echo good > "${DATA}/file"`);
   await host.toDisk("live");

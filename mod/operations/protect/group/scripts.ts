@@ -12,7 +12,8 @@ shift`;
  *
  * rsync skips a file with the same size and modification time, which misses a program that restores
  * that time or writes through a mapping. So whatever has changed its status since the previous pass
- * began is copied in any case. The first `sync` makes each mapped page report its next change. After
+ * began is copied in any case. So is a path that leads to another inode now, as after the renaming of
+ * a directory; STAMP lists them. The first `sync` makes each mapped page report its next change. After
  * an interrupted pass, which may have been a power cut, no copied file is trusted.
  *
  * While the service runs, a file may vanish (24), or do so while its attributes are read (23).
@@ -26,12 +27,15 @@ export const COPY = String.raw`transfer() {
   done
   exit 1
 }
+files() { folder=$1; shift; find "$folder" -xdev -ignore_readdir_race -type f "$@"; }
 copy() {
   [ ! -e "$3.next" ] || rm -f -- "$3"
+  files "$1" -printf '%i %P\0' | sort -z > "$3.next"
   touch -d '2 seconds ago' -- "$3.next"
   sync -f -- "$3.next" "$1"
   if [ -e "$3" ]; then
-    find "$1" -xdev -ignore_readdir_race -type f -cnewer "$3" -printf '%P\0' > "$3.list"
+    files "$1" -cnewer "$3" -printf '%P\0' > "$3.list"
+    comm -z -13 -- "$3" "$3.next" | cut -z -d ' ' -f 2- >> "$3.list"
     [ ! -s "$3.list" ] ||
       transfer --ignore-times --from0 --files-from="$3.list" --ignore-missing-args "$1/" "$2/"
     rm -- "$3.list"
