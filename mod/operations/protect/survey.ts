@@ -66,8 +66,9 @@ export function* survey(
   if (node !== plan.source && node !== plan.standby) {
     return { facts: { units, directories: [], volume: null }, lacks: [] };
   }
-  const lacks = [...yield* packageLacks(plan, needs)];
-  if (node === plan.standby) lacks.push(...yield* accountLacks(needs));
+  // Accounts come first, because a package would create them with IDs of its own choice.
+  const lacks = node === plan.standby ? [...yield* accountLacks(needs)] : [];
+  lacks.push(...yield* packageLacks(plan, needs));
   const directories: string[] = [];
   for (const directory of plan.service.directories) {
     const found = yield* inspectDirectory(directory);

@@ -10,6 +10,8 @@ import { type Directory, type Plan } from "../plan.ts";
 import { DONE, type TaskStep } from "../task.ts";
 
 const SLUG_MAX = 24;
+/** A check starts dozens of processes, and only finds out whether somebody has unmounted it. */
+const MONITOR_S = "60";
 
 export interface Member {
   readonly id: string;
@@ -59,7 +61,7 @@ export function mountsOf(plan: Plan): readonly Member[] {
 export function fileSystem(parameters: Readonly<Record<string, string>>): PropertyChange {
   const words = Object.entries({ ...parameters, force_unmount: "safe" })
     .map(([key, value]) => `${key}=${shellWord(value)}`);
-  return { agent: "heartbeat:Filesystem", params: words.join(" ") };
+  return { agent: "heartbeat:Filesystem", params: words.join(" "), monitor_interval: MONITOR_S };
 }
 
 /** The members of a group, or the resource itself; empty if neither is defined. */
