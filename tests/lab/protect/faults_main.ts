@@ -1,23 +1,52 @@
 /**
- * `deno run -A tests/lab/protect/faults_main.ts`: `pentad protect` on real hosts is refused,
- * cancelled, fails, and loses power in the pause. The service runs on h2, the second node by name.
+ * `deno run -A tests/lab/protect/faults_main.ts [FAULT…]`: `pentad protect` on real hosts is refused,
+ * fails, is cancelled in each task, and loses power. The service runs on h2, the second node by name.
+ * PENTAD_LAB_TASKS, a regular expression, selects the tasks to interrupt.
  *
  * @module
  */
 import assert from "node:assert/strict";
 import { EXIT } from "../../../mod/base/problem/exit.ts";
+import { operationPath } from "../../../mod/operations/journal.ts";
 import { until } from "../../../scripts/lab/shell.ts";
+import { pause } from "../../support/local_cluster.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
 import { Client } from "./case.ts";
 import { NGINX, SITE } from "./nginx.ts";
 import { Site } from "./site.ts";
 
-const WORDS = `protect nginx --data /var/www --data '/srv/my files' ${NGINX.options}`;
-const PROTECT = `pentad ${WORDS} --address ${NGINX.address}/24`;
+const WORDS = `protect nginx --data /var/www --data '/srv/my files' ${NGINX.options} --yes`;
+const PROTECT = `${WORDS} --address ${NGINX.address}/24`;
 const DROP_IN = "/etc/systemd/system/nginx.service.d/lab.conf";
+const VOLUME = "/var/lib/pentad-disks/nginx.img";
 const AS_BEFORE = `systemctl is-enabled nginx; systemctl is-active nginx
 test ! -e /var/www.before-pentad; test -d /var/www/html; test ! -e /etc/drbd.d/nginx.res`;
-const UNTIL_PAUSE = "until [ -e /var/www.before-pentad ]; do sleep 0.2; done";
+const MINE = "grep -q mine '/srv/my files/a'";
+const CHOSEN = new RegExp(Deno.env.get("PENTAD_LAB_TASKS") ?? "");
+const LOOK_MS = 100;
+
+/** Those that take long enough to be met. */
+const PROTECT_TASKS = [
+  "creating the disk",
+  "starting the disk",
+  "creating the file system",
+  "mounting the disk",
+  "copying the files",
+  "stopping the service on h1",
+  "setting the originals aside on h1",
+  "copying what has changed",
+  "stopping the service on h2",
+  "setting the originals aside on h2",
+  "copying the last changes",
+  "starting the resources",
+];
+const UNPROTECT_TASKS = [
+  "copying the files",
+  "stopping the resources",
+  "copying the last changes",
+  "putting the files in place",
+  "starting the service on h2",
+];
 
 const site = await Site.make();
 const [standby, source] = site.nodes;
@@ -28,27 +57,84 @@ async function onBoth(script: string): Promise<void> {
   await Promise.all(site.nodes.map((node) => site.run(node, script)));
 }
 
-function untilEnded(): Promise<void> {
-  return until("the operation ends", 2 * BEGIN_SECONDS, async () => {
-    await new Promise((resolve) => setTimeout(resolve, 1000));
-    const { operations } = await standby.ask("GET", "/v1/operations");
-    return !["running", "undoing"].includes(operations.at(-1).status);
+async function lastOperation(): Promise<{ id: string; status: string } | undefined> {
+  return (await standby.ask("GET", "/v1/operations")).operations.at(-1);
+}
+
+/** Starts a command on the source. Returns the ID of its operation. */
+async function begin(words: string): Promise<string> {
+  const former = (await lastOperation())?.id;
+  await source.host.must(
+    `env --default-signal=INT /lab/pentad.sh ${words} < /dev/null > /tmp/said 2>&1 &
+    echo $! > /tmp/pid`,
+  );
+  let id = former;
+  await until("the operation begins", BEGIN_SECONDS, async () => {
+    await pause(LOOK_MS);
+    id = (await lastOperation())?.id;
+    return id !== former;
   });
+  return id as string;
 }
 
-async function refusal(): Promise<void> {
-  const taken = site.lab.network.address("h3", 1);
-  const { code, err } = await site.try(source, `pentad ${WORDS} --address ${taken}/24 --dry-run`);
+/** Waits until the operation is in one of the tasks, and returns that; null once it has ended. */
+async function reach(id: string, tasks: readonly string[]): Promise<string | null> {
+  for (const end = performance.now() + 2000 * BEGIN_SECONDS; performance.now() < end;) {
+    const { status, state } = await standby.ask("GET", `/v1/config/${operationPath(id)}`);
+    if (status !== "running" && status !== "undoing") return null;
+    if (tasks.includes(state.position?.task)) return state.position.task;
+    await pause(tasks.length > 0 ? LOOK_MS : 10 * LOOK_MS);
+  }
+  throw new Error(`The operation ${id} does not end`);
+}
+
+async function outcome(id: string): Promise<string> {
+  await reach(id, []);
+  return (await standby.ask("GET", `/v1/operations/${id}`)).status;
+}
+
+async function mustFail(words: string, why: RegExp): Promise<void> {
+  const { code, err } = await site.try(source, `pentad ${words}`);
   console.log(err);
-  assert.ok(code === EXIT.failed && err.includes(`uses ${taken}`));
+  assert.match(err, why);
+  assert.equal(code, EXIT.failed);
 }
 
-async function interruption(): Promise<void> {
-  const command = `/lab/pentad.sh ${WORDS} --address ${NGINX.address}/24 --yes`;
-  console.log((await site.try(source, `(${UNTIL_PAUSE}; kill -INT $$) & exec ${command}`)).err);
-  await untilEnded();
-  await onBoth(`${AS_BEFORE}; test ! -e /var/lib/pentad-disks/nginx.img`);
+async function mustBeAsBefore(): Promise<void> {
+  await onBoth(`${AS_BEFORE}; test ! -e ${VOLUME}`);
+  await site.run(source, MINE);
   await client.goOn(home);
+}
+
+/** Checks the plain service, and deletes what `unprotect` leaves for the user to delete. */
+async function tidyUp(): Promise<void> {
+  await client.goOn(home);
+  await site.run(source, `${MINE}; systemctl is-enabled nginx`);
+  await onBoth(`while [ -e /etc/drbd.d/nginx.res ]; do sleep 1; done; rm ${VOLUME}`);
+  await site.run(source, "rm -r /var/www.* /etc/nginx.* '/srv/my files'.*");
+  await site.run(standby, "mv -T /var/www.before-pentad /var/www; systemctl -q enable --now nginx");
+}
+
+async function refusals(): Promise<void> {
+  const taken = site.lab.network.address("h3", 1);
+  await mustFail(`${PROTECT} --data /`, /"\/" cannot move/);
+  await site.run(source, "mkdir /var/www/nested; mount -t tmpfs tmpfs /var/www/nested");
+  await mustFail(
+    `${WORDS} --address ${taken}/24 --size 100G`,
+    /mounted at \/var\/www\/nested[^]*h2: .*make room[^]*uses 10[^]*h1: .*make room/,
+  );
+  await site.run(source, "umount /var/www/nested; rmdir /var/www/nested");
+  await mustBeAsBefore();
+}
+
+/** The data outgrows the disk after the inspection. */
+async function fullDisk(): Promise<void> {
+  const id = await begin(PROTECT);
+  await site.run(source, "yes | head -c 20M > /var/www/large");
+  assert.equal(await outcome(id), "undone");
+  const said = "until grep -q ha.task-failed /tmp/said; do sleep 0.5; done; cat /tmp/said";
+  console.log((await site.run(source, `rm /var/www/large; ${said}`)).out);
+  await mustBeAsBefore();
 }
 
 async function failedStart(): Promise<void> {
@@ -56,35 +142,62 @@ async function failedStart(): Promise<void> {
   await onBoth(
     `mkdir -p $(dirname ${DROP_IN}); printf "${refuse}" > ${DROP_IN}; systemctl daemon-reload`,
   );
-  const { code, err } = await site.try(source, `${PROTECT} --yes`);
-  console.log(err);
-  assert.ok(code === EXIT.failed && err.includes("does not start"));
-  await until("the disk is down", BEGIN_SECONDS, async () => {
-    const results = await Promise.all(site.nodes.map((node) => site.try(node, AS_BEFORE)));
-    return results.every((each) => each.code === 0);
-  });
-  await onBoth(`rm ${DROP_IN} /var/lib/pentad-disks/nginx.img; systemctl daemon-reload; sync`);
-  await client.goOn(home);
+  await mustFail(PROTECT, /does not start/);
+  await onBoth(`while [ -e /etc/drbd.d/nginx.res ]; do sleep 1; done
+    rm ${DROP_IN} ${VOLUME}; systemctl daemon-reload`);
+  await mustBeAsBefore();
 }
 
-async function powerCut(): Promise<void> {
+async function interruptions(): Promise<void> {
+  for (const task of PROTECT_TASKS.filter((each) => CHOSEN.test(each))) {
+    const id = await begin(PROTECT);
+    const met = await reach(id, PROTECT_TASKS.slice(PROTECT_TASKS.indexOf(task)));
+    await source.host.must("kill -INT $(cat /tmp/pid)");
+    const undone = await reach(id, PROTECT_TASKS);
+    const status = await outcome(id);
+    console.log(`Ctrl-C in "${met}", then "${undone}": ${status}`);
+    if (status === "undone") await mustBeAsBefore();
+    else {
+      await client.goOn(NGINX.address);
+      await site.run(source, "pentad unprotect nginx --yes");
+      await tidyUp();
+    }
+  }
+}
+
+/** One operation loses the source in each of the tasks, and must still succeed. */
+async function cutInEach(words: string, all: readonly string[]): Promise<void> {
+  // nginx confirms an upload without flushing it.
   await source.host.must("sync");
-  const command = site.try(source, `${PROTECT} --yes`);
-  await source.host.must(UNTIL_PAUSE);
-  await source.host.cut();
-  await command;
+  const id = await begin(words);
+  let tasks = all.filter((each) => CHOSEN.test(each));
+  while (tasks.length > 0) {
+    const task = await reach(id, tasks);
+    if (task === null) break;
+    await source.host.cut();
+    const { state } = await standby.ask("GET", `/v1/config/${operationPath(id)}`);
+    console.log(`power cut in "${state?.position.task}"`);
+    tasks = tasks.slice(tasks.indexOf(task) + 1);
+    await source.boot();
+  }
+  assert.equal(await outcome(id), "done");
   await site.whole();
-  await untilEnded();
+}
+
+async function powerCuts(): Promise<void> {
+  await cutInEach(PROTECT, PROTECT_TASKS);
   await client.goOn(NGINX.address);
-  console.log((await site.run(source, `${PROTECT} --yes --prove`)).err);
-  await client.goOn(NGINX.address);
+  await site.untilProtected(source);
+  await site.run(source, `pentad ha relocate group:nginx ${source.name}; ${MINE}`);
+  await cutInEach("unprotect nginx --yes", UNPROTECT_TASKS);
+  await tidyUp();
 }
 
 try {
   await site.run(source, `${SITE}; mkdir '/srv/my files'; echo mine > '/srv/my files/a'`);
   await onBoth("systemctl --quiet enable --now nginx");
   await client.goOn(home);
-  for (const fault of [refusal, interruption, failedStart, powerCut]) {
+  for (const fault of [refusals, fullDisk, failedStart, interruptions, powerCuts]) {
     if (Deno.args.length > 0 && !Deno.args.includes(fault.name)) continue;
     await fault();
     console.log(`${fault.name}: all ${client.count} confirmed writes are there`);

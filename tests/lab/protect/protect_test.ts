@@ -1,7 +1,7 @@
 /**
  * Services as Debian installs them are protected with the command in docs/protect.md, lose their
- * host while a client uses them, and become plain services again. All cases share one pair, with
- * real systemd and DRBD. `--filter` selects cases.
+ * host while clients use them, and become plain services again. All cases share one pair, with real
+ * systemd and DRBD, and one power cut. Names after `--` select cases.
  */
 import assert from "node:assert/strict";
 import { labMissing } from "../../../scripts/lab/missing.ts";
@@ -13,85 +13,88 @@ import { NFS } from "./nfs.ts";
 import { NGINX } from "./nginx.ts";
 import { Site } from "./site.ts";
 
-const CASES: readonly Case[] = [NGINX, NFS];
+const ALL: readonly Case[] = [NGINX, NFS];
+const CHOSEN = ALL.filter(({ name }) => Deno.args.includes(name));
+const CASES = CHOSEN.length > 0 ? CHOSEN : ALL;
 
-const missing = labMissing() ?? programsMissing("drbdadm", "systemctl");
+const NAME = "services are protected with one command, survive a power cut, and are unprotected";
+const missing = labMissing() ?? programsMissing("drbdadm", "systemctl") ??
+  CASES.map((each) => each.missing).find((why) => why !== null) ?? null;
 
-let made: Promise<Site> | null = null;
-Deno.test.afterAll(async () => await (await made?.catch(() => null))?.close());
-
-for (const served of CASES) {
-  const name =
-    `${served.name} is protected with one command, survives a power cut, and is unprotected`;
-  Deno.test({
-    name,
-    ignore: isSkipped(name, missing ?? served.missing),
-    sanitizeOps: false,
-    sanitizeResources: false,
-    fn: async () => {
-      const site = await (made ??= Site.make());
-      try {
-        await play(site, served);
-      } catch (error) {
-        for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
-        throw error;
-      }
-    },
-  });
+interface Served {
+  readonly served: Case;
+  readonly client: Client;
 }
 
-async function play(site: Site, served: Case): Promise<void> {
-  const [first, second] = site.nodes;
-  const [firstAddress = "", secondAddress = ""] = site.nodes.map(({ name }) =>
-    site.lab.network.address(name, 1)
-  );
-  const client = new Client(site, served);
+Deno.test({
+  name: NAME,
+  ignore: isSkipped(NAME, missing),
+  sanitizeOps: false,
+  sanitizeResources: false,
+  fn: async () => {
+    const site = await Site.make();
+    try {
+      await play(site);
+    } catch (error) {
+      for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
+      throw error;
+    } finally {
+      await site.close();
+    }
+  },
+});
+
+async function play(site: Site): Promise<void> {
+  const all = CASES.map((served) => ({ served, client: new Client(site, served) }));
   const step = stepper(site);
-  await step("the service runs with data", async () => {
-    await site.whole();
-    await served.install(site);
-    await client.goOn(firstAddress);
-  });
-  await step("it is protected", async () => {
-    const work = site.run(first, `${commandIn(served.heading, served)} ${served.options ?? ""}`);
-    const { out, err } =
-      await (served.writesDuringProtect ? client.writeDuring(firstAddress, work) : work);
-    console.log(err + out);
-    assert.match(out, /survives the loss of any one host/);
-    await client.goOn(served.address);
-  });
-  await step("its host loses power, and the client goes on", async () => {
-    await site.untilProtected(second);
-    await served.beforeCut?.(site, first);
-    await first.host.cut();
-    await second.until("h2 takes over", ({ resources }) => {
-      return resources.every(({ state, node }) => state === "started" && node === second.name);
-    }, BEGIN_SECONDS);
-    await client.goOn(served.address);
-    await served.check?.(site, second);
-  });
+  await step("the pair is formed", () => site.whole());
+  for (const each of all) await step(`${each.served.name} is protected`, () => protect(site, each));
+  await step("their host loses power, and the clients go on", () => takeOver(site, all));
   await step("the host returns", async () => {
     await site.whole();
-    await site.untilProtected(first);
+    await site.untilProtected(site.nodes[0]);
+    for (const { served, client } of all) await client.goOn(served.address);
+  });
+  for (const each of all) await step(`${each.served.name} is plain`, () => unprotect(site, each));
+  await site.nodes[1].until("nothing is left", ({ resources, disks = [] }) => {
+    return resources.length + disks.length === 0;
+  }, BEGIN_SECONDS);
+}
+
+async function protect(site: Site, { served, client }: Served): Promise<void> {
+  const [first] = site.nodes;
+  const home = site.lab.network.address(first.name, 1);
+  await served.install(site);
+  await client.goOn(home);
+  const work = site.run(first, `${commandIn(served.heading, served)} ${served.options ?? ""}`);
+  const { out, err } = await (served.writesDuringProtect ? client.writeDuring(home, work) : work);
+  console.log(err + out);
+  assert.match(out, /survives the loss of any one host/);
+  await client.goOn(served.address);
+}
+
+async function takeOver(site: Site, all: readonly Served[]): Promise<void> {
+  const [first, second] = site.nodes;
+  await site.untilProtected(second);
+  for (const { served } of all) await served.beforeCut?.(site, first);
+  await first.host.cut();
+  await second.until("h2 takes over", ({ resources }) => {
+    return resources.every(({ state, node }) => state === "started" && node === second.name);
+  }, BEGIN_SECONDS);
+  for (const { served, client } of all) {
     await client.goOn(served.address);
-  });
-  await step("it is a plain service again", async () => {
-    const command = commandIn("The way back", served).replace("nginx", served.name);
-    const work = site.run(first, command);
-    console.log(
-      (await (served.writesDuringProtect ? client.writeDuring(served.address, work) : work)).err,
-    );
-    await site.run(
-      second,
-      `systemctl is-enabled ${served.unit}; systemctl is-active ${served.unit}`,
-    );
-    await second.until("nothing is left", ({ resources, disks = [] }) => {
-      return resources.length + disks.length === 0;
-    }, BEGIN_SECONDS);
-    await client.goOn(secondAddress);
     await served.check?.(site, second);
-    await served.end?.(site);
-  });
+  }
+}
+
+async function unprotect(site: Site, { served, client }: Served): Promise<void> {
+  const [first, second] = site.nodes;
+  const { name, unit, address, writesDuringProtect } = served;
+  const work = site.run(first, commandIn("The way back", served).replace("nginx", name));
+  console.log((await (writesDuringProtect ? client.writeDuring(address, work) : work)).err);
+  await site.run(second, `systemctl is-enabled ${unit}; systemctl is-active ${unit}`);
+  await client.goOn(site.lab.network.address(second.name, 1));
+  await served.check?.(site, second);
   console.log(`${client.count} confirmed writes are there`);
 }
 
