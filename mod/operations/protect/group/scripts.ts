@@ -27,7 +27,7 @@ export const COPY = String.raw`transfer() {
   done
   exit 1
 }
-files() { folder=$1; shift; find "$folder" -xdev -ignore_readdir_race -type f "$@"; }
+files() (folder=$1; shift; find "$folder" -xdev -ignore_readdir_race -type f "$@")
 copy() {
   [ ! -e "$3.next" ] || rm -f -- "$3"
   files "$1" -printf '%i %P\0' | sort -z > "$3.next"
