@@ -46,6 +46,7 @@ const PRINT_PROJECT = {
 /**
  * Shell functions for the engine in `$engine`. `need` fails unless each line of its argument exists,
  * `compose` runs the engine's compose program, and `project` prints its `config` as JSON.
+ * docker-compose 1.29 answers an option that it does not know with its help, and exits with 0.
  */
 export const COMPOSE_FUNCTIONS = `
 need() {
@@ -59,7 +60,9 @@ compose() {
   else "\${engine##*/}-compose" "$@"; fi
 }
 project() {
-  compose "$@" config --format json 2>/dev/null && return
+  if text=$(compose "$@" config --format json 2>/dev/null); then
+    case $text in *'{'*) printf '%s\\n' "$text"; return ;; esac
+  fi
   python=$(for each in "$engine-compose" podman-compose; do
     head -c 200 "$(command -v "$each")" 2>/dev/null | sed -n '1s/^#!\\(.*python\\)/\\1/p'
   done | head -n 1)
