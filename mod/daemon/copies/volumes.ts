@@ -122,7 +122,8 @@ function tooFull(where: string, room: number, bytes: number): string {
  * other uses.
  */
 async function roomFor(folder: string): Promise<number> {
-  const above = await pathExists(folder) ? folder : "/var/lib";
+  let above = folder;
+  while (above !== "/" && !await pathExists(above)) above = above.replace(/[^/]*\/?$/, "");
   const { availableBytes = 0, bytes = 0 } = await offThread(above, capacity) ?? {};
   return availableBytes - SPARE * bytes;
 }
