@@ -18,6 +18,7 @@ const missing = await systemdHostMissing() ?? programsMissing("nginx", AGENT);
 const DATA = "/srv/it's my site";
 const PREPARE = `mkdir -p "$1" /etc/systemd/system/nginx.service.d
 printf '[Service]\\nNice=1\\n' > /etc/systemd/system/nginx.service.d/nice.conf
+mkdir -p /srv/uploads "$1/v2"; ln -s /srv/uploads "$1/"; ln -s v2 "$1/current"; ln -s loop "$1/loop"
 useradd --uid 4321 shop
 systemctl --quiet enable --now nginx`;
 const STANDBY = { status: { node: { name: "nodeB" } } } as Cluster;
@@ -51,6 +52,10 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async () => {
   try {
     await host.must("sh", "-euc", PREPARE, "sh", DATA);
     const found = await inspected(host);
+    assert.match(
+      UNIT_RECIPE.describe?.(found).join() ?? "",
+      /^a link leads to \/srv\/uploads,[^,]*$/,
+    );
     const needs = await take(host, needsOf(found, ["user 4321", "user 33", "group 98765"]));
     // From here on, the host plays a standby that differs.
     await host.must(

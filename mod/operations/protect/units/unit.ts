@@ -16,6 +16,7 @@ import {
   differingFiles,
   existingDirectories,
   filesOf,
+  linkedElsewhere,
   linkTargets,
   listed,
   mustRun,
@@ -27,6 +28,8 @@ import {
 interface Details {
   /** What the service needs besides its packages and directories; the standby must have the same. */
   readonly files: Checksums;
+  /** Directories that links lead to, but that stay on the source. */
+  readonly linked: readonly string[];
 }
 
 /** Without these, a standby could not be reached, or could not take over. */
@@ -46,10 +49,14 @@ export const UNIT_RECIPE = recipe<Details>({
     if (node === source || (!isInstalled && !isOwnUnit)) return [];
     return yield* differingFiles(service.details.files, source);
   },
-  describe: ({ service }) =>
-    service.directories.some(({ role }) => role === "data")
+  describe: ({ service }) => [
+    ...service.directories.some(({ role }) => role === "data")
       ? []
       : ["no data moves with it: whatever it writes stays on one host (see --data)"],
+    ...service.details.linked.map((path) =>
+      `a link leads to ${path}, which does not move with it (see --data)`
+    ),
+  ],
   protect: (plan) =>
     protectAsGroup(plan, {
       prepare: leaveBootElsewhere(plan),
@@ -89,7 +96,7 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
     packages: [...new Set(packages.values())].toSorted(),
     users: shown("DynamicUser").includes("yes") ? [] : shown("User"),
     directories,
-    details: { files },
+    details: { files, linked: yield* linkedElsewhere(directories.map(({ path }) => path)) },
   };
 }
 

@@ -14,6 +14,7 @@ export type Checksums = Readonly<Record<string, string>>;
 export type Shown = (property: string) => readonly string[];
 
 const FILES_MAX = 200;
+const LINKED_MAX = 5;
 const SHOW = `systemctl show -- "$1"`;
 const DIRECTORIES = `for path; do [ ! -d "$path" ] || echo "$path"; done`;
 
@@ -22,6 +23,9 @@ const OWNERS = `dpkg-query --search -- "$@" 2> /dev/null || :`;
 
 /** Prints the files that the links in some directories lead to. */
 const TARGETS = `find "$@" -xdev -type l -xtype f -exec realpath -- {} +`;
+
+/** The same for links to directories. A loop of links is no reason to fail. */
+const LINKED = `find "$@" -xdev -type l -xtype d -exec realpath -- {} + 2> /dev/null | sort -u`;
 
 const CHECKSUMS = `for path; do
   [ ! -f "$path" ] || printf '%s %s\\n' "$(sha256sum < "$path" | cut -c -64)" "$path"
@@ -71,6 +75,15 @@ export function* existingDirectories(paths: readonly string[]): Asking<readonly 
 
 export function* linkTargets(directories: readonly string[]): Asking<readonly string[]> {
   return directories.length === 0 ? [] : yield* lookForLines(TARGETS, ...directories);
+}
+
+/** The directories that links in these lead to, unless they are among them or belong to the system. */
+export function* linkedElsewhere(directories: readonly string[]): Asking<readonly string[]> {
+  if (directories.length === 0) return [];
+  const real = yield* lookForLines('realpath -m -- "$@"', ...directories);
+  return (yield* lookForLines(LINKED, ...real))
+    .filter((path) => ![...real, "/usr", "/run"].some((folder) => isWithin(path, folder)))
+    .slice(0, LINKED_MAX);
 }
 
 /** Returns the package of each file that has one, by path. */
