@@ -12,6 +12,7 @@ import { VERSION } from "./schema.ts";
 import { Secrets } from "./secrets.ts";
 import { STORAGE_KINDS, storedIn } from "./storage.ts";
 import type { Ground } from "../operation.ts";
+import { PROTECTED_FILE } from "../protect/record.ts";
 
 export interface Exported {
   readonly file: Readonly<Record<string, unknown>>;
@@ -99,6 +100,11 @@ function warningsOf({ files }: Ground, { resources, rules }: Current): string[] 
   });
   if (files.text(GROUPS_FILE).trim() !== "") {
     warnings.push(`the groups of nodes in ${GROUPS_FILE} are left out`);
+  }
+  if (files.text(PROTECTED_FILE) !== "") {
+    warnings.push(
+      "what pentad protect has done on the hosts is left out; in a new cluster, run it again",
+    );
   }
   return warnings;
 }

@@ -1,8 +1,10 @@
 /** Checks and measures the directories that go onto a replicated disk. Pure. @module */
-import { FILES_FOLDER } from "../../base/cluster/disk_place.ts";
+import { FILES_FOLDER, isToBeMade } from "../../base/cluster/disk_place.ts";
 import { formatBytes, parseSize } from "../../base/size.ts";
 import { shellWord } from "../../base/text/shell_word.ts";
 import type { Asking } from "../calls.ts";
+import { placeOf } from "../disks/new_disk.ts";
+import { usage } from "../disks/stored.ts";
 import type { Lack } from "./host_calls.ts";
 import { type Directory, type DiskPlan, originalOf, type Plan, type Service } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
@@ -82,7 +84,11 @@ function mustBeMountable(path: string): void {
 
 /** Throws if a directory overlaps with one of another protected service. */
 export function mustBeApart({ directories }: Service, others: readonly Plan[]): void {
-  for (const { service } of others) {
+  for (const { service, hosts } of others) {
+    for (const { volume } of Object.values(hosts)) {
+      const own = directories.find(({ path }) => volume !== null && isWithin(volume, path));
+      if (own !== undefined) throw cannotProtect(`"${own.path}" holds the disk of ${service.name}`);
+    }
     for (const { path: taken } of service.directories) {
       const own = directories.find(({ path }) => isWithin(path, taken) || isWithin(taken, path));
       if (own === undefined) continue;
@@ -92,6 +98,17 @@ export function mustBeApart({ directories }: Service, others: readonly Plan[]): 
       );
     }
   }
+}
+
+/** Throws unless each host can create the disk in `place`, and keeps that when a service moves. */
+export function* mustStay(place: string, services: readonly Service[]): Asking<void> {
+  if (!isToBeMade(placeOf(place, true))) throw usage("--place takes a volume group or a directory");
+  if (!place.startsWith("/")) return;
+  const [real = place] = yield* lookForLines('realpath -m -- "$1"', place);
+  const moving = services.flatMap(({ directories }) => directories.map(({ path }) => path))
+    .find((path) => isWithin(real, path));
+  if (moving === undefined) return;
+  throw cannotProtect(`the disk cannot be inside "${moving}", which moves; choose another --place`);
 }
 
 export interface Measured {
@@ -132,7 +149,7 @@ export function* inspectDirectory(
   const lacks = found.flatMap((line): Lack[] => {
     const mount = /^mount (.*)/.exec(line)?.[1];
     if (mount === path) {
-      const remedy = "unmount it and remove it from /etc/fstab, or protect a directory inside it";
+      const remedy = "name the directories inside it instead, or unmount it if it holds no data";
       return [{ what: `${path} is a mount point`, remedy }];
     }
     if (mount !== undefined) {

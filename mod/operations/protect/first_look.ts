@@ -7,7 +7,7 @@ import type { Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { membersOf, mustBeMembers, usage } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
-import { measure, mustBeApart, resolveDirectories } from "./directories.ts";
+import { measure, mustBeApart, mustStay, resolveDirectories } from "./directories.ts";
 import type { Plan, ProtectRequest } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeFor } from "./recipes.ts";
@@ -33,6 +33,9 @@ export function* firstLook(
   }
   const service = { ...found, directories: yield* resolveDirectories(found.directories) };
   mustBeApart(service, others);
+  if (request.place !== undefined) {
+    yield* mustStay(request.place, [service, ...others.map((each) => each.service)]);
+  }
   const { disk, owners } = yield* measure(service, request.size);
   const plan = { recipe: recipe.name, request, service, address, source, standby, hosts: {}, disk };
   return { plan, needs: yield* needsOf(plan, owners) };

@@ -8,6 +8,8 @@ export interface ProtectRequest {
   readonly config: readonly string[];
   readonly address?: string | undefined;
   readonly size?: string | undefined;
+  /** The volume group or directory in which each host creates the disk. */
+  readonly place?: string | undefined;
   readonly standby?: string | undefined;
 }
 

@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Asking } from "../calls.ts";
+import { placeText } from "../disks/definition.ts";
 import { diskName, membersOf, nodeName } from "../disks/stored.ts";
 import {
   type Advance,
@@ -71,6 +72,9 @@ export const PROTECT = operation({
       config: paths.meta({ description: "Directories with more of its configuration" }),
       address: z.string().max(64).optional().meta({ description: "Such as 192.0.2.10/24" }),
       size: z.string().max(64).optional().meta({ description: "Default: twice the data" }),
+      place: placeText().optional().meta({
+        description: "A volume group or directory for the disk",
+      }),
       standby: nodeName().optional().meta({ description: "Needed with more than two nodes" }),
       plan_only: z.boolean().optional().meta({
         description: "End with the plan. Unlike dry_run, this inspects the other hosts too",

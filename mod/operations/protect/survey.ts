@@ -3,6 +3,7 @@ import { ANYWHERE } from "../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { shellWord } from "../../base/text/shell_word.ts";
 import { ask, type Asking } from "../calls.ts";
+import { placeOf } from "../disks/new_disk.ts";
 import { inspectDirectory } from "./directories.ts";
 import type { Lack } from "./host_calls.ts";
 import { type HostFacts, type Plan, type UnitFacts } from "./plan.ts";
@@ -158,16 +159,20 @@ function* accountLacks({ accounts }: Needs): Asking<readonly Lack[]> {
 }
 
 /** Returns the path of the volume that this host would create, or why it cannot. */
-function* volumeOf({ disk, service: { name } }: Plan): Asking<string | Lack | null> {
+function* volumeOf({ disk, request, service: { name } }: Plan): Asking<string | Lack | null> {
   if (disk === null) return null;
   try {
-    return yield* ask("planVolume", { name, from: ANYWHERE, size: disk.size });
+    return yield* ask("planVolume", {
+      name,
+      from: placeOf(request.place ?? ANYWHERE, true),
+      size: disk.size,
+    });
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error;
     const what = error.problem.why.replace(/^\S+: /, "");
     const [, found, path] = /^("(.+)" exists.*): delete it first$/.exec(what) ?? [];
     if (found === undefined || path === undefined) {
-      return { what, remedy: "make room, or choose a smaller disk with --size" };
+      return { what, remedy: "make room, or choose another --size or --place" };
     }
     return { what: found, remedy: `run ${deleteCommand(path)}, or choose another --name` };
   }

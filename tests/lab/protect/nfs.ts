@@ -34,7 +34,7 @@ export const NFS: Case = {
   name: "nfs-server",
   heading: "An NFS server",
   address: ADDRESS,
-  options: "--size 16M",
+  options: "--size 16M --place /disk/volumes",
   missing: programsMissing("exportfs", "mount.nfs4"),
   unit: "nfs-server",
   writesDuringProtect: false,

@@ -88,6 +88,12 @@ const REFUSALS: readonly Refusal[] = [
   ["a disk that is too small", "ha.cannot-protect", /do not fit on a disk of 4 MiB/, () => {}, {
     size: "4M",
   }],
+  ["a disk inside the data", "ha.cannot-protect", /inside "\/var\/www"/, () => {}, {
+    place: "/var/www/disks",
+  }],
+  ["a device as the place", "cli.usage", /volume group or a directory/, () => {}, {
+    place: "/dev/sdb",
+  }],
   [
     "a service that is stopped here",
     "ha.cannot-protect",
@@ -150,6 +156,8 @@ Deno.test("protect does what it has planned, and the same request again changes 
   assert.match((await ended(pair, "/v1/protect", REQUEST)).notes.join(), /nothing changes/);
   assert.equal((await ended(pair, "/v1/protect", { ...REQUEST, data: [] })).code, "ha.exists");
   assert.deepEqual(pictureOf(node, world), after);
+  const { warnings } = await (await pair.nodeA.request("GET", "/v1/cluster-file")).json();
+  assert.match(warnings.join(), /pentad protect/);
 });
 
 Deno.test("a service that does not start on the disk runs as before, and the volumes stay", async () => {

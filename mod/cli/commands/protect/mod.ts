@@ -40,6 +40,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .option("--address <ip/prefix>", "an unused address that moves with the service")
     .option("--name <name>", "of the group and the disk; default: that of the service")
     .option("--size <size>", "of the replicated disk; default: twice the data, and at least 1G")
+    .option("--place <place>", "the volume group or directory in which each host creates that disk")
     .option("--standby <node>", "the node that takes over, if there are more than two")
     .option("--prove", "then move the service there and back")
     .option("--yes", YES_HELP)

@@ -107,7 +107,13 @@ function* createDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): Asking<T
   const { source, standby, service: { name } } = plan;
   const waiting = `waiting for ${source} and ${standby} to set up their copies`;
   if (!hasOwnDisk(plan, cluster)) {
-    const definition = { name, nodes: [source, standby], size: String(size), resource: false };
+    const definition = {
+      name,
+      nodes: [source, standby],
+      size: String(size),
+      from: plan.request.place,
+      resource: false,
+    };
     yield* beginDisk(definition, { ...cluster, note: () => {} });
     // Only the copy that the other one is filled from can be used at once.
     const disk = { ...diskIn(cluster.files, name), current: [source] };
