@@ -68,6 +68,18 @@ setting unix_socket_directories | tr , '\\n' | tr -d '"' | while read -r folder;
 done`;
 
 /**
+ * A follower refuses to start if one of these limits is below the value with which its log was written.
+ * Every server starts as a follower, so a lowered limit would stop the database on all nodes.
+ */
+const KEEP_LIMITS = `
+while read -r name least; do
+  [ -z "$name" ] || [ "$(setting "$name")" -ge "$least" ] || more="$more -c $name=$least"
+done <<END
+$(LC_ALL=C "$bin/pg_controldata" "$data" |
+  sed -n 's/_xact/_transaction/; s/^\\(max_[a-z_]*\\) setting:/\\1/p')
+END`;
+
+/**
  * Starts the server as a follower, even if it crashed as the writer: it then replays its log without
  * adding to it, so its position stays comparable. With the argument `detached`, it connects to no
  * writer and stays on its own timeline.
@@ -86,6 +98,7 @@ for file in "$data"/pg_wal/*.history; do
 done
 more="-c hot_standby=on -c fsync=on -c wal_retrieve_retry_interval=1s"
 [ "$(setting wal_keep_size 2>/dev/null)" != 0 ] || more="$more -c wal_keep_size=1GB"
+${KEEP_LIMITS}
 if [ "$1" = detached ]; then
   more="$more -c primary_conninfo= -c recovery_target_timeline=$((0x0$timeline))"
 fi
