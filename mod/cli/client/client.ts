@@ -42,7 +42,7 @@ const SOCKET_ORIGIN = "http://127.0.0.1";
  * Time limit for a read request. A read does not wait for other nodes, so a longer delay means that
  * the daemon is hung.
  */
-const READ_LIMIT_MS = 10_000;
+export const READ_LIMIT_MS = 10_000;
 
 /**
  * Idle timeout of a stream. An idle daemon sends a keepalive every 15 s; if three

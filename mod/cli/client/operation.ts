@@ -2,6 +2,7 @@
 import type { OperationDocument } from "../../api/operations/document.ts";
 import { EXIT, type ProblemCode, ProblemError, PROBLEMS } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
+import { READ_LIMIT_MS } from "./client.ts";
 import { isProblem } from "./config_change.ts";
 import { withOutlook } from "./outcome.ts";
 
@@ -171,7 +172,9 @@ async function poll<Result>(
     if (performance.now() - began > limitMs) throw new ProblemError("node.timeout", now.progress);
     const pauseMs = Math.min(PAUSE_MS.max, Math.max(PAUSE_MS.min, (performance.now() - began) / 8));
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
-    const { headers, bytes } = await cli.client.send("GET", `/v1/operations/${first.id}`);
+    // The operation itself may keep the host so busy that an answer takes longer than usual.
+    const ask = { limitMs: Math.max(cli.waitMs, READ_LIMIT_MS) };
+    const { headers, bytes } = await cli.client.send("GET", `/v1/operations/${first.id}`, ask);
     now = JSON.parse(new TextDecoder().decode(bytes));
     // Each step has its own time limit, but without a quorum no step is taken.
     if (headers.get("Pentad-Quorate") !== "false") quorateAt = performance.now();
