@@ -3,14 +3,15 @@ import { until } from "../../../scripts/lab/shell.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
 import { Namespaces } from "../../support/namespaces.ts";
 import { executable } from "../../support/pentad_command.ts";
+import { setUp } from "../../support/set_up.ts";
 import { type Ran, SystemdHost } from "../../support/systemd_host.ts";
 import { build } from "../built.ts";
 import { DEBIAN_SERVERS } from "./debian_servers.ts";
 
-export const NAMES = ["nodeA", "nodeB"] as const;
+const NAMES = ["nodeA", "nodeB"] as const;
 /** Only so that a hang ends with a clear message. */
 export const LIMIT_S = 300;
-const UNITS = DEBIAN_SERVERS.map(({ unit }) => unit.replace(/@.*/, ""));
+export const UNITS = DEBIAN_SERVERS.map(({ unit }) => unit.replace(/@.*/, ""));
 const CLIENT = NAMES.length;
 
 /** multi-user.target itself would also run this machine's init scripts. */
@@ -18,8 +19,24 @@ const BOOT = "systemctl start $(ls /etc/systemd/system/multi-user.target.wants)"
 /** What the packages' scripts do at the installation. These hosts begin without enabled units. */
 const INSTALL = `systemctl -q enable ${UNITS.join(" ")}\n${BOOT}`;
 
+/** Two hosts of a cluster, on which Debian's servers run. `at` is 0 or 1. */
+export interface Pair {
+  readonly names: readonly string[];
+  /** Returns an address in their network that no host has. */
+  spareAddress(number: number): string;
+  /** Runs a script that must succeed; returns its output. */
+  on(at: number, script: string): Promise<string>;
+  run(at: number, script: string): Promise<Ran>;
+  /** Runs a script on a third machine in the same network. */
+  onClient(script: string): Promise<Ran>;
+  until(at: number, what: string, isSo: (status: StatusDocument) => boolean): Promise<void>;
+  powerCut(at: number): Promise<void>;
+  boot(at: number): Promise<void>;
+}
+
 /** The caller must open and close it. */
-export class DebianPair {
+class DebianPair implements Pair {
+  readonly names = NAMES;
   readonly #given = Deno.makeTempDirSync({ prefix: "pentad-debian-pair-" });
   readonly #disks = Deno.makeTempDirSync({ prefix: "pentad-debian-pair-", dir: "/dev/shm" });
   readonly #hosts: SystemdHost[] = [];
@@ -56,7 +73,10 @@ export class DebianPair {
     await this.on(0, "pentad storage witness set /given/witness");
   }
 
-  /** Runs a script that must succeed; returns its output. */
+  spareAddress(number: number): string {
+    return this.network.address(200 + number);
+  }
+
   on(at: number, script: string): Promise<string> {
     return this.#host(at).must("sh", "-ec", script);
   }
@@ -65,7 +85,6 @@ export class DebianPair {
     return this.#host(at).run("sh", "-ec", script);
   }
 
-  /** Runs a script on a third machine in the same network. */
   async onClient(script: string): Promise<Ran> {
     const [program = "", ...prefix] = this.network.prefix(CLIENT);
     const args = [...prefix, "sh", "-ec", script];
@@ -110,5 +129,23 @@ export class DebianPair {
     const host = this.#hosts[at];
     if (host === undefined) throw new Error(`There is no host ${at}`);
     return host;
+  }
+}
+
+/** Runs `work` on a new pair, and prints the state of both hosts if it fails. */
+export async function withDebianPair(work: (pair: Pair) => Promise<void>): Promise<void> {
+  const pair = await DebianPair.make();
+  try {
+    await setUp(() => pair.open());
+    await work(pair);
+  } catch (error) {
+    const report =
+      "pentad status; pentad database list; journalctl -n 60; tail /run/pentad/databases/*";
+    for (const at of NAMES.keys()) {
+      console.log((await pair.run(at, `set +e; ${report}`).catch(() => null))?.out);
+    }
+    throw error;
+  } finally {
+    await pair.close();
   }
 }

@@ -24,9 +24,11 @@ export interface DebianServer {
   readonly secret: string;
   /** Succeeds if a client without a password gets in. */
   readonly intrude: string;
-  /** Changes two settings, and prints them as the running server has them. */
+  /** Changes settings, and prints them as the running server has them. */
   readonly edit: string;
   readonly edited: readonly [script: string, output: string];
+  /** Makes the writer drop the log that an absent follower needs; null if it keeps none anyway. */
+  readonly dropLog: string | null;
 }
 
 const AS_POSTGRES = "cd /; runuser -u postgres -- psql -XAtq -v ON_ERROR_STOP=1";
@@ -56,8 +58,14 @@ const ALL: readonly DebianServer[] = [
     secret: `cut -d : -f 5 /etc/postgresql/${VERSION}/main/pentad.pgpass`,
     intrude: `${PSQL} -c 'select 1' || ${BIN}/psql -XAtqw -h $host -U postgres -c 'select 1'`,
     edit: `pg_conftool ${VERSION} main set shared_buffers 24MB
+      pg_conftool ${VERSION} main set max_connections 50
       ${AS_POSTGRES} -c "alter system set work_mem to '7MB'"`,
     edited: [`${AS_POSTGRES} -c 'show shared_buffers' -c 'show work_mem'`, "24MB\n7MB"],
+    dropLog: `${AS_POSTGRES} -c 'create table filler ()' -c 'select pg_switch_wal()' \\
+        -c 'drop table filler' -c checkpoint
+      newest=$(${AS_POSTGRES} -c 'select pg_walfile_name(pg_current_wal_lsn())')
+      cd /var/lib/postgresql/${VERSION}/main/pg_wal
+      ls | grep -Ex '[0-9A-F]{24}' | sed "/$newest/,\\$d" | xargs rm`,
   },
   {
     name: "mariadb",
@@ -76,6 +84,9 @@ const ALL: readonly DebianServer[] = [
     edit:
       "printf '%s\\n' '[mysqld]' max_connections=77 wait_timeout=999 >/etc/mysql/conf.d/shop.cnf",
     edited: ["mariadb -BNe 'select @@max_connections, @@global.wait_timeout'", "77\t999"],
+    dropLog: `mariadb -e 'flush local binary logs'
+      purge='purge binary logs before now() + interval 1 day; show binary logs'
+      until [ "$(mariadb -BNe "$purge" | wc -l)" = 1 ]; do sleep 0.2; done`,
   },
   {
     name: "redis",
@@ -99,6 +110,7 @@ const ALL: readonly DebianServer[] = [
       done`,
       "999\n11",
     ],
+    dropLog: null,
   },
 ];
 

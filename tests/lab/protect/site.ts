@@ -21,10 +21,10 @@ export class Site {
     this.nodes = [new LabNode(lab, 1), new LabNode(lab, 2)];
   }
 
-  static async make(): Promise<Site> {
+  static async make(memory = MEMORY): Promise<Site> {
     const lab = await Lab.make({
       hosts: 3,
-      memory: MEMORY,
+      memory,
       diskBytes: DISK_BYTES,
       systemd: [1, 2],
     });
