@@ -21,6 +21,8 @@ installed() {
   dpkg-query -W -f '\${db:Status-Status} \${Package}\\n' "$@" 2>/dev/null | sed -n 's/^installed //p'
 }
 must_run() {
+  systemctl -q is-active "$1" || [ "$(systemctl is-enabled "$1")" != masked ] ||
+    refuse "$1 is masked on this host: see whether pentad database list has it already"
   systemctl -q is-active "$1" || refuse "$1 is not running on this host: run systemctl start $1"
 }
 flags() { for flag; do fact "$flag" ""; done; }
