@@ -2,7 +2,8 @@
  * `pentad protect` for each of Debian's database servers is refused, cancelled at each step, loses
  * power, and runs out of room, while a client writes. Too slow for CI.
  *
- * `deno run -A tests/daemon/databases/protect_faults_main.ts`; PENTAD_TEST_SERVERS selects servers.
+ * `deno run -A tests/daemon/databases/protect_faults_main.ts [FAULT...]`; PENTAD_TEST_SERVERS selects
+ * servers.
  */
 import assert from "node:assert/strict";
 import { until } from "../../../scripts/lab/shell.ts";
@@ -22,15 +23,29 @@ import {
   useAddress,
 } from "./protect_steps.ts";
 
-/** The beginnings of the names of the steps that are undone, and of those that are not. */
-const EARLY_STEPS = ["setting the empty server", "preparing the server", "taking the server over"];
-const [STARTING, COPYING] = ["starting the database", "copying the data"];
-const OPERATIONS = "/etc/pve/ha/operations";
+/** The steps after the first one on the standby. Each is a pattern for the beginning of a name. */
+const AFTER_CLEARING = "preparing|taking|adding|starting";
+/** The scripts of the steps that are undone flush at least so often. */
+const FLUSHES_MIN = 10;
 
-/** Returns a script that waits until the running operation has reached a step. */
-function untilStep(step: string): string {
-  return `until grep -qs '"progress": "${step}' $(grep -ls '"status": "running"' ${OPERATIONS}/*) /dev/null
-    do sleep 0.02; done`;
+/** The scripts flush after each change. This `sync` counts down, and then holds its script up. */
+const SYNC = `cat >/usr/local/sbin/sync <<'END'
+#!/bin/sh
+/bin/sync "$@" || exit
+[ -e /given/flushes ] || exit 0
+left=$(($(cat /given/flushes) - 1)); echo $left >/given/flushes
+[ $left != 0 ] || sleep 10
+END
+chmod +x /usr/local/sbin/sync`;
+
+/** Returns a script that is true while the running operation is at one of these steps. */
+function isAt(steps: string): string {
+  const running = `$(grep -ls '"status": "running"' /etc/pve/ha/operations/*)`;
+  return `grep -Eqs '"task": "(${steps})' ${running} /dev/null`;
+}
+
+function waitFor(condition: string): string {
+  return `until ${condition}; do sleep 0.05; done`;
 }
 
 /** Waits for the end of the last operation, and returns its status. */
@@ -44,37 +59,43 @@ async function outcome({ pair }: Application): Promise<string> {
   return status;
 }
 
-/** Runs a command on the first host, and presses Ctrl-C at a step. */
-async function interrupt(application: Application, block: string, step: string): Promise<string> {
-  const script = `(${untilStep(step)}; kill -INT $$) >/dev/null 2>&1 &
+/** Runs a command on the first host, presses Ctrl-C once `when` is true, and returns the outcome. */
+async function interrupt(application: Application, block: string, when: string): Promise<string> {
+  const script = `(${waitFor(when)}; kill -INT $$) >/dev/null 2>&1 &
     exec ${application.command(block)}`;
   let status = "";
   await whileWriting([application], async () => {
     const { err } = await application.pair.run(A, script);
+    assert.match(err, /interrupted/);
     status = await outcome(application);
-    console.log(`Ctrl-C at "${step}": ${err.trim().split("\n").at(-1)}; ${status}`);
+    console.log(`${err.trim().split("\n").at(-1)}: ${status}`);
   });
   return status;
 }
 
-async function cancelEarly(application: Application): Promise<void> {
+/** Presses Ctrl-C after each change to a host, until the database is starting and it is too late. */
+async function cancelEachStep(application: Application): Promise<void> {
+  const { pair } = application;
   const before = await stateOfHosts(application);
-  for (const step of EARLY_STEPS) {
-    assert.equal(await interrupt(application, PROTECT, step), "undone");
+  const when = `grep -qx 0 /given/flushes || ${isAt("starting")}`;
+  let flushes = 1;
+  for (;; flushes++) {
+    await pair.on(A, `echo ${flushes} >/given/flushes`);
+    if (await interrupt(application, PROTECT, when) === "done") break;
     assert.deepEqual(await stateOfHosts(application), before);
     await application.check();
   }
+  assert.ok(flushes > FLUSHES_MIN);
+  await pair.on(A, "rm /given/flushes");
+  await useAddress(application, A);
+  await untilProtectedOn(pair, A);
+  await unprotect(application, A);
 }
 
-/** Once the database is starting, the operation runs to its end. */
-async function cancelLate(application: Application): Promise<void> {
-  for (const step of [STARTING, COPYING]) {
-    assert.equal(await interrupt(application, PROTECT, step), "done");
-    await useAddress(application, A);
-    await untilProtectedOn(application.pair, A);
-    if (step === STARTING) await unprotect(application, A);
-  }
-  assert.equal(await interrupt(application, UNPROTECT, "stopping the database"), "undone");
+async function cancelCopyAndUnprotect(application: Application): Promise<void> {
+  assert.equal(await interrupt(application, PROTECT, isAt("copying")), "done");
+  await useAddress(application, A);
+  assert.equal(await interrupt(application, UNPROTECT, isAt("stopping")), "undone");
   await application.check();
   await untilProtectedOn(application.pair, A);
   await unprotect(application, A);
@@ -92,38 +113,38 @@ async function stoppedStandbyHasData(application: Application): Promise<void> {
 
 /** The standby's server is masked and has no data, so a small file system can take its place. */
 async function lackRoom(application: Application): Promise<void> {
-  const { pair, server: { data } } = application;
-  const resize = (size: string) => `mount -o remount,size=${size} ${data}`;
+  const { pair, server: { name, data } } = application;
   const owner = `uid=$(stat -c %u ${data}),gid=$(stat -c %g ${data}),mode=700`;
   await pair.on(B, `mount -t tmpfs -o size=64k,${owner} tmpfs ${data}`);
   assert.match(await refusal(application), /nodeB: \S+ has no room for \d+ MiB/);
   await application.check();
+  // The few records of Redis fit wherever its server starts.
+  if (name !== "redis") await loseRoom(application);
+  await pair.on(B, `umount ${data}`);
+}
 
-  // The room is gone only after the inspection.
+/** The room is gone after the inspection. The database serves, and gets its copy once it is back. */
+async function loseRoom(application: Application): Promise<void> {
+  const { pair, server: { data } } = application;
+  const resize = (size: string) => `mount -o remount,size=${size} ${data}`;
   await pair.on(B, resize("2g"));
   const [message] = await Promise.all([
-    refusal(application, "--wait 40"),
-    pair.on(
-      B,
-      `${untilStep(EARLY_STEPS[1] ?? "")}; ${resize("4k")}; head -c 4k /dev/zero >${data}/full`,
-    ),
+    refusal(application, "--wait 30"),
+    pair.on(B, `${waitFor(isAt(AFTER_CLEARING))}; ${resize("4m")}`),
   ]);
-  console.log(message.slice(message.indexOf("error")));
-  assert.match(message, /No space left|is full/);
-  await application.learnPassword(A);
-  application.local = null;
-  await application.check();
-  await pair.on(B, `rm -f ${data}/full; ${resize("2g")}`);
+  console.log(message);
+  assert.match(message, /nodeB: .*No space left/);
+  await useAddress(application, A);
+  await pair.on(B, resize("2g"));
   await untilProtectedOn(pair, A);
   await unprotect(application, A);
-  await pair.on(B, `umount ${data}`);
 }
 
 /** The host is between its own server and pentad's. */
 async function cutPower(application: Application): Promise<void> {
   const { pair } = application;
   const command = pair.run(A, application.command(PROTECT));
-  await pair.on(A, untilStep(EARLY_STEPS[2] ?? ""));
+  await pair.on(A, waitFor(isAt("taking|adding|starting")));
   await pair.powerCut(A);
   await command;
   await pair.boot(A);
@@ -138,13 +159,22 @@ async function prove(application: Application): Promise<void> {
   await unprotect(application, A);
 }
 
-const FAULTS = [stoppedStandbyHasData, cancelEarly, cancelLate, lackRoom, cutPower, prove];
+const FAULTS = [
+  stoppedStandbyHasData,
+  cancelEachStep,
+  cancelCopyAndUnprotect,
+  lackRoom,
+  cutPower,
+  prove,
+];
 
 await withDebianPair(async (pair) => {
+  for (const at of [A, B]) await pair.on(at, SYNC);
   for (const server of DEBIAN_SERVERS) {
     const application = new Application(pair, server);
     await application.install();
     for (const fault of FAULTS) {
+      if (Deno.args.length > 0 && !Deno.args.includes(fault.name)) continue;
       await fault(application);
       const count = application.confirmed.length;
       console.log(`${server.name}, ${fault.name}: all ${count} confirmed records are there`);

@@ -36,7 +36,7 @@ number=0
 while :; do
   number=$((number + 1))
   [ "$(write "$1" $number)" != yes ] || echo $number
-  sleep 0.1
+  sleep 0.25
 done`;
 }
 
