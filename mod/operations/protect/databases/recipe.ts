@@ -43,8 +43,11 @@ function* inspect(
   request: ProtectRequest,
   { now }: Cluster,
 ): Asking<Service<Facts>> {
-  if (request.data.length > 0 || request.config.length > 0 || request.size !== undefined) {
-    throw cannotProtect("a database replicates itself, so leave out --data, --config and --size");
+  const { data, config, size, place } = request;
+  if (data.length > 0 || config.length > 0 || size !== undefined || place !== undefined) {
+    throw cannotProtect(
+      "a database replicates itself, so leave out --data, --config, --size and --place",
+    );
   }
   const service = unitName(request.service);
   const script = `${scripts.INSPECTION}\n${engine.inspect}`;
