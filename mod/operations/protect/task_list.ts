@@ -3,7 +3,14 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { isThere } from "../../node/votes.ts";
 import type { Asking } from "../calls.ts";
 import { Draft } from "../draft.ts";
-import { type Cluster, type Stepping, UNDONE, type Wait, waitOrFail } from "../operation.ts";
+import {
+  type Cluster,
+  OverdueError,
+  type Stepping,
+  UNDONE,
+  type Wait,
+  waitOrFail,
+} from "../operation.ts";
 import { DONE, type Task, type TaskStep } from "./task.ts";
 
 /** How far a list has got. */
@@ -97,6 +104,8 @@ function* turnAround(
     if (!isPast) return moveTo(task, { mayHaveServed: true });
     const left = tasks.slice(at).map(({ name }) => name).join(", ");
     const why = `it is too late for that, and ${error.problem.why}; still to do: ${left}`;
+    // The runner would take any other timeout for a passing one, and repeat the task for ever.
+    if (error instanceof OverdueError) throw new OverdueError(why);
     throw new ProblemError(error.problem.code, why);
   }
 }

@@ -133,7 +133,7 @@ async function loseRoom(application: Application): Promise<void> {
     pair.on(B, `${waitFor(isAt(AFTER_CLEARING))}; ${resize("4m")}`),
   ]);
   console.log(message);
-  assert.match(message, /nodeB: .*No space left/);
+  assert.match(message, /nodeB has no copy yet: .*No space left/);
   await useAddress(application, A);
   await pair.on(B, resize("2g"));
   await untilProtectedOn(pair, A);

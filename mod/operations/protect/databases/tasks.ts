@@ -14,7 +14,7 @@ import { beginDatabase, startDatabase } from "../../databases/add.ts";
 import { dropDatabase, ownsAddress } from "../../databases/definition.ts";
 import { databaseIn, partsOf } from "../../databases/stored.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
-import { type Cluster, waitOrFail } from "../../operation.ts";
+import type { Cluster } from "../../operation.ts";
 import { isWanted, stopAll, untilStarted } from "../group/members.ts";
 import type { Plan } from "../plan.ts";
 import { DONE, type Task, type TaskStep } from "../task.ts";
@@ -73,7 +73,10 @@ function takeBack({ service: { name }, source }: Plan, cluster: Cluster): TaskSt
   return DONE;
 }
 
-/** A copy may take hours, so the time limit applies only while something is wrong. */
+/**
+ * A copy may take hours, so the time limit applies only while something is wrong. Nothing is left to
+ * do or undo then: the standby keeps trying, and the verdict says that the database is unprotected.
+ */
 function untilProtected({ service: { name } }: Plan, cluster: Cluster): TaskStep {
   const starting = untilStarted(cluster, resourcesOf(name, cluster));
   if ("wait" in starting) return starting;
@@ -82,7 +85,12 @@ function untilProtected({ service: { name } }: Plan, cluster: Cluster): TaskStep
   if (behind === undefined) return DONE;
   const isUp = cluster.status.nodes.some((node) => node.name === behind && isThere(node.state));
   const fault = isUp ? checks[behind] : "it is not online";
-  return fault ? waitOrFail(cluster, `${behind}: ${fault}`) : { wait: `waiting for ${behind}` };
+  if (!fault) return { wait: `waiting for ${behind}` };
+  if (!cluster.isOverdue) return { wait: `${behind}: ${fault}` };
+  cluster.note(
+    `${behind} has no copy yet: ${fault}; pentad keeps trying, see pentad database list`,
+  );
+  return DONE;
 }
 
 export function removeTasks(plan: Plan): readonly Task[] {
