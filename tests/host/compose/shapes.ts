@@ -11,21 +11,41 @@ export interface Shape {
   readonly running: number;
 }
 
-/** Builds `localhost/app:1`, and `localhost/db:1`, which declares a volume. `$1` tells versions apart. */
-export const BUILD_IMAGES = `cd "$(mktemp -d -p /var/lib)"; mkdir -p bin tmp proc etc seeded
-cp /bin/busybox bin; for each in sh sleep cat; do ln -s busybox bin/$each; done
+/**
+ * Builds `localhost/app:1`, and `localhost/db:1`, which declares a volume. `$1` tells versions apart.
+ * With `httpd`, a container answers `GET /cgi-bin/log?PATH=LINE`: it adds the line, if there is
+ * one, to the file `log` in that directory, and returns the file.
+ */
+export const BUILD_IMAGES = String.raw`cd "$(mktemp -d -p /var/lib)"
+mkdir -p bin tmp proc etc seeded cgi-bin
+cp /bin/busybox bin; for each in sh sleep cat sync httpd; do ln -s busybox bin/$each; done
 echo "$1" >version; echo seed >seeded/file; chown -R 472:472 seeded
+cat >cgi-bin/log <<'END'
+#!/bin/sh -e
+IFS==; set -- $QUERY_STRING
+[ -z "$2" ] || { echo "$2" >>"$1/log"; sync "$1/log" "$1"; }
+printf 'Content-Type: text/plain\r\n\r\n'; cat "$1/log"
+END
+chmod +x cgi-bin/log
 tar -cf ../image.tar .
 docker import ../image.tar localhost/app:1
 docker import --change 'VOLUME /declared' ../image.tar localhost/db:1`;
 
-const SERVE = `command: ["sh", "-c", "trap 'exit 0' TERM; sleep 9999 & wait"]`;
+/** What each service runs, unless it is a one-shot service. */
+export const IDLE = "sleep 9999";
+const SERVE = `command: ["sh", "-c", "trap 'exit 0' TERM; ${IDLE} & wait"]`;
+
+/** Makes the rendered file longer than one variable, and `inspect` longer than an operation's output. */
+const PADDING = Array.from({ length: 9 }, (_, at) => `P${at}: "\${PADDING}"`).join(", ");
 
 /** An application, its database and a migration; data in volumes of every sort. */
 const APPLICATION: Shape = {
   name: "application",
   files: {
-    "project/.env": "POLICY=unless-stopped\nSECRET='pa$$ \"word\": #1'\n",
+    "project/.env": `POLICY=unless-stopped
+SECRET='pa$$ "word": #1'
+PADDING=${"x".repeat(30_000)}
+`,
     "project/uploads/.keep": "",
     "project/compose.yaml": `services:
   web:
@@ -48,7 +68,7 @@ volumes:
 `,
     "project/compose.override.yaml": `services:
   web:
-    environment: {SECRET: "\${SECRET}"}
+    environment: {SECRET: "\${SECRET}", ${PADDING}}
 `,
   },
   up: "compose up -d",

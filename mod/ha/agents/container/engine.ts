@@ -79,12 +79,12 @@ project() {
 
 /**
  * The part of `container inspect` that {@link readContainers} needs. All of it would exceed the limit
- * on an operation's output at some twenty containers.
+ * on an operation's output at some twenty containers. A brace needs a space before an action.
  */
 const BRIEF = '[{"Name":{{json .Name}},"Image":{{json .Image}},"State":{' +
   '"Running":{{json .State.Running}},"ExitCode":{{json .State.ExitCode}}' +
   '{{if .State.Health}},"Health":{"Status":{{json .State.Health.Status}}}{{end}} },' +
-  '"HostConfig":{"RestartPolicy":{{json .HostConfig.RestartPolicy}} },"Config":{"Labels":{' +
+  '"HostConfig":{"RestartPolicy":{{json .HostConfig.RestartPolicy}} },"Config":{"Labels":{ ' +
   '{{range $key, $value := .Config.Labels}}{{if eq $key "pentad" ' +
   Object.values(LABELS).map((label) => `"${label}"`).join(" ") +
   '}}{{json $key}}:{{json $value}},{{end}}{{end}}"":""} },"Mounts":[{{range .Mounts}}' +
