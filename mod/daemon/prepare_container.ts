@@ -32,6 +32,7 @@ import {
   uncovered,
 } from "../ha/agents/container/mounts.ts";
 
+const OR_PROTECT = "or use pentad protect, which takes the file as it is";
 const LOOK_MS: Millis = 20_000;
 /** Time limit for fetching an image; shorter than the API's timeout for an unanswered request. */
 const FETCH_MS: Millis = 1_500_000;
@@ -100,7 +101,7 @@ async function placeFault(look: Look, action: ContainerAction): Promise<string |
   const containers = readContainers(await look.run(["list", filterOf(action)]));
   if ("why" in containers) return containers.why;
   const policy = restartFault(containers);
-  if (policy !== null) return policy;
+  if (policy !== null) return "compose" in runs ? `${policy}; ${OR_PROTECT}` : policy;
   if ("compose" in runs) {
     return await composeFault(look, runs.compose) ??
       await projectFault(look, action.name, runs.compose);
@@ -120,7 +121,7 @@ async function composeFault(look: Look, file: string): Promise<string | null> {
   return policy === undefined
     ? null
     : `"${file}" sets the restart policy "${policy}", so ${RESTARTS}; remove it, because pentad ` +
-      "itself restarts the containers, or use pentad protect, which takes the file as it is";
+      `itself restarts the containers, ${OR_PROTECT}`;
 }
 
 /** Returns why the data of a compose project would not follow it to another node. */
