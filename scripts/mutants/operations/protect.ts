@@ -32,4 +32,13 @@ export const PROTECT_MUTANTS: readonly Mutant[] = [
     only: "keep a file's size and time",
     seeds: 1,
   },
+  {
+    name: "protect: the last copy trusts a path that leads to another file now",
+    file: "operations/protect/group/scripts.ts",
+    find: "comm -z -13",
+    put: "comm -z -123",
+    shape: SCRIPTS,
+    only: "changed places",
+    seeds: 1,
+  },
 ];

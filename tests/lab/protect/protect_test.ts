@@ -1,7 +1,8 @@
 /**
  * Services as Debian installs them are protected with the command in docs/protect.md, lose their
  * host while clients use them, and become plain services again. All cases share one pair, with real
- * systemd and DRBD, and one power cut. Names after `--` select cases.
+ * systemd and DRBD, and one power cut. Each costs five minutes of processor time, so by default only
+ * nginx runs; `-- nginx nfs-server` selects cases.
  */
 import assert from "node:assert/strict";
 import { labMissing } from "../../../scripts/lab/missing.ts";
@@ -15,7 +16,7 @@ import { Site } from "./site.ts";
 
 const ALL: readonly Case[] = [NGINX, NFS];
 const CHOSEN = ALL.filter(({ name }) => Deno.args.includes(name));
-const CASES = CHOSEN.length > 0 ? CHOSEN : ALL;
+const CASES = CHOSEN.length > 0 ? CHOSEN : [NGINX];
 
 const NAME = "services are protected with one command, survive a power cut, and are unprotected";
 const missing = labMissing() ?? programsMissing("drbdadm", "systemctl") ??
