@@ -33,8 +33,7 @@ export interface Case {
   beforeCut?(site: Site, active: LabNode): Promise<void>;
   /** More checks of the host that serves, after the takeover and after `unprotect`. */
   check?(site: Site, active: LabNode): Promise<void>;
-  /** Runs last, if something of the case would disturb the next one. */
-  end?(site: Site): Promise<void>;
+  beforeUnprotect?(site: Site): Promise<void>;
 }
 
 export class Client {

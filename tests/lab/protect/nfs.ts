@@ -24,7 +24,6 @@ const HOLD = `exec 8> held; flock 8
 function inShare({ lab }: Site, address: string, script: string): Promise<Ran> {
   const place = `/tmp/${address}`;
   return lab.host(3).run(`set -e; mkdir -p ${place}
-    ${address === ADDRESS ? "" : `umount -lf /tmp/${ADDRESS} 2> /dev/null || :`}
     grep -q ' ${place} ' /proc/mounts || mount -t nfs4 -o retry=0 ${address}:/ ${place}
     cd ${place}; ${script}
     ${address === ADDRESS ? "" : `cd /; umount ${place}`}`);
@@ -57,6 +56,10 @@ export const NFS: Case = {
   },
   async beforeCut(site) {
     assert.equal((await inShare(site, ADDRESS, HOLD)).code, 0);
+  },
+  /** Without the address, the client could not even unmount the share. */
+  async beforeUnprotect({ lab }) {
+    await lab.host(3).must(`umount /tmp/${ADDRESS}`);
   },
   /** Linux fails a write through a file whose lock was lost. */
   async check({ lab }, { host }) {

@@ -91,6 +91,7 @@ async function takeOver(site: Site, all: readonly Served[]): Promise<void> {
 async function unprotect(site: Site, { served, client }: Served): Promise<void> {
   const [first, second] = site.nodes;
   const { name, unit, address, writesDuringProtect } = served;
+  await served.beforeUnprotect?.(site);
   const work = site.run(first, commandIn("The way back", served).replace("nginx", name));
   console.log((await (writesDuringProtect ? client.writeDuring(address, work) : work)).err);
   await site.run(second, `systemctl is-enabled ${unit}; systemctl is-active ${unit}`);

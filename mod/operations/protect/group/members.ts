@@ -10,6 +10,8 @@ import { type Directory, type Plan } from "../plan.ts";
 import { DONE, type TaskStep } from "../task.ts";
 
 const SLUG_MAX = 24;
+/** Until then, the manager's reasons would only clutter the progress. */
+const SLOW_START_MS = 60_000;
 /** A check starts dozens of processes, and only finds out whether somebody has unmounted it. */
 const MONITOR_S = "60";
 
@@ -93,7 +95,9 @@ export function untilStarted(cluster: Cluster, ids: readonly string[], node?: st
     if (now?.state === "started" && now.wanted === "started" && now.node === (node ?? now.node)) {
       continue;
     }
-    return waitOrFail(cluster, `waiting for ${id} to start${now?.reason ? `: ${now.reason}` : ""}`);
+    const isSlow = cluster.isOverdue || cluster.waitedMs > SLOW_START_MS;
+    const why = isSlow && now?.reason ? `: ${now.reason}` : "";
+    return waitOrFail(cluster, `waiting for ${id} to start${why}`);
   }
   return DONE;
 }
