@@ -31,3 +31,14 @@ for (const name of ["id_ed25519", "id_rsa"]) {
     },
   });
 }
+
+Deno.test({ name: "a private key without its public half is kept", ignore }, async () => {
+  const home = Deno.makeTempDirSync({ prefix: "pentad-keys-" });
+  try {
+    const key = await ownKey(home, "root");
+    Deno.removeSync(`${home}/.ssh/id_ed25519.pub`);
+    assert.deepEqual(await ownKey(home, "root"), key);
+  } finally {
+    Deno.removeSync(home, { recursive: true });
+  }
+});

@@ -8,7 +8,7 @@ import { decodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { syncDirectory } from "../../host/linux/fs/atomic_write.ts";
 import { bytesAt, isThere, linkAt } from "../../host/linux/fs/files.ts";
-import { makeKeyPair } from "../../host/linux/net/ssh.ts";
+import { makeKeyPair, publicHalf } from "../../host/linux/net/ssh.ts";
 import { type PublicKey, publicKey, readHostKeys } from "../../join/mod.ts";
 
 /** The public keys of this host, at the default paths of sshd (sshd_config(5), HostKey). */
@@ -36,10 +36,19 @@ export async function ownKey(home: string, comment: string): Promise<PublicKey> 
     if (key !== null) return key;
   }
   const path = `${folder}/${OWN_KEYS[0]}`;
-  await makeKeyPair(path, comment);
+  if (isThere(path)) await restorePublicKey(path);
+  else await makeKeyPair(path, comment);
   const key = keyIn(`${path}.pub`);
   if (key !== null) return key;
   throw new ProblemError("join.missing-program", `ssh-keygen created no key at "${path}"`);
+}
+
+/** An administrator may have copied only the private key to this host. */
+async function restorePublicKey(path: string): Promise<void> {
+  const line = await publicHalf(path);
+  if (line !== null) return Deno.writeFileSync(`${path}.pub`, line);
+  const why = `"${path}.pub" is missing; run ssh-keygen -y -f ${path} > ${path}.pub`;
+  throw new ProblemError("join.login", why);
 }
 
 /**

@@ -105,6 +105,12 @@ export async function makeKeyPair(path: string, comment: string): Promise<void> 
   if (code !== 0) throw new ProblemError("join.missing-program", `ssh-keygen: ${stderr.trim()}`);
 }
 
+/** Returns the public half of a private key, as a line; null if that needs a passphrase. */
+export async function publicHalf(path: string): Promise<Uint8Array | null> {
+  const { code, stdout } = await runProgram("ssh-keygen", ["-y", "-P", "", "-f", path]);
+  return code === 0 ? stdout : null;
+}
+
 /**
  * One connection to a host. ssh(1) sends commands to whatever host a control socket leads to,
  * without checking the host key. So each connection has its own socket, with a unique name.
