@@ -12,6 +12,8 @@ const LOOK_MS = 250;
 /** Time for the standby to notice that its units are disabled, and to report that. */
 const VERDICT_MS = 70_000;
 const MOVE_MS = 10 * 60_000;
+/** Only a slower move shows the manager's reasons, which change with each member of a group. */
+const QUIET_MS = 60_000;
 /** With these causes, waiting does not help. */
 const LASTING: readonly string[] = ["single-node", "quorum", "witness", "proof", "rule", "memory"];
 
@@ -57,5 +59,9 @@ async function move(cli: Cli, id: string, node: string): Promise<void> {
   const since = (await cli.client.get<StatusDocument>("/v1/status")).config.index;
   cli.print.note(`moving ${id} to ${node}`);
   await cli.client.change("POST", `${addressOf(id)}/migrate`, { json: { node } });
-  await untilDone(cli, () => lookAtMove(cli, { id, ids, node, since, runs: true }), MOVE_MS);
+  const quietUntil = performance.now() + (cli.waits ? 0 : QUIET_MS);
+  await untilDone(cli, async () => {
+    const look = await lookAtMove(cli, { id, ids, node, since, runs: true });
+    return "now" in look && performance.now() < quietUntil ? { now: "" } : look;
+  }, MOVE_MS);
 }
