@@ -41,6 +41,7 @@ export function initCommand(cli: Cli): CommandUnknownOpts {
           "next: pentad join ticket new; then pass the ticket to the other node: pentad join " +
             "--ticket -",
         );
+        cli.print.note("or, if root on the other node can log in here over SSH: pentad join HOST");
         if (first === null) cli.print.note(`once there are two nodes, ${THIRD_VOTE}`);
       })
     );
