@@ -110,6 +110,8 @@ export class Shop {
   load(): void {
     const [program = "", ...prefix] = this.hosts.prefix(2);
     for (const database of databases) {
+      // A test may read the file before the client has started.
+      Deno.writeTextFileSync(this.logOf(database), "");
       const script = `exec >${this.logOf(database)}; ${clientOf(database)}`;
       const args = [...prefix, "sh", "-c", script, "sh", this.addressOf(database)];
       this.clients.push(new Deno.Command(program, { args, stdin: "null" }).spawn());
