@@ -13,6 +13,7 @@ export {
   type DatabaseEvent,
 } from "./agents/ocf/database_events.ts";
 export { readNote } from "./agents/agent_driver.ts";
+export { FIND_ENGINES } from "./agents/container/engine.ts";
 export { RELOAD_MS, signalIn } from "./agents/reload.ts";
 export type { LogSource } from "./agents/resource_kind.ts";
 export { kindOfAction } from "./kinds.ts";

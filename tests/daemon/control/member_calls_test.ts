@@ -7,6 +7,7 @@ import { MemberCalls } from "../../../mod/daemon/control/member_calls.ts";
 import { addedTo } from "../../../mod/daemon/control/service.ts";
 import type { LogSource } from "../../../mod/ha/mod.ts";
 import type { Answer } from "../../../mod/streams.ts";
+import { isSkipped } from "../../support/skip.ts";
 
 const [A, B] = [nodeId(1), nodeId(2)];
 const RELOAD = { kind: "reload", id: "exec:web" } as const;
@@ -63,6 +64,11 @@ async function textOf(readers: LogReaders, last?: string): Promise<string> {
   }
 }
 
+function database(engine: "redis" | "postgresql", parameters: Record<string, string>): LogSource {
+  const action = { kind: "ocf", provider: "", type: "", checkLevel: 0, parameters } as const;
+  return { from: "database", engine, action };
+}
+
 const UNSANITIZED = { sanitizeOps: false, sanitizeResources: false };
 
 Deno.test("logs in files survive rotation and odd names", UNSANITIZED, async () => {
@@ -72,10 +78,6 @@ Deno.test("logs in files survive rotation and odd names", UNSANITIZED, async () 
   const open = (source: LogSource, follow = false) => {
     const range = { lines: 3, follow, since: null };
     readers.open("reader", logCommand({ id: resourceId("ocf:shop"), source, run }, range));
-  };
-  const database = (engine: "redis" | "postgresql", parameters: Record<string, string>) => {
-    const action = { kind: "ocf", provider: "", type: "", checkLevel: 0, parameters } as const;
-    return { from: "database", engine, action } as const;
   };
   try {
     write("a log.1", "1\n2\n3\n");
@@ -94,6 +96,40 @@ Deno.test("logs in files survive rotation and odd names", UNSANITIZED, async () 
     write("collected", "LOG: collected\n");
     write("current_logfiles", "stderr collected\n");
     assert.equal(await textOf(readers, "\n"), "LOG: collected\n");
+  } finally {
+    readers.closeAll();
+    Deno.removeSync(run, { recursive: true });
+  }
+});
+
+Deno.test("a service cannot make its log show what it may not read", {
+  ...UNSANITIZED,
+  ignore: isSkipped("logs of other users", Deno.uid() === 0 ? null : "not root"),
+}, async () => {
+  const run = Deno.makeTempDirSync({ prefix: "pentad-logs-" });
+  const readers = new LogReaders(PATH);
+  const read = (source: LogSource) => {
+    const range = { lines: 3, follow: false, since: null };
+    readers.open("reader", logCommand({ id: resourceId("ocf:shop"), source, run }, range));
+    return textOf(readers);
+  };
+  const script = `chmod 755 .; umask 077; echo secret >secret; mkdir own; cd own
+    echo line >log; ln -s ../secret log.1; ln -s ../secret link; ln -s own/link ../outer; mkfifo pipe
+    echo "stderr $0/secret" >current_logfiles; echo "logfile $0/secret" >redis.conf
+    chown -hR nobody .`;
+  try {
+    assert.ok(
+      new Deno.Command("sh", { args: ["-ec", script, run], cwd: run }).outputSync().success,
+    );
+    assert.equal(await read({ from: "file", path: `${run}/own/log` }), "line\n");
+    const sources = [
+      ...["own/link", "outer", "own/pipe"].map((name): LogSource => {
+        return { from: "file", path: `${run}/${name}` };
+      }),
+      database("postgresql", { pgdata: `${run}/own` }),
+      database("redis", { config: `${run}/own/redis.conf` }),
+    ];
+    for (const source of sources) assert.match(await read(source), /^pentad: .* may read\n$/);
   } finally {
     readers.closeAll();
     Deno.removeSync(run, { recursive: true });

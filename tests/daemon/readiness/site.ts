@@ -27,7 +27,7 @@ netns = "host"
 pids_limit = 0
 [engine]
 cgroup_manager = "cgroupfs"
-events_logger = "none"
+events_logger = "journald"
 runtime = "runc"
 END
 printf '[storage]\\ndriver = "vfs"\\ngraphroot = "/srv/engine"\\nrunroot = "/run/engine"\\n' \\

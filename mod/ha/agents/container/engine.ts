@@ -92,12 +92,19 @@ const BRIEF = '[{"Name":{{json .Name}},"Image":{{json .Image}},"State":{' +
   '"Destination":{{json .Destination}} },{{end}}{{end}}{}]}]';
 
 /**
- * The shell script that calls the container engine; its first argument selects the operation. On a
- * host without dockerd, the `docker` command either talks to another host or is an alias for
- * podman, so it is used only if podman is not installed. Containers are started with the first
- * engine found. All engines are queried for running containers, because a host may have switched
- * engines. If an engine is down, the function `idle` finds out whether its containers may still be
- * running, by looking for the process that supervises each one.
+ * Sets `$engines` to the host's engines. On a host without dockerd, the `docker` command either talks
+ * to another host or is an alias for podman, so it is used only if podman is not installed.
+ */
+export const FIND_ENGINES = `
+engines=$(command -v dockerd >/dev/null && command -v docker; command -v podman)
+[ -n "$engines" ] || engines=$(command -v docker)`;
+
+/**
+ * The shell script that calls the container engine; its first argument selects the operation.
+ * Containers are started with the first engine found. All engines are queried for running
+ * containers, because a host may have switched engines. If an engine is down, the function `idle`
+ * finds out whether its containers may still be running, by looking for the process that supervises
+ * each one.
  *
  * A container is tagged as belonging to its resource, so that the keeper can find and kill its
  * processes even if the engine does not respond.
@@ -108,9 +115,7 @@ const BRIEF = '[{"Name":{{json .Name}},"Image":{{json .Image}},"State":{' +
  * `purge` also removes the containers that have exited, so that a request to start one of them
  * again, which the engine may still be working on, fails.
  */
-const SCRIPT = `
-engines=$(command -v dockerd >/dev/null && command -v docker; command -v podman)
-[ -n "$engines" ] || engines=$(command -v docker)
+const SCRIPT = `${FIND_ENGINES}
 idle() {
   case $engine in '') name='conmon|containerd-shim' ;; *podman) name=conmon ;; *) name=containerd-shim ;; esac
   [ -z "$(grep -lsE "^($name)" /proc/[0-9]*/comm | sed 's/comm$/stat/' | xargs -r grep -sE '[)] [^XZ]')" ]

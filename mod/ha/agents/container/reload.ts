@@ -3,11 +3,11 @@ import type { ProcessPort } from "../../../host/ports.ts";
 import type { Done, ReloadSpec } from "../agent_driver.ts";
 import { reloadAsDefined } from "../reload.ts";
 import type { ContainerAction } from "./container.ts";
-import { filterOf } from "./engine.ts";
+import { filterOf, FIND_ENGINES } from "./engine.ts";
 
 /** Sends the signal `$2` to the running containers that the filter `$1` selects, in any engine. */
-const SIGNAL = `
-for engine in $(command -v dockerd >/dev/null && command -v docker; command -v podman || command -v docker); do
+const SIGNAL = `${FIND_ENGINES}
+for engine in $engines; do
   ids=$("$engine" ps --quiet --filter "$1") && [ -n "$ids" ] || continue
   exec "$engine" kill --signal "$2" $ids
 done
