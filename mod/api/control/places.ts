@@ -35,7 +35,13 @@ export function nodesOf(resource: ResourceStatus): readonly string[] {
   );
 }
 
-/** The nodes that have an instance of the database with this resource; null for other resources. */
+/**
+ * The nodes that have an instance of the database with this resource; null for other resources. The
+ * writer is first, because a shared configuration is edited and corrected there.
+ */
 export function instancesOf({ databases = [] }: Overview, id: string): readonly string[] | null {
-  return databases.find(({ name }) => `ocf:${name}` === id)?.nodes ?? null;
+  const database = databases.find(({ name }) => `ocf:${name}` === id);
+  if (database === undefined) return null;
+  const { nodes, writer } = database;
+  return nodes.toSorted((a, b) => Number(b === writer) - Number(a === writer));
 }

@@ -25,7 +25,10 @@ function errorsQuery(all: boolean): string {
 }
 
 /** PostgreSQL only logs an error in its files, and applies the rest. So they are checked first. */
-export async function reloadServer(local: LocalDatabase): Promise<Answer> {
+export async function reloadServer(
+  local: LocalDatabase,
+  updateFiles: () => Promise<Answer>,
+): Promise<Answer> {
   const { agent } = local;
   const { engine, id } = agent.parts;
   if (engine !== "postgresql") {
@@ -36,6 +39,8 @@ export async function reloadServer(local: LocalDatabase): Promise<Answer> {
     if (await serverProcess(agent) === null) {
       return { outcome: "unsupported", text: "its server is not running" };
     }
+    const updated = await updateFiles();
+    if (updated.outcome !== "done") return updated;
     const programs = new Programs(agent);
     // This reads the files as a start would.
     const refusal = await programs.setting("port").then(

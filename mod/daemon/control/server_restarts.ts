@@ -22,6 +22,11 @@ export class ServerRestarts {
   #follower: { readonly run: string; answer: Answer } | null = null;
   #stopsAtHandOver = false;
 
+  /** True if a restart of this run of the follower has been asked for. */
+  isAsked(run: string): boolean {
+    return this.#follower?.run === run;
+  }
+
   /** Asks for a restart of the follower, and says how far that has come. */
   ofFollower(run: string): Answer {
     if (this.#follower?.run !== run) {

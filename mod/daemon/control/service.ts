@@ -3,7 +3,14 @@ import { assert } from "../../base/assert.ts";
 import { isResourceId, type NodeId, type ResourceId } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Millis } from "../../base/time.ts";
-import { engineOf, kindOfAction, readNote, RELOAD_MS, signalIn } from "../../ha/mod.ts";
+import {
+  DATABASE_ANSWERS,
+  engineOf,
+  kindOfAction,
+  readNote,
+  RELOAD_MS,
+  signalIn,
+} from "../../ha/mod.ts";
 import type { ProcessPort } from "../../host/ports.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
 import { runBounded } from "../../host/linux/system/command.ts";
@@ -19,11 +26,13 @@ import { reloadServer } from "./server_reload.ts";
 
 const REPEAT_MS: Millis = 1000;
 const REPEATS_MAX = 8;
-const FLUSH_MS: Millis = 60_000;
+/** How long a request may wait for the keeper of a database. */
+const KEEPER_MS: Millis = 60_000;
 /** A signal has no answer. What the resource prints in this time afterwards is shown instead. */
 const ECHO_MS: Millis = 1000;
 const ECHO: LogRange = { lines: 10, follow: false, since: null };
 const ECHO_BOUNDS = { limitMs: 20_000, bytesMax: 16 * 1024 } as const;
+const DONE: Answer = { outcome: "done", text: "" };
 
 export interface ControlParts {
   readonly runtime: NodeRuntime;
@@ -75,8 +84,9 @@ export class ResourceControl {
       case "restart-progress":
         return this.#parts.runtime.node.ha.restartProgress(call.ids.map(checked));
       case "restart-follower":
-        return this.#instanceOf(checked(call.id))?.restarts.ofFollower(call.run) ??
-          { outcome: "pending", text: "its node has not found the instance yet" };
+        return await this.#restartFollower(checked(call.id), call.run);
+      case "share-config":
+        return await this.#configure(checked(call.id));
       case "reload":
         return await this.#reload(checked(call.id));
       case "open-log": {
@@ -92,7 +102,7 @@ export class ResourceControl {
         return await this.#logs.read(call.reader);
       case "close-log":
         this.#logs.close(call.reader);
-        return { outcome: "done", text: "" };
+        return DONE;
     }
   }
 
@@ -100,7 +110,7 @@ export class ResourceControl {
     const writers = ids.filter((id) => this.#instanceOf(id) !== null);
     // As before a planned move, the slow part of the shutdown is done while the server still serves.
     await Promise.all(
-      writers.map((id) => this.#parts.databases.ask(["flush", nameIn(id)], FLUSH_MS)),
+      writers.map((id) => this.#parts.databases.ask(["flush", nameIn(id)], KEEPER_MS)),
     );
     const answer = await this.#ask((tag) => ({ request: "ha.restart-resources", tag, ids, key }));
     if (answer.outcome !== "done") return answer;
@@ -108,10 +118,40 @@ export class ResourceControl {
     return answer;
   }
 
+  async #restartFollower(id: ResourceId, run: string): Promise<Answer> {
+    const restarts = this.#instanceOf(id)?.restarts;
+    if (restarts === undefined) {
+      return { outcome: "pending", text: "its node has not found the instance yet" };
+    }
+    const updated = restarts.isAsked(run) ? DONE : await this.#updateConfig(id);
+    return updated.outcome === "done" ? restarts.ofFollower(run) : updated;
+  }
+
+  /** Gives this instance the writer's present files, which would otherwise arrive seconds later. */
+  async #updateConfig(id: ResourceId): Promise<Answer> {
+    const { databases, member, runtime } = this.#parts;
+    if (this.#instanceOf(id)?.local.config === undefined) return DONE;
+    const writer = databases.status().find(({ name }) => name === nameIn(id))?.writer ?? null;
+    if (writer !== null && member.idOf(writer) !== runtime.self) {
+      const { outcome, text } = await this.call(writer, { kind: "share-config", id });
+      if (outcome !== "done") return { outcome: "failed", text: `on ${writer}, ${text}` };
+      await member.barrier();
+    }
+    return await this.#configure(id);
+  }
+
+  async #configure(id: ResourceId): Promise<Answer> {
+    const status = await this.#parts.databases.ask(["configure", nameIn(id)], KEEPER_MS);
+    const why = status === DATABASE_ANSWERS.yes
+      ? this.#instanceOf(id)?.local.config?.warning ?? null
+      : "the instance is too busy to compare its configuration";
+    return why === null ? DONE : { outcome: "failed", text: why };
+  }
+
   async #reload(id: ResourceId): Promise<Answer> {
     const { ha } = this.#parts.runtime.node;
     const instance = this.#instanceOf(id);
-    if (instance !== null) return await reloadServer(instance.local);
+    if (instance !== null) return await reloadServer(instance.local, () => this.#updateConfig(id));
     const isSignal = signalIn(ha.definitionOf(id)?.reload ?? []) !== null;
     const before = isSignal ? await this.#lastLines(id) : [];
     const answer = await this.#ask((tag) => ({ request: "ha.reload", tag, id }));

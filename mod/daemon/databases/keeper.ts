@@ -157,6 +157,11 @@ export class DatabaseKeeper {
       case "flush":
         await this.#flush(local);
         return "yes";
+      case "configure": {
+        const { database } = this.#parts.read();
+        if (database !== null) await this.#configure(database, local, "request");
+        return "yes";
+      }
       case "hand-over":
         await this.#handOver(local);
         await this.restarts.onDemoted(local);

@@ -52,7 +52,7 @@ export interface DatabaseParts {
 }
 
 /** What the keeper is doing when it looks after the configuration. */
-export type Moment = "rest" | "hand-over" | "claim";
+export type Moment = "rest" | "hand-over" | "claim" | "request";
 
 /** Keeps this host's configuration the same as the writer's (`shared_config.ts`). */
 export interface LocalConfig {

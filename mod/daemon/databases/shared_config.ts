@@ -91,7 +91,7 @@ export class SharedConfig implements LocalConfig {
    */
   async keep(database: ReplicatedDatabase, moment: Moment): Promise<void> {
     const { version, folder } = this.#parts;
-    const isDue = moment === "hand-over" ||
+    const isDue = moment === "hand-over" || moment === "request" ||
       (moment === "rest" && performance.now() >= this.#lookAt);
     const mustCompare = isDue || version() !== this.#seen;
     try {

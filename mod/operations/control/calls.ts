@@ -26,6 +26,8 @@ export const MEMBER_CALL = union({
   /** The answer has the next text, and is `done` at the end of the log. */
   "read-log": [6, struct({ reader: KEY })],
   "close-log": [7, struct({ reader: KEY })],
+  /** Has the writer of a database store its shared configuration now. */
+  "share-config": [8, struct({ id: ID })],
 });
 export type MemberCall = Infer<typeof MEMBER_CALL>;
 

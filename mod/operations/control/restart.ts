@@ -172,7 +172,7 @@ function whereIs(ids: readonly string[], node: string, { status }: Cluster): Giv
 
 /** `run` names the server that is to be replaced. */
 function* restartFollower(
-  { node, database }: TurnOf<"follower">,
+  { node, database, hadWarning }: TurnOf<"follower">,
   run: string | null,
   cluster: Cluster,
 ): Asking<Outcome> {
@@ -184,8 +184,11 @@ function* restartFollower(
   const { outcome, text } = yield* call(node, { kind: "restart-follower", id, run });
   if (outcome === "failed") return failed(`the follower on ${node}: ${text}`);
   if (outcome !== "done") return waitOrGiveUp(cluster, text);
-  const isBack = (currentRun(cluster, database, node) ?? run) !== run;
-  return isBack ? COMPLETE : awaitFollower(cluster, database, node);
+  if ((currentRun(cluster, database, node) ?? run) !== run) return COMPLETE;
+  const fault = databaseIn(cluster.files, database).checks[node];
+  return fault && !hadWarning
+    ? failed(`the follower on ${node}: ${fault}`)
+    : awaitFollower(cluster, database, node);
 }
 
 function switchOver(

@@ -31,7 +31,13 @@ export type Turn =
     readonly ids: readonly string[];
     readonly dependents: readonly string[];
   }
-  | { readonly turn: "follower"; readonly node: string; readonly database: string }
+  /** Unless it `hadWarning` before, a fault in the database's record means that the restart failed. */
+  | {
+    readonly turn: "follower";
+    readonly node: string;
+    readonly database: string;
+    readonly hadWarning: boolean;
+  }
   | { readonly turn: "switchover"; readonly node: string; readonly database: string }
   /** Waits until the instance is current, with another run of its server than `not`. */
   | {
@@ -111,7 +117,7 @@ function databaseTurns(
   resource: ResourceStatus,
   { only, rules }: { readonly only: string | undefined; readonly rules: RuleBook },
 ): DatabaseTurns | null {
-  const { files } = cluster;
+  const { files, status } = cluster;
   const database = resource.id.replace(/^ocf:/, "");
   if (database === resource.id || files.read(databasePath(database)) === null) return null;
   const record = databaseIn(files, database);
@@ -119,11 +125,20 @@ function databaseTurns(
   const others = Object.keys(record.checks).filter((node) => node !== writer).toSorted();
   const followers = others.filter((node) => Object.hasOwn(record.current, node));
   for (const node of others.filter((each) => !followers.includes(each))) {
-    if (node === only) throw cannotRestart(`the instance on ${node} is not following the writer`);
-    if (only === undefined) cluster.note(`the instance on ${node} is not current, and is left out`);
+    const fault = record.checks[node];
+    const why = `the instance on ${node} is not current${fault ? `: ${fault}` : ""}`;
+    if (node === only) throw cannotRestart(why);
+    if (only !== undefined) continue;
+    // The cause may be an edit that would stop the writer too.
+    if (status.nodes.some(({ name, state }) => name === node && state === "online")) {
+      throw cannotRestart(`${why}; to restart only the writer, add --node ${writer}`);
+    }
+    cluster.note(`${why}; it is left out`);
   }
-  const before = followers.filter((node) => (only ?? node) === node)
-    .map((node): Turn => ({ turn: "follower", node, database }));
+  const asFollower = (node: string): Turn => {
+    return { turn: "follower", node, database, hadWarning: Boolean(record.checks[node]) };
+  };
+  const before = followers.filter((node) => (only ?? node) === node).map(asFollower);
   if ((only ?? writer) !== writer) return { before, after: [], coversWriter: true };
   const after = [writer, ...followers].map((node): Turn => {
     const not = node === writer ? notesOf(record, node).proven ?? null : null;
@@ -139,7 +154,7 @@ function databaseTurns(
   mustBeReady(resource, deputy);
   const swap: readonly Turn[] = [
     { turn: "switchover", node: deputy, database },
-    { turn: "follower", node: writer, database },
+    asFollower(writer),
     { turn: "switchover", node: writer, database },
   ];
   return { before: [...before, ...swap], after, coversWriter: true };

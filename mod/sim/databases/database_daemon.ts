@@ -121,7 +121,7 @@ export class DatabaseDaemon {
     if (event === "claim") return yield* this.#claim();
     if (event === "begin") return yield* this.#begin();
     if (event === "find") return this.#parts.server.role === "writer";
-    if (event === "flush") return true;
+    if (event === "flush" || event === "configure") return true;
     yield* this.#handOver();
     return true;
   }

@@ -1,6 +1,13 @@
 /** `ha restart`, `ha reload` and `ha logs` with nodes that are old, silent, slow or hostile. */
 import assert from "node:assert/strict";
 import { createApp } from "../../../mod/api/mod.ts";
+import {
+  databasePath,
+  DURABLE,
+  newDatabase,
+  printDatabase,
+  type ReplicatedDatabase,
+} from "../../../mod/base/cluster/replicated_database.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import { readEvents } from "../../../mod/cli/client/sse.ts";
 import type { MemberCall } from "../../../mod/operations/control/calls.ts";
@@ -72,6 +79,31 @@ Deno.test("instances take turns, and the first failure spares the others", async
       assert.equal(await refusal(world, `${verb} exec:web`), code);
       assert.deepEqual(calls.filter((call) => call.startsWith("nodeB")), []);
     }
+  });
+});
+
+Deno.test("a follower that does not start spares the writer", async () => {
+  await withDaemon(async (world) => {
+    const { node } = world;
+    const record = (current: readonly string[], fault: string) => {
+      const database: ReplicatedDatabase = {
+        ...newDatabase([], 1),
+        writer: "nodeA",
+        generation: 1,
+        current: Object.fromEntries(current.map((name) => [name, DURABLE])),
+        checks: { nodeA: "", nodeB: fault },
+        instances: { nodeB: { proven: "run" } },
+      };
+      node.put(databasePath("shop"), new TextDecoder().decode(printDatabase(database)));
+    };
+    const rest = { state: "started", wanted: "started", node: "nodeA", reason: "", detail: "" };
+    node.document = { ...node.document, resources: [{ id: "ocf:shop", ...rest }] };
+    record(["nodeA", "nodeB"], "");
+    const calls = withMembers(node, () => void record(["nodeA"], "unknown variable"));
+    assert.equal(await refusal(world, "restart ocf:shop"), "ha.restart-failed");
+    const { err } = await world.cli(["ha", "restart", "ocf:shop"]);
+    assert.match(err, /nodeB is not current: unknown variable; .* add --node nodeA/);
+    assert.deepEqual(calls, ["nodeB restart-follower"]);
   });
 });
 

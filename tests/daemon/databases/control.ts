@@ -6,11 +6,12 @@ const SETTINGS = "/run/postgresql/data/postgresql.conf";
 
 export async function reloadAll(shop: Shop): Promise<void> {
   for (const { name } of databases) {
-    if (name === "postgresql") await reloadPostgreSql(shop);
-    else {assert.match(
-        (await shop.third.cli("ha", "reload", `ocf:${name}`)).stderr,
-        /ha\.no-reload/,
-      );}
+    if (name === "postgresql") {
+      await reloadPostgreSql(shop);
+    } else {
+      const { stderr } = await shop.third.cli("ha", "reload", `ocf:${name}`);
+      assert.match(stderr, /ha\.no-reload/);
+    }
   }
 }
 
@@ -24,7 +25,7 @@ async function reloadPostgreSql(shop: Shop): Promise<void> {
   const settings = `sed -i /lots/d ${SETTINGS}; printf '%s\\n' "$@" >>${SETTINGS}`;
   for (const at of [0, 1]) await shop.on(at, settings, "work_mem = 5MB", "max_connections = 101");
   const { stdout, stderr } = await reload();
-  assert.match(stderr, /reloaded on nodeA\n.*reloaded on nodeB/);
+  assert.match(stderr, /reloaded on nodeB\n.*reloaded on nodeA/);
   assert.match(stdout, /to apply max_connections, run pentad ha restart/);
 }
 

@@ -4,9 +4,17 @@
  * What the driver asks the daemon. `claim`: may this node's instance become the writer?
  * `begin`: it was promoted; record that, and let it confirm transactions. `hand-over`: send all its
  * transactions to the followers, then make it a follower. `find`: is it currently the writer?
- * `flush`: a hand-over is coming; do its slow parts while the instance still writes.
+ * `flush`: a hand-over is coming; do its slow parts while the instance still writes. `configure`,
+ * which a restart or reload asks: store or install the shared configuration now.
  */
-export const DATABASE_EVENTS = ["claim", "begin", "hand-over", "find", "flush"] as const;
+export const DATABASE_EVENTS = [
+  "claim",
+  "begin",
+  "hand-over",
+  "find",
+  "flush",
+  "configure",
+] as const;
 export type DatabaseEvent = typeof DATABASE_EVENTS[number];
 
 /** The exit statuses with which the daemon replies to the database driver's requests. */
