@@ -13,6 +13,9 @@ import {
 } from "../../../base/shell/database_functions.ts";
 import { TRY_AGAIN } from "../task.ts";
 
+/** The file that `put` is writing. With this ending, it is no part of a saved or shared configuration. */
+const DRAFT = ".pentad~";
+
 /** Precedes an engine's `inspect`. */
 export const INSPECTION = `cd /
 refuse() { printf '%s\\n' "$*" >&2; exit 1; }
@@ -48,8 +51,8 @@ new_secret() { od -An -N 16 -tx1 /dev/urandom | tr -d ' \\n'; }
 mark() { touch "$saved/$1"; sync "$saved"; }
 unmark() { rm -f "$saved/$1"; sync "$saved"; }
 put() {
-  file=$1 mode=$2 in_config 'mkdir -p "$(dirname "$file")"; (umask 077; cat >"$file~"); chmod "$mode" "$file~"
-    sync "$file~"; mv "$file~" "$file"; sync "$(dirname "$file")"'
+  file=$1 mode=$2 in_config 'mkdir -p "$(dirname "$file")"; (umask 077; cat >${DRAFT}); chmod "$mode" ${DRAFT}
+    sync ${DRAFT}; mv ${DRAFT} "$file"; sync "$(dirname "$file")"'
 }
 save_state() {
   [ ! -e "$saved/config.tar.gz" ] || return 0
@@ -99,7 +102,8 @@ must_be_empty; save_state; leave_boot; must_be_empty
 move_data "$data" "$aside"
 [ -d "$data" ] || install -d -o "$user" -g "$(id -g "$user")" -m 700 "$data"
 mark cleared`,
-  undo: `[ -e "$saved/config.tar.gz" ] || exit 0
+  undo: `rm -f "$config/${DRAFT}"
+[ -e "$saved/config.tar.gz" ] || exit 0
 if [ -e "$saved/cleared" ]; then
   stop_server; move_data "$data" "$aside.copy"; unmark cleared
 fi
@@ -110,7 +114,8 @@ restore_state; rm -r "$saved"`,
 /** After a power cut, pentad may be back before the server is. */
 export const SET_UP = {
   run: `systemctl start "$unit"; set_up`,
-  undo: `[ -e "$saved/config.tar.gz" ] || exit 0
+  undo: `rm -f "$config/${DRAFT}"
+[ -e "$saved/config.tar.gz" ] || exit 0
 systemctl start "$unit"; drop_account
 unpack_config <"$saved/config.tar.gz"; rm -r "$saved"`,
 } as const;
