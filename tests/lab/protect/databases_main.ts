@@ -28,14 +28,18 @@ const MEMORY = "1536M";
 
 /**
  * What the packages' scripts do at the installation. A lab host does not run systemd-tmpfiles at its
- * boot, and each module of PAM costs it more than the query that `runuser` is started for.
+ * boot, each module of PAM costs it more than the query that `runuser` is started for, and its
+ * processes lack the 8 TiB of addresses that MariaDB reserves. A client on the host would take half
+ * of its only processor, so commands get a low priority.
  */
 const INSTALL = `
 printf '%s\\n' 'auth sufficient pam_rootok.so' 'session required pam_permit.so' >/etc/pam.d/runuser
 : >/etc/pam.d/other
+printf '%s\\n' '[mariadbd]' loose_innodb_buffer_pool_size_max=128M >/etc/mysql/conf.d/lab.cnf
+renice -n 19 -p $(pgrep -x sshd) >/dev/null
 folders='systemd-tmpfiles --create --prefix /run/postgresql --prefix /run/mysqld'
 sed -i "1a $folders" /disk/boot.sh; $folders
-systemctl -q enable --now ${UNITS.join(" ")}; sync`;
+systemctl enable --now ${UNITS.join(" ")}; sync`;
 
 function pairOf(site: Site): Pair {
   const node = (at: number) => site.nodes[at === 0 ? 0 : 1];
