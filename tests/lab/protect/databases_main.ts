@@ -25,6 +25,8 @@ import { Site } from "./site.ts";
 
 /** Room for three servers next to the daemon. */
 const MEMORY = "1536M";
+/** An agent's check takes a lab host seconds, and much longer next to two other servers. */
+const PATIENCE = { monitor_interval: 120, monitor_timeout: 120, start_timeout: LIMIT_S };
 
 /**
  * What the packages' scripts do at the installation. A lab host does not run systemd-tmpfiles at its
@@ -60,7 +62,8 @@ function pairOf(site: Site): Pair {
   };
 }
 
-async function play(pair: Pair): Promise<void> {
+async function play(site: Site): Promise<void> {
+  const pair = pairOf(site);
   const all = DEBIAN_SERVERS.map((server) => new Application(pair, server));
   const tell = (what: string) => {
     const counts = all.map(({ server, confirmed }) => `${confirmed.length} in ${server.name}`);
@@ -70,6 +73,8 @@ async function play(pair: Pair): Promise<void> {
   for (const application of all) {
     await application.install();
     await protect(application);
+    const resource = `/v1/ha/resources/ocf:${application.server.name}`;
+    await site.nodes[0].ask("PATCH", resource, PATIENCE, LIMIT_S);
   }
   await editSettings(pair, all);
   tell("h2 has the data and the edited settings");
@@ -84,7 +89,7 @@ async function play(pair: Pair): Promise<void> {
 
 const site = await Site.make(MEMORY);
 try {
-  await play(pairOf(site));
+  await play(site);
 } catch (error) {
   for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
   throw error;
