@@ -75,6 +75,7 @@ for (const release of RELEASES) {
       try {
         await form(machines);
         await upgradeAll(machines, release, next);
+        if (release !== FIRST_RELEASE) await refusesControl(machines, next);
         await goesBackIfPossible(machines, release);
       } finally {
         await machines.close();
@@ -162,6 +163,15 @@ async function mustShow(machines: ServedMachines, versions: readonly string[]): 
     const { out } = await machines.run(0, PENTAD, ...words);
     const rows = NAMES.map((name) => out.split("\n").find((line) => line.startsWith(name)) ?? "");
     assert.ok(rows.every((row, at) => row.includes(versions[at] ?? "") === differ), out);
+  }
+}
+
+/** By now, the second node runs the release again. */
+async function refusesControl(machines: ServedMachines, next: string): Promise<void> {
+  const words = ["exec:of-nodeB", "--node", "nodeB"];
+  for (const verb of ["restart", "reload", "logs"]) {
+    assert.match((await machines.run(0, PENTAD, "ha", verb, ...words)).err, /ha\.node-too-old/);
+    assert.match((await machines.run(1, next, "ha", verb, ...words)).err, /operation\.old-daemon/);
   }
 }
 
