@@ -3,7 +3,7 @@ import { readUnitName } from "../../../ha/agents/systemd/unit_name.ts";
 import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import { enterBoot, leaveBoot, leaveBootElsewhere } from "../boot.ts";
-import { isWithin } from "../directories.ts";
+import { isWithin, resolveDirectories } from "../directories.ts";
 import { addressOf, type Member } from "../group/members.ts";
 import { protectAsGroup } from "../group/protect.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
@@ -79,7 +79,8 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
   yield* mustBeFree(unit, shown);
   const own = filesOf(shown);
   const stem = unit.replace(/\.service$/, "");
-  const directories = yield* directoriesOf(request, stem, shown);
+  // Before any search for links, which would read through all of `--data /`.
+  const directories = yield* resolveDirectories(yield* directoriesOf(request, stem, shown));
   const configuration = directories.filter(({ role }) => role === "configuration");
   const needed = [...own, ...yield* linkTargets(configuration.map(({ path }) => path))]
     .filter((file) => !directories.some(({ path }) => isWithin(file, path)));

@@ -80,9 +80,8 @@ export function* linkTargets(directories: readonly string[]): Asking<readonly st
 /** The directories that links in these lead to, unless they are among them or belong to the system. */
 export function* linkedElsewhere(directories: readonly string[]): Asking<readonly string[]> {
   if (directories.length === 0) return [];
-  const real = yield* lookForLines('realpath -m -- "$@"', ...directories);
-  return (yield* lookForLines(LINKED, ...real))
-    .filter((path) => ![...real, "/usr", "/run"].some((folder) => isWithin(path, folder)))
+  return (yield* lookForLines(LINKED, ...directories))
+    .filter((path) => ![...directories, "/usr", "/run"].some((folder) => isWithin(path, folder)))
     .slice(0, LINKED_MAX);
 }
 
