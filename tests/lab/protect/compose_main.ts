@@ -1,103 +1,138 @@
 /**
- * A compose project on Debian's podman is protected with the manual's commands, loses its host while
- * a client writes, is updated, and becomes a plain project again. Too slow for CI. Besides the lab's
- * packages, it needs podman, podman-compose, containernetworking-plugins and busybox-static.
+ * Three compose projects are protected with the manual's commands, lose their host while clients
+ * write, are updated, and become plain projects again. Too slow for CI. Besides the lab's packages, it
+ * needs podman, podman-compose, containernetworking-plugins and busybox-static.
  *
- * `deno run -A tests/lab/protect/compose_main.ts`
+ * `deno run -A tests/lab/protect/compose_main.ts [SHAPE=ENGINE…]`; by default, podman runs all shapes.
+ * The engine `docker` needs docker.io and a compose program.
  *
  * @module
  */
 import assert from "node:assert/strict";
-import { ran } from "../../../scripts/lab/shell.ts";
-import { shellBlocks } from "../../support/manual.ts";
+import { until } from "../../../scripts/lab/shell.ts";
+import { SHAPES } from "../../host/compose/shapes.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
-import { type Case, Client } from "./case.ts";
+import type { LabNode } from "../lab_node.ts";
+import { buildImages, DAEMON_WEIGHT, type Engine, Project, SET_UP } from "./compose_project.ts";
 import { Site } from "./site.ts";
 
-const ADDRESS = "10.77.1.101";
+/** A lab host needs half a minute to start a project, and a takeover starts them all. */
+const WORK_SECONDS = 3 * BEGIN_SECONDS;
 
-/** A lab host's root is an overlay already, and its image has no registry. */
-const ENGINE = `printf '[storage]\\ndriver="vfs"\\nrunroot="/run/containers/storage"
-graphroot="/var/lib/containers/storage"\\n' > /etc/containers/storage.conf`;
+type Step = readonly [what: string, take: () => Promise<void>];
 
-const IMAGE =
-  `cd "$(mktemp -d)"; mkdir -p bin www/cgi-bin; cp /bin/busybox bin; ln -s busybox bin/sh
-cat > www/cgi-bin/orders <<'END'
-#!/bin/sh
-[ -z "$QUERY_STRING" ] || { echo "$QUERY_STRING" >> /orders/all; busybox sync -f /orders; }
-printf 'Content-Type: text/plain\\r\\n\\r\\n'; busybox cat /orders/all
-END
-chmod +x www/cgi-bin/orders; echo "$EDITION" > www/edition
-tar -c . | podman import --quiet - localhost/shop:1`;
-
-const PROJECT = `mkdir /srv/shop; cd /srv/shop
-cat > compose.yaml <<'END'
-services:
-  web:
-    image: localhost/shop:1
-    restart: always
-    command: ["sh", "-c", "trap 'exit 0' TERM; busybox httpd -f -p 80 -h /www & wait"]
-    ports: ["8081:80"]
-    volumes: ["orders:/orders"]
-volumes:
-  orders:
-END
-podman-compose up -d`;
-
-function get({ lab }: Site, address: string, path: string) {
-  const options = ["--noproxy", "*", "-sf", "--connect-timeout", "2", "--max-time", "20"];
-  return ran([...lab.network.prefix, "curl", ...options, `http://${address}:8081/${path}`]);
+function stepsOf(site: Site, words: readonly string[]): readonly Step[] {
+  const wanted = words.length > 0 ? words : SHAPES.map(({ name }) => `${name}=podman`);
+  const projects = wanted.map((word, at) => {
+    const [name, engine] = word.split("=");
+    const shape = SHAPES.find((each) => each.name === name);
+    assert.ok(shape && (engine === "docker" || engine === "podman"), `${word} is not SHAPE=ENGINE`);
+    return new Project(site, shape, engine, at);
+  });
+  const engines = [...new Set(projects.map(({ engine }) => engine))];
+  const each = (what: string, take: (site: Site, project: Project) => Promise<void>) =>
+    projects.map((project): Step => [`${project.name} ${what}`, () => take(site, project)]);
+  return [
+    ["both hosts have the engines", () => prepare(site, engines)],
+    ...each("runs with data", install),
+    ...each("is protected", protect),
+    ["their host loses power, and the clients go on", () => takeOver(site, projects)],
+    ["the host returns, and starts nothing", () => comeBack(site, projects)],
+    ["there are new images", () => build(site, site.nodes[1], engines, "two")],
+    ...each("is updated", update),
+    ...each("is plain", unprotect),
+  ];
 }
 
-const SHOP: Pick<Case, "write" | "read"> = {
-  write: async (site, address, number) =>
-    (await get(site, address, `cgi-bin/orders?${number}`)).code === 0,
-  read: async (site, address) =>
-    (await get(site, address, "cgi-bin/orders")).out.trim().split("\n").map(Number),
-};
+async function prepare(site: Site, engines: readonly Engine[]): Promise<void> {
+  const script = [DAEMON_WEIGHT, ...engines.map((engine) => SET_UP[engine])].join("\n");
+  await Promise.all(site.nodes.map((node) => site.run(node, script)));
+  await build(site, site.nodes[0], engines, "one");
+}
 
-async function play(site: Site): Promise<void> {
+async function build(site: Site, node: LabNode, engines: readonly Engine[], version: string) {
+  for (const engine of engines) await site.run(node, buildImages(engine, version));
+}
+
+function addressOf({ lab }: Site, { name }: LabNode): string {
+  return lab.network.address(name, 1);
+}
+
+/** Runs a command of the manual on h1, and prints what the user sees. */
+async function type(site: Site, command: string): Promise<string> {
+  const { out, err } = await site.run(site.nodes[0], `${command} --wait ${WORK_SECONDS}`);
+  console.log(`h1# ${command}\n${err}${out}`);
+  return out;
+}
+
+async function install(site: Site, project: Project): Promise<void> {
+  await site.run(site.nodes[0], project.install);
+  await project.client.goOn(addressOf(site, site.nodes[0]));
+}
+
+async function protect(site: Site, { client, address, name, protect }: Project): Promise<void> {
+  const out = await client.writeDuring(addressOf(site, site.nodes[0]), type(site, protect));
+  assert.match(out, /survives the loss of any one host/);
+  await client.goOn(address);
+  // Each check costs a lab host more than a second.
+  await site.run(site.nodes[0], `pentad ha set container:${name} --monitor-interval 60`);
+}
+
+async function takeOver(site: Site, projects: readonly Project[]): Promise<void> {
   const [first, second] = site.nodes;
-  const [firstAddress = "", secondAddress = ""] = site.nodes
-    .map(({ name }) => site.lab.network.address(name, 1));
-  const client = new Client(site, SHOP);
-  const run = async (node: typeof first, script: string) => {
-    const { out, err } = await site.run(node, script);
-    console.log(`${node.name}# ${script}\n${err}${out}`);
-  };
-  await Promise.all(site.nodes.map((node) => site.run(node, ENGINE)));
-  await site.run(first, `EDITION=first\n${IMAGE}\n${PROJECT}`);
-  await client.goOn(firstAddress);
-
-  const [protect = ""] = shellBlocks("protect.md", "A compose project");
-  const command = `cd /srv/shop; ${protect.replace(/192\.0\.2\.\d+/, ADDRESS).trim()} --yes`;
-  await client.writeDuring(firstAddress, run(first, command));
-  await client.goOn(ADDRESS);
-
   await site.untilProtected(second);
-  await first.host.cut();
-  await second.until("h2 takes over", ({ resources }) => {
-    return resources.every(({ state, node }) => state === "started" && node === second.name);
-  }, BEGIN_SECONDS);
-  await client.goOn(ADDRESS);
-  console.log(`h2 has taken over, with ${client.count} confirmed writes`);
+  const counts = projects.map(({ client }) => client.count);
+  const taken = (async () => {
+    await until("all clients write", BEGIN_SECONDS, () => {
+      return projects.every(({ client }, at) => client.count > (counts[at] ?? 0));
+    });
+    await first.host.cut();
+    await second.until("h2 takes over", ({ resources }) => {
+      return resources.every(({ state, node }) => state === "started" && node === second.name);
+    }, WORK_SECONDS);
+  })();
+  await Promise.all(projects.map(({ client, address }) => client.writeDuring(address, taken)));
+  for (const project of projects) {
+    await project.client.goOn(project.address);
+    assert.equal(await project.version(project.address), "one");
+  }
+}
 
+async function comeBack(site: Site, projects: readonly Project[]): Promise<void> {
+  const [first] = site.nodes;
   await site.whole();
-  assert.equal((await site.run(first, "podman ps --quiet")).out.trim(), "");
-  await site.run(second, `EDITION=second\n${IMAGE}`);
-  await run(first, shellBlocks("compose.md", "Updating the application")[0] ?? "");
-  await client.goOn(ADDRESS);
-  assert.equal((await get(site, ADDRESS, "edition")).out.trim(), "second");
+  await site.untilProtected(first);
+  for (const { client, address, running } of projects) {
+    assert.equal((await site.run(first, running)).out, "");
+    await client.goOn(address);
+  }
+}
 
-  await client.writeDuring(ADDRESS, run(first, "pentad unprotect shop --yes"));
-  await client.goOn(secondAddress);
-  await site.run(second, "systemctl is-enabled podman-restart");
-  console.log(`the plain project has all ${client.count} confirmed writes`);
+async function update(site: Site, project: Project): Promise<void> {
+  const { client, address } = project;
+  await client.writeDuring(address, type(site, project.update));
+  await client.goOn(address);
+  assert.equal(await project.version(address), "two");
+}
+
+async function unprotect(site: Site, project: Project): Promise<void> {
+  const { client, engine, running } = project;
+  const [, second] = site.nodes;
+  await client.writeDuring(project.address, type(site, project.unprotect));
+  await client.goOn(addressOf(site, second));
+  assert.equal(await project.version(addressOf(site, second)), "two");
+  const policies = `${engine} inspect --format '{{.HostConfig.RestartPolicy.Name}}' $(${running})`;
+  assert.match((await site.run(second, policies)).out, /always|unless-stopped/);
+  await site.run(second, `systemctl is-enabled ${engine === "podman" ? "podman-restart" : engine}`);
+  console.log(`${client.count} confirmed writes are there`);
 }
 
 const site = await Site.make();
 try {
-  await play(site);
+  for (const [what, take] of stepsOf(site, Deno.args)) {
+    await take();
+    console.log(what);
+  }
 } catch (error) {
   for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
   throw error;
