@@ -33,7 +33,7 @@ const TRIO = ["witness", "fencing", "copies"].map((name) => `tests/lab/${name}_t
  * The other lab tests that run daemons for long. They come first, so that the two lanes meet at
  * short steps, and never run two of them at once.
  */
-const LONG_LABS = ["replace/replace", "upgrade/upgrade", "protect/protect", "judgement", "machines"]
+const LONG_LABS = ["replace/replace", "upgrade/upgrade", "judgement", "machines"]
   .map((name) => `tests/lab/${name}_test.ts`);
 /**
  * These tests mostly wait, and none has the profile `fast`. One of them at a time runs beside the

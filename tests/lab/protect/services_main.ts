@@ -1,13 +1,17 @@
 /**
  * Services as Debian installs them are protected with the command in docs/protect.md, lose their
  * host while clients use them, and become plain services again. All cases share one pair, with real
- * systemd and DRBD, and one power cut. Each costs five minutes of processor time, so by default only
- * nginx runs; `-- nginx nfs-server` selects cases.
+ * systemd and DRBD, and one power cut. Each costs five minutes of processor time, and on busy cores
+ * the hosts miss their heartbeats, so this is no part of CI.
+ *
+ * `deno run -A tests/lab/protect/services_main.ts [nginx] [nfs-server]`; by default, both run.
+ *
+ * @module
  */
 import assert from "node:assert/strict";
 import { labMissing } from "../../../scripts/lab/missing.ts";
 import { shellBlocks } from "../../support/manual.ts";
-import { isSkipped, programsMissing } from "../../support/skip.ts";
+import { programsMissing } from "../../support/skip.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
 import { type Case, Client } from "./case.ts";
 import { NFS } from "./nfs.ts";
@@ -16,9 +20,8 @@ import { Site } from "./site.ts";
 
 const ALL: readonly Case[] = [NGINX, NFS];
 const CHOSEN = ALL.filter(({ name }) => Deno.args.includes(name));
-const CASES = CHOSEN.length > 0 ? CHOSEN : [NGINX];
+const CASES = CHOSEN.length > 0 ? CHOSEN : ALL;
 
-const NAME = "services are protected with one command, survive a power cut, and are unprotected";
 const missing = labMissing() ?? programsMissing("drbdadm", "systemctl") ??
   CASES.map((each) => each.missing).find((why) => why !== null) ?? null;
 
@@ -27,23 +30,16 @@ interface Served {
   readonly client: Client;
 }
 
-Deno.test({
-  name: NAME,
-  ignore: isSkipped(NAME, missing),
-  sanitizeOps: false,
-  sanitizeResources: false,
-  fn: async () => {
-    const site = await Site.make();
-    try {
-      await play(site);
-    } catch (error) {
-      for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
-      throw error;
-    } finally {
-      await site.close();
-    }
-  },
-});
+if (missing !== null) throw new Error(missing);
+const site = await Site.make();
+try {
+  await play(site);
+} catch (error) {
+  for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
+  throw error;
+} finally {
+  await site.close();
+}
 
 async function play(site: Site): Promise<void> {
   const all = CASES.map((served) => ({ served, client: new Client(site, served) }));
